@@ -1,7 +1,7 @@
 /** Routing by the browser's address, so that Back, reload and links work. */
 import { signal } from '@preact/signals';
 
-interface Place {
+interface PageLocation {
   readonly path: readonly string[];
   readonly query: URLSearchParams;
 }
@@ -14,7 +14,7 @@ const renamedPages = new Map([
   ['sizes', 'flavors'],
 ]);
 
-const read = (): Place => ({
+const read = (): PageLocation => ({
   path: location.pathname
     .split('/')
     .filter(Boolean)

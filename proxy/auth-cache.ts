@@ -61,11 +61,11 @@ export function cacheAuthenticator(
     identity.expiresMs === undefined || identity.expiresMs > clock.nowUs() / 1000;
   const isFor = ({ permits }: Identity, line: RequestLine | undefined) =>
     permits === undefined || (line !== undefined && permits(line));
-  const askForKey = async (accessKey: string) => {
+  const fetchKey = async (accessKey: string) => {
     const before = generation;
-    const found = await inner.s3Secret(accessKey);
-    if (found !== undefined && generation === before) keys.set(accessKey, found);
-    return found;
+    const key = await inner.s3Secret(accessKey);
+    if (key !== undefined && generation === before) keys.set(accessKey, key);
+    return key;
   };
   return {
     authenticatePassword: (projectUser, key) => inner.authenticatePassword(projectUser, key),
@@ -79,7 +79,7 @@ export function cacheAuthenticator(
       if (generation === before) tokens.set(token, identity);
       return identity;
     },
-    s3Secret: (accessKey) => recent(keys, accessKey) ?? askForKey(accessKey),
+    s3Secret: (accessKey) => recent(keys, accessKey) ?? fetchKey(accessKey),
     ...(inner.findOwner === undefined
       ? {}
       : {

@@ -14,7 +14,7 @@ export interface BalanceParts {
   wasBusy(): boolean;
 }
 
-const lookMs = 100;
+const checkMs = 100;
 
 export class ConnectionBalance {
   private readonly parts: BalanceParts;
@@ -33,7 +33,7 @@ export class ConnectionBalance {
     this.active.set(connection, true);
     if (this.isLooking) return;
     this.isLooking = true;
-    this.parts.clock.after(lookMs, () => this.look());
+    this.parts.clock.after(checkMs, () => this.check());
   }
 
   /** Whether the connection is to end with the response that is about to be sent. */
@@ -58,7 +58,7 @@ export class ConnectionBalance {
     Atomics.store(counts, self, this.isListening ? this.active.size + 1 : 0);
   }
 
-  private look(): void {
+  private check(): void {
     const { counts, clock, wasBusy } = this.parts;
     this.publish();
     const listening = [...counts].filter((count) => count > 0);
@@ -69,6 +69,6 @@ export class ConnectionBalance {
     this.isLooking = this.active.size > 0;
     for (const [connection, isInProgress] of this.active)
       if (!isInProgress) this.active.delete(connection);
-    if (this.isLooking) clock.after(lookMs, () => this.look());
+    if (this.isLooking) clock.after(checkMs, () => this.check());
   }
 }

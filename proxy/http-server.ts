@@ -29,7 +29,7 @@ import { sendReply } from './send-reply.ts';
 import type { ProxySettings } from './settings.ts';
 
 export interface RequestLog {
-  info(facts: Readonly<Record<string, unknown>>, text: string): void;
+  info(fields: Readonly<Record<string, unknown>>, text: string): void;
 }
 
 export interface HttpServerOptions {
@@ -161,7 +161,7 @@ export async function listenHttp(
 /** Requests whose sender waits for `100 Continue`. */
 const expecting = new WeakSet<http.IncomingMessage>();
 
-type Answer = (asked: Asked, way: Way) => Promise<void>;
+type Answer = (incoming: Asked, channel: Way) => Promise<void>;
 
 interface Plain {
   readonly answer: Answer;
@@ -201,10 +201,10 @@ function takePlain(server: http.Server, options: HttpServerOptions, { answer, pl
 
 /** Does for ordinary requests what `checkRequests` does for those of Node's parser. */
 function behindProxies(answer: Answer, proxies: TrustedProxies): Answer {
-  return (asked, way) => {
-    const direct = { remoteAddress: asked.peer?.remoteAddress ?? '', secure: asked.secure };
-    const peer = proxies.resolve(asked, direct);
-    return answer({ ...asked, peer, secure: peer.secure }, way);
+  return (incoming, channel) => {
+    const direct = { remoteAddress: incoming.peer?.remoteAddress ?? '', secure: incoming.secure };
+    const peer = proxies.resolve(incoming, direct);
+    return answer({ ...incoming, peer, secure: peer.secure }, channel);
   };
 }
 
@@ -227,7 +227,7 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
       expectsContinue,
     });
     const client = forwardedClients.get(request);
-    const asked = {
+    const incoming = {
       method,
       url,
       headers,
@@ -238,7 +238,7 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
       prefix,
     };
     const { connection } = headers;
-    await answer(asked, {
+    await answer(incoming, {
       send: (reply, isLast) => {
         if (isLast) response.shouldKeepAlive = false;
         const options = { method, connection, response, body, clock, idleMs, keepAliveMs };
@@ -252,7 +252,7 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
 
 function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer {
   const { clock, handler, log } = options;
-  return async ({ method, url, prefix, headers, rawHeaders, body, peer, secure }, way) => {
+  return async ({ method, url, prefix, headers, rawHeaders, body, peer, secure }, channel) => {
     const exchange: Exchange = {
       method,
       url,
@@ -267,19 +267,19 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
     };
     // A request with a prefix came to another listener.
     const balance = prefix === undefined ? options.balance : undefined;
-    balance?.begin(way.socket);
+    balance?.begin(channel.socket);
     let reply: Reply | undefined;
     try {
       const given = await handler(exchange);
       reply = prefix === undefined ? given : sandboxed(given);
-      const isLast = closing.aborted || balance?.sheds(way.socket) === true;
-      await way.send(reply, isLast);
+      const isLast = closing.aborted || balance?.sheds(channel.socket) === true;
+      await channel.send(reply, isLast);
     } catch (error) {
-      const facts = { transaction: exchange.transactionId, reason: messageOf(error) };
-      log.info(facts, 'response aborted');
-      way.cut();
+      const fields = { transaction: exchange.transactionId, reason: messageOf(error) };
+      log.info(fields, 'response aborted');
+      channel.cut();
     } finally {
-      balance?.end(way.socket);
+      balance?.end(channel.socket);
       body.close();
     }
   };

@@ -62,10 +62,10 @@ export class RequestBody extends WireBody {
     this.options.request.resume();
   }
 
-  listen(heard: () => void, over: () => void): void {
+  listen(onData: () => void, onEnd: () => void): void {
     const { request } = this.options;
-    request.on('data', heard);
-    for (const event of ['end', 'close', 'error']) request.once(event, over);
+    request.on('data', onData);
+    for (const event of ['end', 'close', 'error']) request.once(event, onEnd);
   }
 
   /** The rest of a body that somebody began to read would hold up the next request. */
@@ -77,7 +77,7 @@ export class RequestBody extends WireBody {
 
 /** What `Content-Length` says; undefined for a chunked body. A request without either has 0. */
 function lengthOf({ headers }: IncomingMessage): number | undefined {
-  const said = headers['content-length'];
-  if (said !== undefined) return lengthForm.test(said) ? Number(said) : 0;
+  const declared = headers['content-length'];
+  if (declared !== undefined) return lengthForm.test(declared) ? Number(declared) : 0;
   return headers['transfer-encoding'] === undefined ? 0 : undefined;
 }

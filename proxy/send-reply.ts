@@ -36,7 +36,7 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
   // After a half-close Node marks the last response, and would forget the mark without the header.
   const ends = unread || body.isAwaited || Reflect.get(response, '_last') === true;
   if (ends) response.setHeader('connection', 'close');
-  const headers = { ...reply.headers, ...(ends ? {} : keptQuietly(options)) };
+  const headers = { ...reply.headers, ...(ends ? {} : isImplicitKeepAlive(options)) };
   const content = reply.body ?? '';
   if (typeof content === 'string' || Buffer.isBuffer(content)) {
     const bytes = typeof content === 'string' ? Buffer.byteLength(content) : content.length;
@@ -68,7 +68,11 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
  * A connection stays unless somebody says otherwise (RFC 9112 §9.3), so who did not speak of it is not told that it does; but for how long, since
  * clients go by that.
  */
-function keptQuietly({ connection, response, keepAliveMs }: SendOptions): Record<string, string> {
+function isImplicitKeepAlive({
+  connection,
+  response,
+  keepAliveMs,
+}: SendOptions): Record<string, string> {
   if (connection !== undefined || !response.shouldKeepAlive) return {};
   response.removeHeader('connection');
   return { 'Keep-Alive': `timeout=${Math.floor(keepAliveMs / 1000)}` };
@@ -91,24 +95,24 @@ async function linger(options: SendOptions, content: string | Buffer): Promise<v
   if (content.length > 0) response.write(content);
   else response.flushHeaders();
   body.abandon();
-  let heardMs = clock.monotonicMs();
-  const endMs = heardMs + lingerMs;
+  let progressMs = clock.monotonicMs();
+  const endMs = progressMs + lingerMs;
   await new Promise<void>((resolve) => {
-    const look = () => {
+    const check = () => {
       const nowMs = clock.monotonicMs();
-      const leftMs = Math.min(heardMs + lingerIdleMs, endMs) - nowMs;
-      if (leftMs > 0) timer = clock.after(leftMs, look);
+      const leftMs = Math.min(progressMs + lingerIdleMs, endMs) - nowMs;
+      if (leftMs > 0) timer = clock.after(leftMs, check);
       else resolve();
     };
-    let timer = clock.after(lingerIdleMs, look);
+    let timer = clock.after(lingerIdleMs, check);
     const over = () => {
       timer.cancel();
       resolve();
     };
-    const heard = () => {
-      heardMs = clock.monotonicMs();
+    const onProgress = () => {
+      progressMs = clock.monotonicMs();
     };
-    body.listen(heard, over);
+    body.listen(onProgress, over);
   });
   response.end();
 }

@@ -26,9 +26,9 @@ export async function sendStream(
     for await (const chunk of content) {
       if (to.destroyed) throw clientGone();
       sent += chunk.length;
-      const hasRoom = writeLent(to, unsent, chunk);
+      const canWrite = writeLent(to, unsent, chunk);
       unsent = undefined;
-      if (!hasRoom) await drained(options);
+      if (!canWrite) await drained(options);
     }
   } catch (error) {
     // The head may be out: the only way left to say that the body is not whole is to cut it short.
@@ -48,9 +48,9 @@ export function writeLent(to: Writable, head: string | undefined, chunk: Buffer)
   if (head === undefined) return to.write(chunk, done);
   to.cork();
   to.write(head, 'latin1');
-  const hasRoom = to.write(chunk, done);
+  const canWrite = to.write(chunk, done);
   to.uncork();
-  return hasRoom || to.writableLength === 0;
+  return canWrite || to.writableLength === 0;
 }
 
 function clientGone(): Failure {

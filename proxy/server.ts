@@ -106,8 +106,8 @@ export interface S3Server extends ListeningServer {
 }
 
 /** The S3 listener and its background work: lifecycle rules, inventories, notifications, access logs. */
-export async function createS3Server(given: S3ListenerOptions): Promise<S3Server> {
-  const options = { ...given, objects: withDeletionNotes(given) };
+export async function createS3Server(input: S3ListenerOptions): Promise<S3Server> {
+  const options = { ...input, objects: withDeletionNotes(input) };
   const { s3: settings, objects, clock, log, random } = options;
   const notifier = createNotifier({ ...options, settings });
   const accessLog = new AccessLog({ objects, clock, log, random, region: settings.region });
@@ -179,10 +179,10 @@ async function openListener(
   );
   const { clock, random, log, settings, proxies, isNodeOnly = false } = options;
   const tls = options.tls === undefined ? {} : { tls: options.tls };
-  const told = telling(options, handler);
+  const observed = telling(options, handler);
   const { traffic } = options;
   const served = {
-    handler: traffic === undefined ? told : counted(traffic, told),
+    handler: traffic === undefined ? observed : counted(traffic, observed),
     refuse: dialect.refuse,
   };
   const { workers } = options;

@@ -25,7 +25,7 @@ export abstract class WireBody extends HeldBody {
   abstract abandon(): void;
 
   /** `heard` is called whenever something comes from now on, `over` when nothing will. */
-  abstract listen(heard: () => void, over: () => void): void;
+  abstract listen(onData: () => void, onEnd: () => void): void;
 
   /** The exchange is over. */
   close(): void {

@@ -56,8 +56,9 @@ export class Board {
     this.least = input.quotas.map((quota) => Math.floor(quota / this.partitions));
     this.most = input.quotas.map((quota) => Math.ceil(quota / this.partitions));
     this.here = new Int32Array(input.tree.spots);
-    for (let spot = 0; spot < this.tree.spots; spot++) {
-      if (this.tree.deviceAt[spot] !== -1) this.addNeed(spot, Math.max(0, -this.overBy(spot)));
+    for (let domain = 0; domain < this.tree.spots; domain++) {
+      if (this.tree.deviceAt[domain] !== -1)
+        this.addNeed(domain, Math.max(0, -this.overBy(domain)));
     }
   }
 
@@ -110,8 +111,8 @@ export class Board {
     const { pathOf } = this.tree;
     const base = device * depthMax;
     for (let k = base; k < base + depthMax; k++) {
-      const spot = pathOf[k] as number;
-      here[spot] = (here[spot] as number) + change;
+      const domain = pathOf[k] as number;
+      here[domain] = (here[domain] as number) + change;
     }
   }
 
@@ -122,8 +123,8 @@ export class Board {
   crowding(device: number): number {
     let crowded = this.tree.weight[this.leafOf(device)] === 0 ? depthMax : 0;
     for (let k = device * depthMax; k < (device + 1) * depthMax; k++) {
-      const spot = this.tree.pathOf[k] as number;
-      if ((this.here[spot] as number) > (this.most[spot] as number)) crowded++;
+      const domain = this.tree.pathOf[k] as number;
+      if ((this.here[domain] as number) > (this.most[domain] as number)) crowded++;
     }
     return crowded;
   }
@@ -172,8 +173,8 @@ export class Board {
    * none may take it. `appeal` holds a number per device leaf and, in each spot above, the sum.
    * `from` is the device the replica was lifted from (noDevice: from nowhere).
    */
-  seek(appeal: Int32Array, from: number): number {
-    return (appeal[0] as number) > 0 ? this.seekBelow(0, appeal, from, false) : -1;
+  seek(demand: Int32Array, from: number): number {
+    return (demand[0] as number) > 0 ? this.seekBelow(0, demand, from, false) : -1;
   }
 
   /**
@@ -184,20 +185,20 @@ export class Board {
     return (this.need[0] as number) > 0 ? this.seekBelow(0, this.need, from, true) : -1;
   }
 
-  private seekBelow(spot: number, appeal: Int32Array, from: number, greedy: boolean): number {
-    const start = this.tree.firstChild[spot] as number;
-    const end = this.tree.firstChild[spot + 1] as number;
-    if (start === end) return spot;
-    const bound = this.boundTo(spot, start, end, from);
+  private seekBelow(domain: number, demand: Int32Array, from: number, greedy: boolean): number {
+    const start = this.tree.firstChild[domain] as number;
+    const end = this.tree.firstChild[domain + 1] as number;
+    if (start === end) return domain;
+    const bound = this.boundTo(domain, start, end, from);
     if (bound >= 0) {
-      return (appeal[bound] as number) > 0 ? this.seekBelow(bound, appeal, from, greedy) : -1;
+      return (demand[bound] as number) > 0 ? this.seekBelow(bound, demand, from, greedy) : -1;
     }
-    let child = greedy ? this.neediest(start, end) : this.draw(start, end, appeal);
+    let child = greedy ? this.neediest(start, end) : this.draw(start, end, demand);
     if (child < 0) return -1;
     // The branch chosen may turn out to be closed further down: then its siblings are tried in turn.
     for (let tries = start; tries < end; tries++) {
-      if (this.openAppeal(child, appeal) > 0) {
-        const leaf = this.seekBelow(child, appeal, from, greedy);
+      if (this.openDemand(child, demand) > 0) {
+        const leaf = this.seekBelow(child, demand, from, greedy);
         if (leaf >= 0) return leaf;
       }
       child = child + 1 === end ? start : child + 1;
@@ -205,15 +206,15 @@ export class Board {
     return -1;
   }
 
-  private draw(start: number, end: number, appeal: Int32Array): number {
+  private draw(start: number, end: number, demand: Int32Array): number {
     let total = 0;
-    for (let child = start; child < end; child++) total += this.openAppeal(child, appeal);
+    for (let child = start; child < end; child++) total += this.openDemand(child, demand);
     if (total <= 0) return -1;
     let ticket = this.random.below(total);
     let child = start;
-    for (let share = this.openAppeal(child, appeal); ticket >= share; ) {
+    for (let share = this.openDemand(child, demand); ticket >= share; ) {
       ticket -= share;
-      share = this.openAppeal(++child, appeal);
+      share = this.openDemand(++child, demand);
     }
     return child;
   }
@@ -225,19 +226,21 @@ export class Board {
     let most = 0;
     let child = start + this.random.below(end - start);
     for (let tries = start; tries < end; tries++) {
-      const lack = this.openAppeal(child, need) / (quotas[child] as number);
-      if (lack > most) [best, most] = [child, lack];
+      const deficit = this.openDemand(child, need) / (quotas[child] as number);
+      if (deficit > most) [best, most] = [child, deficit];
       child = child + 1 === end ? start : child + 1;
     }
     return best;
   }
 
-  private openAppeal(spot: number, appeal: Int32Array): number {
-    return (this.here[spot] as number) < (this.most[spot] as number) ? (appeal[spot] as number) : 0;
+  private openDemand(domain: number, demand: Int32Array): number {
+    return (this.here[domain] as number) < (this.most[domain] as number)
+      ? (demand[domain] as number)
+      : 0;
   }
 
   /** The child that must get the replica because it would be below its floor without; -1 if none. */
-  private boundTo(spot: number, start: number, end: number, from: number): number {
+  private boundTo(domain: number, start: number, end: number, from: number): number {
     const { here, least } = this;
     if (from === noDevice) {
       for (let child = start; child < end; child++) {
@@ -245,7 +248,7 @@ export class Board {
       }
       return -1;
     }
-    const child = this.tree.pathOf[from * depthMax + (this.tree.depth[spot] as number)] as number;
+    const child = this.tree.pathOf[from * depthMax + (this.tree.depth[domain] as number)] as number;
     if (child < start || child >= end) return -1;
     return (here[child] as number) < (least[child] as number) ? child : -1;
   }
@@ -255,11 +258,11 @@ export class Board {
     return this.leastFilled(0, exceptDevice);
   }
 
-  private leastFilled(spot: number, exceptDevice: number): number {
+  private leastFilled(domain: number, exceptDevice: number): number {
     const { tree, here, most, least } = this;
-    const start = tree.firstChild[spot] as number;
-    const end = tree.firstChild[spot + 1] as number;
-    if (start === end) return tree.deviceAt[spot] === exceptDevice ? -1 : spot;
+    const start = tree.firstChild[domain] as number;
+    const end = tree.firstChild[domain + 1] as number;
+    if (start === end) return tree.deviceAt[domain] === exceptDevice ? -1 : domain;
     let best = -1;
     let bestRank = Number.POSITIVE_INFINITY;
     for (let child = start; child < end; child++) {

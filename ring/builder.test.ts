@@ -54,10 +54,10 @@ describe('a new ring', () => {
         const { held } = measureRing(ring);
         const tree = buildTree(spec.devices);
         const targets = weightTargets(tree, ring.replicaCount);
-        for (let spot = 0; spot < tree.spots; spot++) {
-          const id = tree.deviceAt[spot] ?? -1;
+        for (let domain = 0; domain < tree.spots; domain++) {
+          const id = tree.deviceAt[domain] ?? -1;
           if (id === -1) continue;
-          const wanted = (targets[spot] ?? 0) * ring.partitionCount;
+          const wanted = (targets[domain] ?? 0) * ring.partitionCount;
           expect(Math.abs((held[id] ?? 0) - wanted)).toBeLessThan(2);
         }
       }),
@@ -162,8 +162,8 @@ describe('a changed ring', () => {
         for (const partition of partitionsOf(old)) {
           const now = holdersOf(ring, partition);
           expect(new Set(now).size).toBe(now.length);
-          const gone = holdersOf(old, partition).filter((id) => !now.includes(id));
-          expect(gone.length).toBeLessThanOrEqual(1);
+          const departed = holdersOf(old, partition).filter((id) => !now.includes(id));
+          expect(departed.length).toBeLessThanOrEqual(1);
         }
       }),
       runs,

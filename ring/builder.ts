@@ -97,8 +97,8 @@ function growRows(spec: RingSpec, old: Ring | undefined, tree: Tree): Uint16Arra
   const lengths = Array.from({ length: wholeRows }, () => partitions);
   if (partial > 0) lengths.push(partial);
   const present = new Uint8Array(noDevice + 1);
-  for (let spot = 0; spot < tree.spots; spot++) {
-    const id = tree.deviceAt[spot] as number;
+  for (let domain = 0; domain < tree.spots; domain++) {
+    const id = tree.deviceAt[domain] as number;
     if (id !== -1) present[id] = 1;
   }
   return lengths.map((length, index) => {

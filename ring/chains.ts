@@ -31,7 +31,7 @@ export function settleByChains(board: Board, paidMax: number): void {
 }
 
 /** A link of a chain: this slot's replica goes to that device. */
-interface Link {
+interface ChainStep {
   readonly row: number;
   readonly partition: number;
   readonly to: number;
@@ -66,7 +66,7 @@ class Round {
     let carried = 0;
     for (let leaf = 0; leaf < board.tree.spots; leaf++) {
       while (this.distance[leaf] === 0 && board.overBy(leaf) > 0) {
-        const chain: Link[] = [];
+        const chain: ChainStep[] = [];
         this.onChain.clear();
         if (!this.extend(leaf, nearest, chain)) break;
         for (const link of chain.toReversed()) this.apply(link);
@@ -136,7 +136,7 @@ class Round {
   }
 
   /** Depth first from a device to one in need, `links` levels away at most; fills `chain` from the end. */
-  private extend(leaf: number, nearest: number, chain: Link[]): boolean {
+  private extend(leaf: number, nearest: number, chain: ChainStep[]): boolean {
     const { board, slots, next } = this;
     const links = (this.distance[leaf] as number) + 1;
     const level = this.levels[links] as Int32Array;
@@ -176,7 +176,7 @@ class Round {
     return leaf;
   }
 
-  private apply(link: Link): void {
+  private apply(link: ChainStep): void {
     const { board } = this;
     board.lay(link.partition);
     board.lift(board.deviceIn(link.row, link.partition));

@@ -64,20 +64,24 @@ function sharesOf(
 
 function dispersedShares(machines: readonly Machine[], replicas: number): Map<Machine, number> {
   const limit = machineLimit(machines, replicas);
-  const roomOf = (machine: Machine) => Math.min(limit, machine.length);
+  const capacityOf = (machine: Machine) => Math.min(limit, machine.length);
   const regions = [...Map.groupBy(machines, ([device]) => device?.region).values()];
-  const rooms = regions.map((region) => sumOf(region.map(roomOf)));
-  const regionLimit = lowestLimit(rooms, replicas);
+  const capacities = regions.map((region) => sumOf(region.map(capacityOf)));
+  const regionLimit = lowestLimit(capacities, replicas);
   const claims = regions.map((region, at) => ({
     weight: weightOf(region.flat()),
-    least: Math.min(rooms[at] ?? 0, regionLimit - 1),
-    most: Math.min(rooms[at] ?? 0, regionLimit),
+    least: Math.min(capacities[at] ?? 0, regionLimit - 1),
+    most: Math.min(capacities[at] ?? 0, regionLimit),
   }));
   const ofRegions = shareOut(claims, replicas);
   return new Map(
     regions.flatMap((region, at) => {
-      const wanted = region.map((one) => ({ weight: weightOf(one), least: 0, most: roomOf(one) }));
-      const shares = shareOut(wanted, ofRegions[at] ?? 0);
+      const machineClaims = region.map((one) => ({
+        weight: weightOf(one),
+        least: 0,
+        most: capacityOf(one),
+      }));
+      const shares = shareOut(machineClaims, ofRegions[at] ?? 0);
       return region.map((machine, index) => [machine, shares[index] ?? 0] as const);
     }),
   );
@@ -91,9 +95,9 @@ function machineLimit(machines: readonly Machine[], replicas: number): number {
 }
 
 /** The lowest limit per domain at which domains of these sizes hold all replicas. */
-function lowestLimit(rooms: readonly number[], replicas: number): number {
+function lowestLimit(capacities: readonly number[], replicas: number): number {
   let limit = 1;
-  while (sumOf(rooms.map((room) => Math.min(room, limit))) < replicas) limit += 1;
+  while (sumOf(capacities.map((capacity) => Math.min(capacity, limit))) < replicas) limit += 1;
   return limit;
 }
 
@@ -109,9 +113,9 @@ function weightedByShares(
     const weights = shareOut(claims, share);
     // A machine whose devices name several zones becomes a zone of its own.
     const zone = machine.every((one) => one.zone === first.zone) ? first.zone : -1 - first.id;
-    const place = { region: first.region, zone, ip: machineOf(first) };
+    const location = { region: first.region, zone, ip: machineOf(first) };
     for (const [at, device] of machine.entries())
-      adjusted.set(device.id, { ...device, ...place, weight: weights[at] ?? 0 });
+      adjusted.set(device.id, { ...device, ...location, weight: weights[at] ?? 0 });
   }
   return devices.map((device) => adjusted.get(device.id) ?? device);
 }

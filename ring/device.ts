@@ -65,8 +65,8 @@ function text(row: Fields, name: string, where: string, max = textMax): string {
   throw badField(`${where}.${name}`, `a string of ${least} to ${max} characters`);
 }
 
-function badField(field: string, wanted: string): Failure {
-  return new Failure('invalid', 'bad-ring-field', `A ring field must be ${wanted}`, {
+function badField(field: string, expected: string): Failure {
+  return new Failure('invalid', 'bad-ring-field', `A ring field must be ${expected}`, {
     facts: { field },
   });
 }

@@ -22,13 +22,13 @@ export interface DrawInput {
 
 export function drawAll(input: DrawInput): void {
   const { rows, random } = input;
-  const dealer = new Dealer(input.tree, input.quotas, random);
+  const assigner = new Assigner(input.tree, input.quotas, random);
   const partitions = (rows[0] as Uint16Array).length;
   const shortest = (rows.at(-1) as Uint16Array).length;
   const ids = new Int32Array(rows.length);
   for (let partition = 0; partition < partitions; partition++) {
     const replicas = partition < shortest ? rows.length : rows.length - 1;
-    dealer.deal(replicas, partitions - partition, ids);
+    assigner.deal(replicas, partitions - partition, ids);
     // Shuffled, so that no row of the ring favours a region: readers try the rows in order.
     for (let replica = replicas - 1; replica >= 0; replica--) {
       const other = random.below(replica + 1);
@@ -36,10 +36,10 @@ export function drawAll(input: DrawInput): void {
       ids[other] = ids[replica] as number;
     }
   }
-  dealer.checkEmpty();
+  assigner.checkEmpty();
 }
 
-class Dealer {
+class Assigner {
   private readonly tree: Tree;
   private readonly owed: Int32Array;
   private readonly random: Random;
@@ -67,17 +67,17 @@ class Dealer {
 
   checkEmpty(): void {
     must(
-      this.owed.every((owed) => owed === 0),
+      this.owed.every((remaining) => remaining === 0),
       'every quota is met when all partitions are dealt',
     );
   }
 
-  private descend(spot: number, replicas: number, left: number): void {
+  private descend(domain: number, replicas: number, left: number): void {
     const { tree, owed, given } = this;
-    const start = tree.firstChild[spot] as number;
-    const end = tree.firstChild[spot + 1] as number;
+    const start = tree.firstChild[domain] as number;
+    const end = tree.firstChild[domain + 1] as number;
     if (start === end) {
-      this.ids[this.count++] = tree.deviceAt[spot] as number;
+      this.ids[this.count++] = tree.deviceAt[domain] as number;
       return;
     }
     this.split(start, end, replicas, left);

@@ -49,30 +49,30 @@ function countAtRisk(ring: Ring, devices: readonly RingDevice[]): number {
   const tree = buildTree(devices);
   // Every step down rounds up; domains without weighted devices may hold nothing.
   const allowed = evenSplit(tree, ring.replicaCount, Math.ceil);
-  const here = new Int32Array(tree.spots);
+  const partitionCounts = new Int32Array(tree.spots);
   const excess = new Int32Array(depthMax);
   let atRisk = 0;
   for (let partition = 0; partition < ring.partitionCount; partition++) {
     excess.fill(0);
-    forEachSpot(ring, tree, partition, (spot, depth) => {
-      here[spot] = (here[spot] as number) + 1;
-      if ((here[spot] as number) > (allowed[spot] as number)) {
+    forEachDomain(ring, tree, partition, (domain, depth) => {
+      partitionCounts[domain] = (partitionCounts[domain] as number) + 1;
+      if ((partitionCounts[domain] as number) > (allowed[domain] as number)) {
         excess[depth] = (excess[depth] as number) + 1;
       }
     });
-    forEachSpot(ring, tree, partition, (spot) => {
-      here[spot] = 0;
+    forEachDomain(ring, tree, partition, (domain) => {
+      partitionCounts[domain] = 0;
     });
     atRisk += Math.max(...excess);
   }
   return atRisk;
 }
 
-function forEachSpot(
+function forEachDomain(
   ring: Ring,
   tree: Tree,
   partition: number,
-  visit: (spot: number, depth: number) => void,
+  visit: (domain: number, depth: number) => void,
 ): void {
   for (const row of ring.rows) {
     const id = row[partition];

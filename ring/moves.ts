@@ -69,18 +69,18 @@ class Tally {
   add(partition: number): void {
     const old = holders(this.before, partition);
     const now = holders(this.after, partition);
-    const gone = old.filter((id) => !now.includes(id));
-    const come = now.filter((id) => !old.includes(id));
-    for (const id of gone) this.leaving[id] = (this.leaving[id] as number) + 1;
-    for (const [index, id] of come.entries()) {
+    const departed = old.filter((id) => !now.includes(id));
+    const arrived = now.filter((id) => !old.includes(id));
+    for (const id of departed) this.leaving[id] = (this.leaving[id] as number) + 1;
+    for (const [index, id] of arrived.entries()) {
       this.arriving[id] = (this.arriving[id] as number) + 1;
       this.partitions.push(partition);
-      this.from.push(gone[index] ?? noSource);
+      this.from.push(departed[index] ?? noSource);
       this.to.push(id);
     }
-    if (gone.length + come.length > 0) this.touched++;
-    if (come.length === now.length) this.withoutStayer++;
-    this.worst = Math.max(this.worst, come.length);
+    if (departed.length + arrived.length > 0) this.touched++;
+    if (arrived.length === now.length) this.withoutStayer++;
+    this.worst = Math.max(this.worst, arrived.length);
   }
 
   finish(): MovePlan {

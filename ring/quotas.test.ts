@@ -21,7 +21,7 @@ function plan({ devices, partPower, replicas, overload }: RingSpec, held?: Int32
     slots,
     held: held ?? new Int32Array(tree.spots),
   };
-  return planQuotas(of).map((quota, spot) => (tree.deviceAt[spot] === -1 ? 0 : quota));
+  return planQuotas(of).map((quota, domain) => (tree.deviceAt[domain] === -1 ? 0 : quota));
 }
 
 test('what was planned is planned again when nothing changes, whatever was held before', () => {

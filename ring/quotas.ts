@@ -59,21 +59,21 @@ export function planQuotas(input: QuotaInput): Int32Array {
 function isPlan(input: QuotaInput, quotas: Int32Array, tolerated: number): boolean {
   const { tree, targets, partitions, slots } = input;
   if (quotas[0] !== slots) return false;
-  return quotas.every((quota, spot) => {
-    if (tree.weighted[spot] === 0) return quota === 0;
-    const target = targets[spot] as number;
+  return quotas.every((quota, domain) => {
+    if (tree.weighted[domain] === 0) return quota === 0;
+    const target = targets[domain] as number;
     if (quota < Math.floor(target + epsilon) * partitions) return false;
     if (quota > Math.ceil(target - epsilon) * partitions) return false;
-    if (tree.deviceAt[spot] === -1) return true;
-    return isTolerable({ ...input, tolerated, fair: fairShare(input, spot) }, spot, quota);
+    if (tree.deviceAt[domain] === -1) return true;
+    return isTolerable({ ...input, tolerated, fair: fairShare(input, domain) }, domain, quota);
   });
 }
 
 /** Replicas in domains that must hold more of a partition than is well spread. */
 function crowding({ targets, allowed }: QuotaInput, quotas: Int32Array): number {
   return quotas.reduce(
-    (sum, quota, spot) =>
-      (targets[spot] as number) > (allowed[spot] as number) ? sum + quota : sum,
+    (sum, quota, domain) =>
+      (targets[domain] as number) > (allowed[domain] as number) ? sum + quota : sum,
     0,
   );
 }
@@ -82,11 +82,11 @@ function planFrom(input: QuotaInput): Plan {
   const { tree, targets, partitions } = input;
   const quotas = new Int32Array(tree.spots);
   const choices: Choice[] = [];
-  for (let spot = 0; spot < tree.spots; spot++) {
-    if (tree.deviceAt[spot] === -1) continue;
-    const exact = (targets[spot] as number) * partitions;
-    quotas[spot] = Math.floor(exact + epsilon);
-    if (exact - (quotas[spot] as number) > epsilon) choices.push(weigh(input, spot, exact));
+  for (let domain = 0; domain < tree.spots; domain++) {
+    if (tree.deviceAt[domain] === -1) continue;
+    const exact = (targets[domain] as number) * partitions;
+    quotas[domain] = Math.floor(exact + epsilon);
+    if (exact - (quotas[domain] as number) > epsilon) choices.push(weigh(input, domain, exact));
   }
   sumUp(tree, quotas);
   const { extras, tolerated } = chooseBounds(input, quotas, choices);
@@ -98,8 +98,8 @@ function planFrom(input: QuotaInput): Plan {
   const order = choices.toSorted((a, b) => rank(a) - rank(b) || byWorstFirst(a, b));
   const taken = extras.take(order);
   must(taken !== undefined, 'every rounding up found a device');
-  for (const spot of taken) {
-    for (let at = spot; at >= 0; at = tree.parent[at] as number) {
+  for (const domain of taken) {
+    for (let at = domain; at >= 0; at = tree.parent[at] as number) {
       quotas[at] = (quotas[at] as number) + 1;
     }
   }
@@ -137,23 +137,23 @@ function chooseBounds(
 /** The worst deviation if every domain split its partitions by floors, the rest going to the smallest first. */
 function plainWorst(input: QuotaInput): number {
   const { tree, targets, partitions } = input;
-  const given = new Int32Array(tree.spots);
-  given[0] = input.slots;
+  const shares = new Int32Array(tree.spots);
+  shares[0] = input.slots;
   let worst = 0;
-  for (let spot = 0; spot < tree.spots; spot++) {
-    const children = weightedChildren(tree, spot);
-    let rest = given[spot] as number;
+  for (let domain = 0; domain < tree.spots; domain++) {
+    const children = weightedChildren(tree, domain);
+    let rest = shares[domain] as number;
     for (const child of children) {
-      given[child] = Math.min(rest, Math.floor((targets[child] as number) * partitions + epsilon));
-      rest -= given[child] as number;
+      shares[child] = Math.min(rest, Math.floor((targets[child] as number) * partitions + epsilon));
+      rest -= shares[child] as number;
     }
     children.sort((a, b) => (targets[a] as number) - (targets[b] as number));
     for (let index = 0; rest > 0; index++, rest--) {
       const child = children[index % children.length] as number;
-      given[child] = (given[child] as number) + 1;
+      shares[child] = (shares[child] as number) + 1;
     }
-    if (tree.deviceAt[spot] === -1 || tree.weighted[spot] === 0) continue;
-    worst = Math.max(worst, Math.abs((given[spot] as number) / fairShare(input, spot) - 1));
+    if (tree.deviceAt[domain] === -1 || tree.weighted[domain] === 0) continue;
+    worst = Math.max(worst, Math.abs((shares[domain] as number) / fairShare(input, domain) - 1));
   }
   return worst;
 }
@@ -163,14 +163,14 @@ function fairShare(input: QuotaInput, leaf: number): number {
   return ((input.tree.weight[leaf] as number) / (input.tree.weight[0] as number)) * input.slots;
 }
 
-function weigh(input: QuotaInput, spot: number, exact: number): Choice {
-  const fair = fairShare(input, spot);
+function weigh(input: QuotaInput, domain: number, exact: number): Choice {
+  const fair = fairShare(input, domain);
   const floor = Math.floor(exact + epsilon);
   return {
-    spot,
+    spot: domain,
     floorError: Math.abs(floor / fair - 1),
     ceilError: Math.abs((floor + 1) / fair - 1),
-    prefersCeil: (input.held[spot] as number) > floor,
+    prefersCeil: (input.held[domain] as number) > floor,
   };
 }
 
@@ -197,13 +197,13 @@ class Extras {
     this.tree = tree;
     this.least = new Int32Array(tree.spots);
     this.most = new Int32Array(tree.spots);
-    for (let spot = 0; spot < tree.spots; spot++) {
-      const exact = (targets[spot] as number) * partitions;
-      this.least[spot] = Math.floor(exact + epsilon) - (floors[spot] as number);
-      const down = crowdedDown && (targets[spot] as number) > (input.allowed[spot] as number);
-      this.most[spot] = down
-        ? (this.least[spot] as number)
-        : Math.ceil(exact - epsilon) - (floors[spot] as number);
+    for (let domain = 0; domain < tree.spots; domain++) {
+      const exact = (targets[domain] as number) * partitions;
+      this.least[domain] = Math.floor(exact + epsilon) - (floors[domain] as number);
+      const down = crowdedDown && (targets[domain] as number) > (input.allowed[domain] as number);
+      this.most[domain] = down
+        ? (this.least[domain] as number)
+        : Math.ceil(exact - epsilon) - (floors[domain] as number);
     }
     this.least[0] = input.slots - (floors[0] as number);
     this.most[0] = this.least[0];
@@ -214,10 +214,14 @@ class Extras {
     const { tree } = this;
     const taken = new Int32Array(tree.spots);
     const owedBelow = new Int32Array(tree.spots);
-    for (let spot = tree.spots - 1; spot > 0; spot--) {
-      const parent = tree.parent[spot] as number;
-      const owed = this.owed(spot, taken[spot] as number, owedBelow[spot] as number);
-      owedBelow[parent] = (owedBelow[parent] as number) + owed;
+    for (let domain = tree.spots - 1; domain > 0; domain--) {
+      const parent = tree.parent[domain] as number;
+      const remaining = this.remaining(
+        domain,
+        taken[domain] as number,
+        owedBelow[domain] as number,
+      );
+      owedBelow[parent] = (owedBelow[parent] as number) + remaining;
     }
     const chosen = new Set<number>();
     for (const { spot } of order) {
@@ -225,21 +229,21 @@ class Extras {
       chosen.add(spot);
       this.record(spot, taken, owedBelow);
     }
-    const kept = this.least.every((least, spot) => (taken[spot] as number) >= least);
-    return kept ? chosen : undefined;
+    const isComplete = this.least.every((least, domain) => (taken[domain] as number) >= least);
+    return isComplete ? chosen : undefined;
   }
 
   /** Roundings up that a spot must still get, when `below` of them are owed to its children. */
-  private owed(spot: number, taken: number, below: number): number {
-    return Math.max(0, below, (this.least[spot] as number) - taken);
+  private remaining(domain: number, taken: number, below: number): number {
+    return Math.max(0, below, (this.least[domain] as number) - taken);
   }
 
   private fits(leaf: number, taken: Int32Array, owedBelow: Int32Array): boolean {
     let change = 0;
     for (let at = leaf; at >= 0; at = this.tree.parent[at] as number) {
-      const before = this.owed(at, taken[at] as number, owedBelow[at] as number);
+      const before = this.remaining(at, taken[at] as number, owedBelow[at] as number);
       const below = (owedBelow[at] as number) + change;
-      const after = this.owed(at, (taken[at] as number) + 1, below);
+      const after = this.remaining(at, (taken[at] as number) + 1, below);
       if ((taken[at] as number) + 1 + after > (this.most[at] as number)) return false;
       change = after - before;
     }
@@ -249,10 +253,10 @@ class Extras {
   private record(leaf: number, taken: Int32Array, owedBelow: Int32Array): void {
     let change = 0;
     for (let at = leaf; at >= 0; at = this.tree.parent[at] as number) {
-      const before = this.owed(at, taken[at] as number, owedBelow[at] as number);
+      const before = this.remaining(at, taken[at] as number, owedBelow[at] as number);
       taken[at] = (taken[at] as number) + 1;
       owedBelow[at] = (owedBelow[at] as number) + change;
-      change = this.owed(at, taken[at] as number, owedBelow[at] as number) - before;
+      change = this.remaining(at, taken[at] as number, owedBelow[at] as number) - before;
     }
   }
 }

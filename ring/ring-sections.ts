@@ -11,8 +11,8 @@ const digests = ['md5', 'sha1', 'sha256', 'sha512'];
 
 /** Returns what gives a section's bytes by its name. */
 export function readSections(raw: Buffer): (name: string) => Buffer {
-  const place = lengthAt(raw, raw.length - 2 * lengthBytes);
-  const index = asRecord(parseJson(dataAt(raw, place)), 'index');
+  const offset = lengthAt(raw, raw.length - 2 * lengthBytes);
+  const index = asRecord(parseJson(dataAt(raw, offset)), 'index');
   return (name) => {
     const entry = index[name];
     if (!Array.isArray(entry)) throw badRingFile(`The ring file has no section ${name}`);
@@ -27,17 +27,17 @@ export function readSections(raw: Buffer): (name: string) => Buffer {
   };
 }
 
-function dataAt(raw: Buffer, place: number): Buffer {
-  const start = place + lengthBytes;
-  const length = lengthAt(raw, place);
+function dataAt(raw: Buffer, offset: number): Buffer {
+  const start = offset + lengthBytes;
+  const length = lengthAt(raw, offset);
   if (start + length > raw.length) throw badRingFile('A section of the ring file is truncated');
   return raw.subarray(start, start + length);
 }
 
-function lengthAt(raw: Buffer, place: number): number {
-  if (!Number.isSafeInteger(place) || place < 0 || place + lengthBytes > raw.length)
+function lengthAt(raw: Buffer, offset: number): number {
+  if (!Number.isSafeInteger(offset) || offset < 0 || offset + lengthBytes > raw.length)
     throw badRingFile('The ring file has an offset beyond its end');
-  return Number(raw.readBigUInt64BE(place));
+  return Number(raw.readBigUInt64BE(offset));
 }
 
 /** Device numbers of 2, 4 or 8 bytes as those of 2 bytes, which are all that a ring has here. */
@@ -63,6 +63,8 @@ export function parseJson(bytes: Buffer): unknown {
   }
 }
 
-export function badRingFile(message: string, facts: Record<string, number> = {}): Failure {
-  return new Failure('corrupt', 'bad-ring-file', `${message}. Copy or build it again`, { facts });
+export function badRingFile(message: string, details: Record<string, number> = {}): Failure {
+  return new Failure('corrupt', 'bad-ring-file', `${message}. Copy or build it again`, {
+    facts: details,
+  });
 }

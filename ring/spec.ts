@@ -27,9 +27,9 @@ const known = ['part_power', 'replicas', 'overload', 'min_part_hours', 'seed', '
 /** Reads a parsed JSON document; unknown names are refused, since a misspelt one would be ignored silently. */
 export function parseRingSpec(document: unknown): RingSpec {
   const row = asRecord(document, 'spec');
-  const stranger = Object.keys(row).find((name) => !known.includes(name));
-  if (stranger !== undefined)
-    throw bad(`The ring spec has an unknown field: ${stranger}. Correct or remove it`);
+  const unknownField = Object.keys(row).find((name) => !known.includes(name));
+  if (unknownField !== undefined)
+    throw bad(`The ring spec has an unknown field: ${unknownField}. Correct or remove it`);
   const partPower = whole(row, 'part_power', 'spec', partPowerMax);
   const replicas = number(row, 'replicas', 'spec', replicasMax);
   if (replicas < 1) throw bad('A ring needs at least one replica', { replicas });
@@ -64,6 +64,6 @@ function parseDevices(value: unknown): readonly RingDevice[] {
   return Object.freeze(devices.toSorted((a, b) => a.id - b.id));
 }
 
-function bad(message: string, facts: Record<string, number> = {}): Failure {
-  return new Failure('invalid', 'bad-ring-spec', message, { facts });
+function bad(message: string, details: Record<string, number> = {}): Failure {
+  return new Failure('invalid', 'bad-ring-spec', message, { facts: details });
 }

@@ -30,7 +30,7 @@ export function planTargets(tree: Tree, replicas: number, overload: number): Flo
   const needed = requiredOverload(tree, byWeight, bySpread);
   if (needed <= overload) return bySpread;
   const nearer = overload / needed;
-  return byWeight.map((value, spot) => value + ((bySpread[spot] as number) - value) * nearer);
+  return byWeight.map((value, domain) => value + ((bySpread[domain] as number) - value) * nearer);
 }
 
 /** The least overload that lets the ring spread as widely as its shape allows. */
@@ -40,28 +40,28 @@ export function requiredOverload(
   bySpread: Float64Array,
 ): number {
   let needed = 0;
-  for (let spot = 0; spot < tree.spots; spot++) {
-    if (tree.deviceAt[spot] === -1 || tree.weighted[spot] === 0) continue;
-    const fair = byWeight[spot] as number;
-    needed = Math.max(needed, ((bySpread[spot] as number) - fair) / fair);
+  for (let domain = 0; domain < tree.spots; domain++) {
+    if (tree.deviceAt[domain] === -1 || tree.weighted[domain] === 0) continue;
+    const fair = byWeight[domain] as number;
+    needed = Math.max(needed, ((bySpread[domain] as number) - fair) / fair);
   }
   return needed;
 }
 
 export function weightTargets(tree: Tree, replicas: number): Float64Array {
   const leaves: number[] = [];
-  for (let spot = 0; spot < tree.spots; spot++) {
-    if (tree.deviceAt[spot] !== -1 && tree.weighted[spot] === 1) leaves.push(spot);
+  for (let domain = 0; domain < tree.spots; domain++) {
+    if (tree.deviceAt[domain] !== -1 && tree.weighted[domain] === 1) leaves.push(domain);
   }
   const shares = shareOut(
-    leaves.map((spot) => ({ weight: tree.weight[spot] as number, least: 0, most: 1 })),
+    leaves.map((domain) => ({ weight: tree.weight[domain] as number, least: 0, most: 1 })),
     replicas,
   );
   const targets = new Float64Array(tree.spots);
-  for (const [index, spot] of leaves.entries()) targets[spot] = shares[index] as number;
-  for (let spot = tree.spots - 1; spot > 0; spot--) {
-    const parent = tree.parent[spot] as number;
-    targets[parent] = (targets[parent] as number) + (targets[spot] as number);
+  for (const [index, domain] of leaves.entries()) targets[domain] = shares[index] as number;
+  for (let domain = tree.spots - 1; domain > 0; domain--) {
+    const parent = tree.parent[domain] as number;
+    targets[parent] = (targets[parent] as number) + (targets[domain] as number);
   }
   return targets;
 }
@@ -70,24 +70,24 @@ export function spreadTargets(tree: Tree, replicas: number, byWeight: Float64Arr
   const even = evenSplit(tree, replicas);
   const targets = new Float64Array(tree.spots);
   targets[0] = replicas;
-  for (let spot = 0; spot < tree.spots; spot++) {
-    const children = weightedChildren(tree, spot);
+  for (let domain = 0; domain < tree.spots; domain++) {
+    const children = weightedChildren(tree, domain);
     if (children.length === 0) continue;
     const bounds = children.map((child) => {
-      const room = tree.weighted[child] as number;
+      const capacity = tree.weighted[child] as number;
       const share = even[child] as number;
       return {
         weight: byWeight[child] as number,
-        least: Math.min(room, Math.floor(share + epsilon)),
-        most: Math.min(room, Math.ceil(share - epsilon)),
-        room,
+        least: Math.min(capacity, Math.floor(share + epsilon)),
+        most: Math.min(capacity, Math.ceil(share - epsilon)),
+        room: capacity,
       };
     });
-    const wanted = targets[spot] as number;
+    const total = targets[domain] as number;
     const most = bounds.reduce((sum, bound) => sum + bound.most, 0);
     // Too few devices to keep the ceilings: all are reached, and what is left goes where there is space.
     const crowded = bounds.map((bound) => ({ ...bound, least: bound.most, most: bound.room }));
-    const shares = shareOut(most < wanted - epsilon ? crowded : bounds, wanted);
+    const shares = shareOut(most < total - epsilon ? crowded : bounds, total);
     for (const [index, child] of children.entries()) targets[child] = shares[index] as number;
   }
   return targets;
@@ -104,20 +104,20 @@ export function evenSplit(
 ): Float64Array {
   const even = new Float64Array(tree.spots);
   even[0] = replicas;
-  for (let spot = 0; spot < tree.spots; spot++) {
-    const children = weightedChildren(tree, spot);
+  for (let domain = 0; domain < tree.spots; domain++) {
+    const children = weightedChildren(tree, domain);
     for (const child of children) {
-      const share = round((even[spot] as number) / children.length);
+      const share = round((even[domain] as number) / children.length);
       even[child] = tree.deviceAt[child] === -1 ? share : Math.min(1, share);
     }
   }
   return even;
 }
 
-export function weightedChildren(tree: Tree, spot: number): number[] {
+export function weightedChildren(tree: Tree, domain: number): number[] {
   const children: number[] = [];
-  const end = tree.firstChild[spot + 1] as number;
-  for (let child = tree.firstChild[spot] as number; child < end; child++) {
+  const end = tree.firstChild[domain + 1] as number;
+  for (let child = tree.firstChild[domain] as number; child < end; child++) {
     if ((tree.weighted[child] as number) > 0) children.push(child);
   }
   return children;

@@ -17,15 +17,15 @@ export interface TradeInput extends QuotaInput {
 }
 
 export function tradeQuotas(input: TradeInput): void {
-  const market = new Market(input);
-  const leaves = market.leaves();
+  const trader = new QuotaTrader(input);
+  const leaves = trader.leaves();
   for (const saving of [true, false]) {
-    const buyers = leaves.filter((leaf) => market.mayBuy(leaf, saving));
+    const buyers = leaves.filter((leaf) => trader.mayBuy(leaf, saving));
     for (const seller of leaves) {
-      for (let at = 0; at < buyers.length && market.maySell(seller); ) {
+      for (let at = 0; at < buyers.length && trader.maySell(seller); ) {
         const buyer = buyers[at] as number;
-        if (market.mayBuy(buyer, saving) && market.fits(seller, buyer, saving)) {
-          market.trade(seller, buyer);
+        if (trader.mayBuy(buyer, saving) && trader.fits(seller, buyer, saving)) {
+          trader.trade(seller, buyer);
         } else at++;
       }
     }
@@ -43,7 +43,7 @@ export function isTolerable(
   return Math.abs(quota / by.fair - 1) <= by.tolerated;
 }
 
-class Market {
+class QuotaTrader {
   private readonly input: TradeInput;
   private readonly tree: Tree;
   private readonly floor: Int32Array;
@@ -54,22 +54,23 @@ class Market {
     const { tree, targets, allowed, partitions, quotas } = input;
     this.input = input;
     this.tree = tree;
-    this.crowded = Uint8Array.from(targets, (target, spot) =>
-      target > (allowed[spot] as number) ? 1 : 0,
+    this.crowded = Uint8Array.from(targets, (target, domain) =>
+      target > (allowed[domain] as number) ? 1 : 0,
     );
     this.floor = quotas.map((quota) => Math.floor(quota / partitions) * partitions);
-    this.ceiling = quotas.map((quota, spot) =>
-      this.crowded[spot] === 1 ? quota : Math.ceil(quota / partitions) * partitions,
+    this.ceiling = quotas.map((quota, domain) =>
+      this.crowded[domain] === 1 ? quota : Math.ceil(quota / partitions) * partitions,
     );
   }
 
   leaves(): number[] {
     const { tree } = this;
-    const found: number[] = [];
-    for (let spot = 0; spot < tree.spots; spot++) {
-      if (tree.deviceAt[spot] !== -1 && (tree.weighted[spot] as number) > 0) found.push(spot);
+    const leaves: number[] = [];
+    for (let domain = 0; domain < tree.spots; domain++) {
+      if (tree.deviceAt[domain] !== -1 && (tree.weighted[domain] as number) > 0)
+        leaves.push(domain);
     }
-    return found;
+    return leaves;
   }
 
   /** Only a device that would otherwise receive one sells: that is the move saved or redirected. */

@@ -82,18 +82,18 @@ function fillTree(
     weight: new Float64Array(spots),
     weighted: new Int32Array(spots),
   };
-  let spot = 0;
+  let domain = 0;
   for (const [depth, level] of levels.entries()) {
     for (const branch of level) {
-      tree.parent[spot] = branch.parent;
-      tree.depth[spot] = depth;
+      tree.parent[domain] = branch.parent;
+      tree.depth[domain] = depth;
       for (const device of branch.devices) {
-        tree.weight[spot] = (tree.weight[spot] ?? 0) + device.weight;
-        if (device.weight > 0) tree.weighted[spot] = (tree.weighted[spot] ?? 0) + 1;
-        if (depth > 0) tree.pathOf[device.id * depthMax + depth - 1] = spot;
-        if (depth === depthMax) tree.deviceAt[spot] = device.id;
+        tree.weight[domain] = (tree.weight[domain] ?? 0) + device.weight;
+        if (device.weight > 0) tree.weighted[domain] = (tree.weighted[domain] ?? 0) + 1;
+        if (depth > 0) tree.pathOf[device.id * depthMax + depth - 1] = domain;
+        if (depth === depthMax) tree.deviceAt[domain] = device.id;
       }
-      spot++;
+      domain++;
     }
   }
   linkChildren(tree);
@@ -104,19 +104,20 @@ function fillTree(
 function linkChildren(tree: Tree): void {
   let next = tree.spots;
   const first = new Int32Array(tree.spots).fill(-1);
-  for (let spot = tree.spots - 1; spot > 0; spot--) first[tree.parent[spot] as number] = spot;
-  for (let spot = tree.spots - 1; spot >= 0; spot--) {
-    const own = first[spot] as number;
+  for (let domain = tree.spots - 1; domain > 0; domain--)
+    first[tree.parent[domain] as number] = domain;
+  for (let domain = tree.spots - 1; domain >= 0; domain--) {
+    const own = first[domain] as number;
     if (own >= 0) next = own;
-    tree.firstChild[spot] = next;
+    tree.firstChild[domain] = next;
   }
 }
 
 /** Adds up `leafValue` of every device over all spots above it. */
 export function sumUp(tree: Tree, values: Int32Array | Float64Array): void {
-  for (let spot = tree.spots - 1; spot > 0; spot--) {
-    const parent = tree.parent[spot] as number;
-    values[parent] = (values[parent] as number) + (values[spot] as number);
+  for (let domain = tree.spots - 1; domain > 0; domain--) {
+    const parent = tree.parent[domain] as number;
+    values[parent] = (values[parent] as number) + (values[domain] as number);
   }
 }
 

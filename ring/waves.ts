@@ -96,10 +96,10 @@ function countReplacingWaves(pending: ReadonlyMap<number, number[]>, size: numbe
   };
   let waves = 0;
   for (; counts.size > 0; waves++) {
-    let room = size;
+    let capacity = size;
     for (const [rank, count] of highestFirst(counts)) {
-      const moved = Math.min(room, count);
-      room -= moved;
+      const moved = Math.min(capacity, count);
+      capacity -= moved;
       add(rank, -moved);
       add(rank - 1 - (rank > removedRank ? removedRank : 0), moved);
     }
@@ -170,8 +170,8 @@ function shrunk(current: Ring, target: Ring, size: number): Uint16Array[] | unde
   if (start >= last.length) return undefined;
   const rows = current.rows.map((row) => Uint16Array.from(row));
   for (let partition = start; partition < last.length; partition++) {
-    const [gone] = differenceAt(current, target, partition).leaving;
-    const row = rows.find((one) => one[partition] === gone);
+    const [departed] = differenceAt(current, target, partition).leaving;
+    const row = rows.find((one) => one[partition] === departed);
     if (row !== undefined) row[partition] = last[partition] as number;
   }
   return start === 0 ? rows.slice(0, index) : [...rows.slice(0, index), last.slice(0, start)];

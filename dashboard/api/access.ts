@@ -44,22 +44,22 @@ export async function createCredential(
 ): Promise<ApplicationCredential> {
   const body = { application_credential: { name, expires_at: expiry || null } };
   const path = `${user()}/application_credentials`;
-  const made = await call<{ application_credential: ApplicationCredential }>(path, {
+  const created = await call<{ application_credential: ApplicationCredential }>(path, {
     method: 'POST',
     body,
   });
   applicationCredentials.touch();
-  return made.application_credential;
+  return created.application_credential;
 }
 
 export async function createS3Key(): Promise<S3Key> {
   const body = { tenant_id: own('project') };
-  const made = await call<{ credential: Omit<S3Key, 'id'> }>(`${user()}/credentials/OS-EC2`, {
+  const created = await call<{ credential: Omit<S3Key, 'id'> }>(`${user()}/credentials/OS-EC2`, {
     method: 'POST',
     body,
   });
   s3Keys.touch();
-  return { id: made.credential.access, ...made.credential };
+  return { id: created.credential.access, ...created.credential };
 }
 
 export const deleteCredential = (id: string, keepalive = false): Promise<void> =>

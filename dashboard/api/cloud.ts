@@ -88,7 +88,7 @@ export interface Health {
   readonly receivedAt: string;
 }
 
-type Told<T extends { readonly id: string }> = Omit<T, 'id'> & { readonly name: string };
+type ApiRecord<T extends { readonly id: string }> = Omit<T, 'id'> & { readonly name: string };
 const byName = <T extends { readonly name: string }>({ name, ...more }: T) => ({
   id: name,
   ...more,
@@ -111,7 +111,7 @@ export async function promptly<T>(path: string, limitMs: number): Promise<T> {
 /** A collection of one element. After a failure it waits longer, in case the cloud is only slow. */
 export const health: Collection<Health> = new Collection<Health>(async () => {
   const { status, without_controller } = await promptly<{
-    status: Omit<Health, 'id' | 'devices'> & { devices: readonly Told<Device>[] };
+    status: Omit<Health, 'id' | 'devices'> & { devices: readonly ApiRecord<Device>[] };
     without_controller?: true;
   }>(`${cloudPath}/status`, health.items.peek() && !health.problem.peek() ? 6_000 : 20_000);
   const sharers = (name: string) =>
@@ -172,17 +172,17 @@ export interface Plan {
   };
 }
 
-export const planOf = async (wish: RingRequest): Promise<Plan> =>
+export const planOf = async (request: RingRequest): Promise<Plan> =>
   (
     await call<{ plan: Plan }>(`${cloudPath}/ring/plan`, {
       method: 'POST',
-      body: wish,
+      body: request,
       mayBeRefused: true,
     })
   ).plan;
 
-export async function applyRingChange(wish: RingRequest): Promise<void> {
-  await call(`${cloudPath}/ring/apply`, { method: 'POST', body: wish });
+export async function applyRingChange(request: RingRequest): Promise<void> {
+  await call(`${cloudPath}/ring/apply`, { method: 'POST', body: request });
   health.touch();
 }
 
@@ -194,9 +194,9 @@ export async function steer(how: 'pause' | 'resume' | 'undo'): Promise<void> {
 
 export async function addDevice(zone: number, path: string): Promise<string> {
   const body = { zone, ...(path === '' ? {} : { path }) };
-  const made = await call<{ device: string }>(`${cloudPath}/devices`, { method: 'POST', body });
+  const created = await call<{ device: string }>(`${cloudPath}/devices`, { method: 'POST', body });
   health.touch();
-  return made.device;
+  return created.device;
 }
 
 export interface Host {
@@ -212,7 +212,7 @@ export interface Host {
 }
 
 export const hosts = new Collection<Host>(async () =>
-  (await call<{ hosts: readonly Told<Host>[] }>(`${cloudPath}/hosts`)).hosts.map(byName),
+  (await call<{ hosts: readonly ApiRecord<Host>[] }>(`${cloudPath}/hosts`)).hosts.map(byName),
 );
 
 export async function enableHost(name: string, enabled: boolean): Promise<void> {

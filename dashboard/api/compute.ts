@@ -174,8 +174,8 @@ export const deletedServers = new Collection<Server>(
 );
 
 /** Whether it is deleted for good now, or comes back. */
-export async function settleDeletedServer(id: string, isWanted: boolean): Promise<void> {
-  if (isWanted) await act(id, 'restore', null);
+export async function settleDeletedServer(id: string, shouldRestore: boolean): Promise<void> {
+  if (shouldRestore) await act(id, 'restore', null);
   else await ask('DELETE', `/servers/${id}`);
   deletedServers.touch();
 }

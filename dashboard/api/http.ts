@@ -62,10 +62,10 @@ export interface Call {
 }
 
 /** Requests in flight. */
-const asked = new Set<Promise<unknown>>();
+const inFlight = new Set<Promise<unknown>>();
 
 /** Resolves when all that was asked so far has been answered. */
-export const answered = (): Promise<unknown> => Promise.allSettled([...asked]);
+export const answered = (): Promise<unknown> => Promise.allSettled([...inFlight]);
 
 export async function call<T>(path: string, options: Call = {}): Promise<T> {
   const answer = await reach(path, options);
@@ -86,32 +86,32 @@ export interface CapturedRequest {
   readonly body: unknown;
 }
 
-let hear: ((request: CapturedRequest) => void) | undefined;
+let onCapture: ((request: CapturedRequest) => void) | undefined;
 
 /** What `work` would send first, which it does not send; undefined when it waits for something else before. */
 export function captureRequest(work: () => Promise<unknown>): CapturedRequest | undefined {
   let first: CapturedRequest | undefined;
-  hear = (request) => {
+  onCapture = (request) => {
     first ??= request;
   };
   try {
     // It fails where the answer would come.
     work().catch(() => undefined);
   } finally {
-    hear = undefined;
+    onCapture = undefined;
   }
   return first;
 }
 
 /** The answer to a request, once it is known to be no refusal. */
 export function reach(path: string, options: Call = {}): Promise<Response> {
-  if (hear !== undefined) {
+  if (onCapture !== undefined) {
     const { method = 'GET', body } = options;
-    hear({ method, path: path.replace(/^\/api/, ''), body });
+    onCapture({ method, path: path.replace(/^\/api/, ''), body });
     return Promise.reject(new Problem('', { status: 0, code: 'told' }));
   }
-  const answer = ask(path, options).finally(() => asked.delete(answer));
-  asked.add(answer);
+  const answer = ask(path, options).finally(() => inFlight.delete(answer));
+  inFlight.add(answer);
   return answer;
 }
 
@@ -141,7 +141,7 @@ async function ask(path: string, options: Call): Promise<Response> {
     },
     ...(body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) }),
   };
-  const answer = await send(path, init, isKeyed || method !== 'POST' ? againMs : []);
+  const answer = await send(path, init, isKeyed || method !== 'POST' ? retryDelaysMs : []);
   const status = Number(answer.headers.get(refusal) ?? answer.status);
   if (status < 400) return answer;
   // A password change answers 401 to a wrong current password.
@@ -156,7 +156,7 @@ const newKey = (): string =>
     .map((byte) => byte.toString(16).padStart(2, '0'))
     .join('');
 
-const againMs = [300, 1_000];
+const retryDelaysMs = [300, 1_000];
 
 /** Connections break when a machine changes its network: then it is sent again, after each of these times. */
 async function send(
@@ -174,7 +174,7 @@ async function send(
   }
 }
 
-interface Said {
+interface ErrorBody {
   readonly message?: string;
   readonly code?: unknown;
   /** These two of measures. */
@@ -188,11 +188,13 @@ export function problemOf(status: number, text: string, requestId: string | null
   try {
     const body = JSON.parse(text) as Record<string, unknown>;
     const parts = [body.faultstring, ...Object.values(body)];
-    const said = parts.find((part): part is Said => typeof part === 'object' && part !== null);
+    const detail = parts.find(
+      (part): part is ErrorBody => typeof part === 'object' && part !== null,
+    );
     const sentence = parts.find((part) => typeof part === 'string');
-    const words = said?.message ?? said?.reason ?? said?.cause ?? sentence ?? text;
-    const code = said?.code ?? said?.cause;
-    return new Problem(words, { ...more, ...(typeof code === 'string' ? { code } : {}) });
+    const message = detail?.message ?? detail?.reason ?? detail?.cause ?? sentence ?? text;
+    const code = detail?.code ?? detail?.cause;
+    return new Problem(message, { ...more, ...(typeof code === 'string' ? { code } : {}) });
   } catch {
     // Not JSON: an S3 error document, Swift's HTML, a plain sentence, or nothing.
     const markup = text.startsWith('<')

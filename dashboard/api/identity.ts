@@ -70,16 +70,16 @@ export async function removeMember({ project, user, role }: Membership): Promise
 
 export async function createProject(name: string): Promise<string> {
   const body = { project: { name } };
-  const made = await call<{ project: Project }>(`${root}/projects`, { method: 'POST', body });
+  const created = await call<{ project: Project }>(`${root}/projects`, { method: 'POST', body });
   touch();
-  return made.project.id;
+  return created.project.id;
 }
 
 export async function createUser(name: string, password: string): Promise<string> {
   const body = { user: { name, password } };
-  const made = await call<{ user: User }>(`${root}/users`, { method: 'POST', body });
+  const created = await call<{ user: User }>(`${root}/users`, { method: 'POST', body });
   touch();
-  return made.user.id;
+  return created.user.id;
 }
 
 export const updateUser = (

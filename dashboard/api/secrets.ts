@@ -15,7 +15,7 @@ export interface Secret extends Named {
   readonly users: readonly { readonly kind: string; readonly id: string }[];
 }
 
-interface Told {
+interface ApiRecord {
   readonly secret_ref: string;
   readonly name: string | null;
   readonly secret_type: string;
@@ -27,13 +27,13 @@ interface Told {
 /** Times come without a zone, and are of this one. */
 const utc = (time: string): string => `${time}Z`;
 
-const secretOf = (told: Told): Secret => ({
-  id: told.secret_ref.split('/').at(-1) ?? '',
-  name: told.name ?? '',
-  type: told.secret_type,
-  created: utc(told.created),
-  ends: told.expiration === null ? null : utc(told.expiration),
-  users: told.consumers.map(({ resource_type: kind, resource_id: id }) => ({ kind, id })),
+const secretOf = (record: ApiRecord): Secret => ({
+  id: record.secret_ref.split('/').at(-1) ?? '',
+  name: record.name ?? '',
+  type: record.secret_type,
+  created: utc(record.created),
+  ends: record.expiration === null ? null : utc(record.expiration),
+  users: record.consumers.map(({ resource_type: kind, resource_id: id }) => ({ kind, id })),
 });
 
 const ask = <T>(path: string, options: Call = {}): Promise<T> =>
@@ -47,7 +47,7 @@ export const secrets = new Collection<Secret>(async () => {
   for (let offset = 0; all.length === offset; offset += pageMax)
     all.push(
       ...(
-        await ask<{ secrets: readonly Told[] }>(
+        await ask<{ secrets: readonly ApiRecord[] }>(
           `?limit=${pageMax}&offset=${offset}&sort=created:desc`,
         )
       ).secrets.map(secretOf),
@@ -56,7 +56,7 @@ export const secrets = new Collection<Secret>(async () => {
 });
 
 export const findSecret = async (id: string): Promise<Secret> =>
-  secretOf(await ask<Told>(`/${encodeURIComponent(id)}`));
+  secretOf(await ask<ApiRecord>(`/${encodeURIComponent(id)}`));
 
 export interface SecretSpec {
   readonly name: string;

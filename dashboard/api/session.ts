@@ -46,10 +46,12 @@ const remembered = 'project';
 
 /** All windows share one session. After single sign-on, returns to the last project. */
 async function present(): Promise<Session | null> {
-  const found = await call<Session | null>('/session');
+  const session = await call<Session | null>('/session');
   const last = localStorage.getItem(remembered);
-  const isThere = found?.project?.id === last || !found?.projects.some(({ id }) => id === last);
-  return isThere ? found : call<Session>('/session', { method: 'PUT', body: { project_id: last } });
+  const isThere = session?.project?.id === last || !session?.projects.some(({ id }) => id === last);
+  return isThere
+    ? session
+    : call<Session>('/session', { method: 'PUT', body: { project_id: last } });
 }
 
 /** Why the session cannot be read: the cluster has no controller. */
@@ -81,8 +83,8 @@ addEventListener('storage', ({ key, newValue }) => {
 addEventListener('focus', () => {
   if (!isLocked.value) return;
   present()
-    .then((found) => {
-      if (found !== null && found.user.id === who.value?.user.id) enter(found);
+    .then((session) => {
+      if (session !== null && session.user.id === who.value?.user.id) enter(session);
     })
     // The page stays locked, and asks again next time.
     .catch(() => undefined);
@@ -126,8 +128,8 @@ export async function logOut(): Promise<void> {
   }
 }
 
-function enter(found: Session): void {
-  if (found.project !== null) localStorage.setItem(remembered, found.project.id);
-  who.value = found;
+function enter(session: Session): void {
+  if (session.project !== null) localStorage.setItem(remembered, session.project.id);
+  who.value = session;
   isLocked.value = false;
 }

@@ -27,7 +27,7 @@ export interface WholeStack extends Stack {
   readonly outputs: readonly Output[];
 }
 
-interface Told {
+interface ApiRecord {
   readonly id: string;
   readonly stack_name: string;
   readonly stack_status: string;
@@ -45,36 +45,36 @@ export type StackRef = Pick<Stack, 'id' | 'name'>;
 export const pathOf = ({ name, id }: StackRef): string =>
   `/stacks/${encodeURIComponent(name)}/${id}`;
 
-const stackOf = (told: Told): Stack => ({
-  id: told.id,
-  name: told.stack_name,
-  status: told.stack_status,
-  reason: told.stack_status_reason,
-  created: told.creation_time,
-  updated: told.updated_time,
+const stackOf = (record: ApiRecord): Stack => ({
+  id: record.id,
+  name: record.stack_name,
+  status: record.stack_status,
+  reason: record.stack_status_reason,
+  created: record.creation_time,
+  updated: record.updated_time,
 });
 
 export const stacks = new Collection<Stack>(async () =>
-  (await ask<{ stacks: readonly Told[] }>('/stacks')).stacks.map(stackOf),
+  (await ask<{ stacks: readonly ApiRecord[] }>('/stacks')).stacks.map(stackOf),
 );
 
-export async function findStack(place: StackRef): Promise<WholeStack> {
+export async function findStack(ref: StackRef): Promise<WholeStack> {
   const { stack } = await ask<{
-    stack: Told & Pick<WholeStack, 'description' | 'parameters'> & Partial<WholeStack>;
-  }>(pathOf(place));
+    stack: ApiRecord & Pick<WholeStack, 'description' | 'parameters'> & Partial<WholeStack>;
+  }>(pathOf(ref));
   // The API goes on showing a stack for a while after it has gone.
   if (stack.stack_status === 'DELETE_COMPLETE') throw new Problem('', { status: 404 });
   const { description, parameters, outputs = [] } = stack;
   return {
     ...stackOf(stack),
-    description: said(description),
+    description: descriptionOf(description),
     parameters,
-    outputs: outputs.map((one) => ({ ...one, description: said(one.description) })),
+    outputs: outputs.map((one) => ({ ...one, description: descriptionOf(one.description) })),
   };
 }
 
 /** What the API says where a template says nothing. */
-const said = (description: string): string =>
+const descriptionOf = (description: string): string =>
   /^No description( given)?$/.test(description) ? '' : description;
 
 export interface Resource {
@@ -91,7 +91,7 @@ export interface Resource {
   readonly within: StackRef | undefined;
 }
 
-interface ToldResource {
+interface ResourceRecord {
   readonly resource_name: string;
   readonly resource_type: string;
   readonly resource_status: string;
@@ -101,24 +101,24 @@ interface ToldResource {
   readonly links: readonly { readonly rel: string; readonly href: string }[];
 }
 
-export async function resourcesOf(place: StackRef): Promise<readonly Resource[]> {
-  const { resources } = await ask<{ resources: readonly ToldResource[] }>(
-    `${pathOf(place)}/resources`,
+export async function resourcesOf(ref: StackRef): Promise<readonly Resource[]> {
+  const { resources } = await ask<{ resources: readonly ResourceRecord[] }>(
+    `${pathOf(ref)}/resources`,
   );
-  return resources.map((told) => ({
-    id: told.resource_name,
-    type: told.resource_type,
-    physicalId: told.physical_resource_id,
-    status: told.resource_status,
-    reason: told.resource_status_reason,
+  return resources.map((record) => ({
+    id: record.resource_name,
+    type: record.resource_type,
+    physicalId: record.physical_resource_id,
+    status: record.resource_status,
+    reason: record.resource_status_reason,
     needs: resources
-      .filter((other) => other.required_by.includes(told.resource_name))
+      .filter((other) => other.required_by.includes(record.resource_name))
       .map((other) => other.resource_name),
-    within: placeIn(told.links.find(({ rel }) => rel === 'nested')?.href),
+    within: refIn(record.links.find(({ rel }) => rel === 'nested')?.href),
   }));
 }
 
-function placeIn(address: string | undefined): StackRef | undefined {
+function refIn(address: string | undefined): StackRef | undefined {
   const [name, id] = address?.split('/').slice(-2) ?? [];
   return name === undefined || id === undefined
     ? undefined
@@ -135,29 +135,29 @@ export interface StackEvent {
 
 /** The latest first. */
 export const eventsOf = async (
-  place: StackRef,
+  ref: StackRef,
   page: PageRequest<StackEvent>,
 ): Promise<readonly StackEvent[]> =>
   (
     await ask<{ events: readonly StackEvent[] }>(
-      `${pathOf(place)}/events?sort_dir=desc&${pageQuery(page)}`,
+      `${pathOf(ref)}/events?sort_dir=desc&${pageQuery(page)}`,
     )
   ).events;
 
-export const templateOf = (place: StackRef): Promise<unknown> =>
-  ask(`${pathOf(place)}/template`, { reviver: keepingNumbers });
+export const templateOf = (ref: StackRef): Promise<unknown> =>
+  ask(`${pathOf(ref)}/template`, { reviver: keepingNumbers });
 
 export const isUnderWay = ({ status }: Pick<Stack, 'status'>): boolean =>
   status.endsWith('IN_PROGRESS');
 
 export type StackAction = 'cancel_update' | 'suspend' | 'resume' | 'check';
 
-export async function actOn(place: StackRef, action: StackAction): Promise<void> {
-  await ask(`${pathOf(place)}/actions`, { method: 'POST', body: { [action]: null } });
+export async function actOn(ref: StackRef, action: StackAction): Promise<void> {
+  await ask(`${pathOf(ref)}/actions`, { method: 'POST', body: { [action]: null } });
   stacks.touch();
 }
 
-export async function deleteStack(place: StackRef): Promise<void> {
-  await ask(pathOf(place), { method: 'DELETE' });
+export async function deleteStack(ref: StackRef): Promise<void> {
+  await ask(pathOf(ref), { method: 'DELETE' });
   stacks.touch();
 }

@@ -4,10 +4,10 @@ import type { Parameters, StackInput } from './stack-input.ts';
 import { ask, pathOf, type StackRef, stacks } from './stacks.ts';
 
 /** Errors are expected while the user is typing. */
-const asked = (method: Method, body: unknown): Call => ({ method, body, mayBeRefused: true });
+const draftCall = (method: Method, body: unknown): Call => ({ method, body, mayBeRefused: true });
 
-export const parametersOf = async (wanted: StackInput): Promise<Parameters> =>
-  (await ask<{ Parameters: Parameters }>('/validate', asked('POST', wanted))).Parameters;
+export const parametersOf = async (input: StackInput): Promise<Parameters> =>
+  (await ask<{ Parameters: Parameters }>('/validate', draftCall('POST', input))).Parameters;
 
 export type Effect = 'create' | 'update' | 'replace' | 'delete';
 
@@ -38,7 +38,7 @@ export interface Change {
   readonly losses: readonly DataLoss[];
 }
 
-interface ToldChange {
+interface ChangeRecord {
   readonly resource_name: string;
   readonly resource_type: string;
   readonly reason: string | null;
@@ -58,41 +58,41 @@ const effects: readonly (readonly [Lists, Effect])[] = [
 ];
 
 /** What would happen to a stack that is there; what takes something away comes first. */
-export async function changesOf(place: StackRef, wanted: StackInput): Promise<readonly Change[]> {
-  const path = `${pathOf(place)}/preview`;
+export async function changesOf(ref: StackRef, input: StackInput): Promise<readonly Change[]> {
+  const path = `${pathOf(ref)}/preview`;
   const { resource_changes: lists } = await ask<{
-    resource_changes: Readonly<Record<Lists, readonly ToldChange[]>>;
-  }>(path, asked('PATCH', wanted));
+    resource_changes: Readonly<Record<Lists, readonly ChangeRecord[]>>;
+  }>(path, draftCall('PATCH', input));
   return effects.flatMap(([list, effect]) =>
     lists[list]
-      .filter((told) => list !== 'unchanged' || told.data_loss.length > 0)
-      .map((told) => ({
+      .filter((record) => list !== 'unchanged' || record.data_loss.length > 0)
+      .map((record) => ({
         effect,
-        resource: told.resource_name,
-        type: told.resource_type,
-        reason: told.reason,
-        properties: told.property_changes,
-        refusal: told.refusal,
-        losses: told.data_loss,
+        resource: record.resource_name,
+        type: record.resource_type,
+        reason: record.reason,
+        properties: record.property_changes,
+        refusal: record.refusal,
+        losses: record.data_loss,
       })),
   );
 }
 
-export async function changeStack(place: StackRef, wanted: StackInput): Promise<void> {
-  await ask(pathOf(place), { method: 'PATCH', body: wanted });
+export async function changeStack(ref: StackRef, input: StackInput): Promise<void> {
+  await ask(pathOf(ref), { method: 'PATCH', body: input });
   stacks.touch();
 }
 
 /** What would be made. */
-export async function previewStack(name: string, wanted: StackInput): Promise<readonly Change[]> {
-  const body = { ...wanted, stack_name: name };
+export async function previewStack(name: string, input: StackInput): Promise<readonly Change[]> {
+  const body = { ...input, stack_name: name };
   const { stack } = await ask<{
-    stack: { resources: readonly Pick<ToldChange, 'resource_name' | 'resource_type'>[] };
-  }>('/stacks/preview', asked('POST', body));
-  return stack.resources.map((told) => ({
+    stack: { resources: readonly Pick<ChangeRecord, 'resource_name' | 'resource_type'>[] };
+  }>('/stacks/preview', draftCall('POST', body));
+  return stack.resources.map((record) => ({
     effect: 'create',
-    resource: told.resource_name,
-    type: told.resource_type,
+    resource: record.resource_name,
+    type: record.resource_type,
     reason: null,
     properties: [],
     refusal: null,
@@ -100,8 +100,8 @@ export async function previewStack(name: string, wanted: StackInput): Promise<re
   }));
 }
 
-export async function createStack(name: string, wanted: StackInput): Promise<StackRef> {
-  const body = { ...wanted, stack_name: name };
+export async function createStack(name: string, input: StackInput): Promise<StackRef> {
+  const body = { ...input, stack_name: name };
   const { stack } = await ask<{ stack: { id: string } }>('/stacks', { method: 'POST', body });
   stacks.touch();
   return { id: stack.id, name };

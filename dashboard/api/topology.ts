@@ -71,12 +71,12 @@ export async function createNetwork({ name, cidr, dns, outer }: NetworkSpec): Pr
       cidr,
       dns_nameservers: dns.length > 0 ? dns : undefined,
     };
-    const made = await post<{ subnet: Named }>('subnets', { subnet });
+    const created = await post<{ subnet: Named }>('subnets', { subnet });
     if (outer === undefined) return;
     const external_gateway_info = { network_id: outer };
-    const asked = { router: { name: `${name}-out`, external_gateway_info } };
-    router = (await post<{ router: Named }>('routers', asked)).router;
-    const leg = { subnet_id: made.subnet.id };
+    const body = { router: { name: `${name}-out`, external_gateway_info } };
+    router = (await post<{ router: Named }>('routers', body)).router;
+    const leg = { subnet_id: created.subnet.id };
     await call(`${root}/routers/${router.id}/add_router_interface`, { method: 'PUT', body: leg });
   } catch (error) {
     if (router !== undefined) await call(`${root}/routers/${router.id}`, { method: 'DELETE' });

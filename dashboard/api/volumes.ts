@@ -80,12 +80,12 @@ export interface VolumeSpec {
 }
 
 export async function beginVolume(volume: VolumeSpec): Promise<string> {
-  const made = await ask<{ volume: Volume }>('/volumes', { method: 'POST', body: { volume } });
+  const created = await ask<{ volume: Volume }>('/volumes', { method: 'POST', body: { volume } });
   volumes.touch();
-  return made.volume.id;
+  return created.volume.id;
 }
 
-const againMs = 300;
+const pollMs = 300;
 
 /** Creates an empty volume and waits until it is available. */
 export async function createVolume(name: string, size: number): Promise<string> {
@@ -95,7 +95,7 @@ export async function createVolume(name: string, size: number): Promise<string> 
     if (volume.status === 'available') return id;
     if (volume.status === 'error')
       throw new Error(`Volume ${name} could not be created. See Activity for the cause.`);
-    await new Promise((resolve) => setTimeout(resolve, againMs));
+    await new Promise((resolve) => setTimeout(resolve, pollMs));
   }
 }
 
@@ -107,8 +107,9 @@ export async function deleteVolume(id: string, keepalive = false): Promise<void>
 }
 
 /** Whether it is deleted for good now, or comes back. */
-export async function settleDeletedVolume(id: string, isWanted: boolean): Promise<void> {
-  if (isWanted) await ask(`/volumes/${id}/action`, { method: 'POST', body: { restore: null } });
+export async function settleDeletedVolume(id: string, shouldRestore: boolean): Promise<void> {
+  if (shouldRestore)
+    await ask(`/volumes/${id}/action`, { method: 'POST', body: { restore: null } });
   else await ask(`/volumes/${id}?cascade=true`, { method: 'DELETE' });
   deletedVolumes.touch();
   volumes.touch();

@@ -20,9 +20,9 @@ interface SentProps {
 }
 
 function Request({ send }: SentProps) {
-  const told = send && captureRequest(send);
-  if (told === undefined) return null;
-  const { method, path, body } = told;
+  const captured = send && captureRequest(send);
+  if (captured === undefined) return null;
+  const { method, path, body } = captured;
   const text = body === undefined ? '' : `\n${JSON.stringify(body, undefined, 2)}`;
   return (
     <>

@@ -11,10 +11,10 @@ export interface Placed {
 
 /** Each as near to where it wants to be as the one above it lets it. */
 export function apart(
-  wishes: readonly (readonly [id: string, y: number])[],
+  preferred: readonly (readonly [id: string, y: number])[],
 ): readonly (readonly [id: string, y: number])[] {
   let free = 0;
-  return wishes
+  return preferred
     .toSorted((a, b) => a[1] - b[1])
     .map(([id, y]) => {
       const at = Math.max(free, y);
@@ -37,8 +37,8 @@ export const drawingWith = (betweenPx: number) => {
       const middle = (x1 + x2) / 2;
       return `M${x1} ${y1}C${middle} ${y1} ${middle} ${y2} ${x2} ${y2}`;
     },
-    sizeOf: (places: ReadonlyMap<string, Placed>) => {
-      const all = [...places.values()];
+    sizeOf: (positions: ReadonlyMap<string, Placed>) => {
+      const all = [...positions.values()];
       const columns = Math.max(0, ...all.map(({ column }) => column));
       const height = Math.max(0, ...all.map(({ y }) => y)) + step;
       return { width: leftOf(columns) + columnPx, height };

@@ -11,15 +11,15 @@ import { type Collection, type Named, useCollection } from '../live/collection.t
 import { Name } from './name.tsx';
 import { KnownState } from './state.tsx';
 
-interface Place {
+interface ResourcePage {
   readonly all: Collection<Named>;
-  readonly page: (thing: Named) => string;
+  readonly page: (resource: Named) => string;
 }
 
 const named = ({ name }: Named) => new URLSearchParams({ name });
 
 /** By the operation's resource type. */
-const places: Readonly<Record<string, Place>> = {
+const positions: Readonly<Record<string, ResourcePage>> = {
   server: { all: servers, page: ({ id }) => `/servers/${id}` },
   volume: { all: volumes, page: ({ id }) => `/volumes/${id}` },
   snapshot: { all: snapshots, page: (one) => `/volumes?${named(one)}` },
@@ -29,17 +29,17 @@ const places: Readonly<Record<string, Place>> = {
 };
 
 export function OperationName({ of }: { readonly of: Operation }) {
-  const place = places[of.resource_type ?? ''];
+  const page = positions[of.resource_type ?? ''];
   return (
     <>
       {w.workflows[of.workflow] ?? of.workflow}{' '}
-      {place !== undefined && <NameIn {...place} id={of.resource_id} />}
+      {page !== undefined && <NameIn {...page} id={of.resource_id} />}
     </>
   );
 }
 
 /** A deleted resource is known only by its ID. */
-function NameIn({ all, page, id }: Place & { readonly id: string | null }) {
+function NameIn({ all, page, id }: ResourcePage & { readonly id: string | null }) {
   const found = useCollection(all)?.find((one) => one.id === id);
   return found === undefined || found.name === '' ? (
     <small class="mono" title={id ?? ''}>

@@ -126,10 +126,10 @@ export function Table<T extends TableRow>(props: TableProps<T>) {
   const { rows, source, empty, actions, bulk, hasFilter, toolbar, isPinned, paging } = props;
   const columns = props.columns.filter((column) => column !== false);
   const order = useSignal<Order | undefined>(undefined);
-  const wantedPage = useSignal(0);
+  const requestedPage = useSignal(0);
   const selection = useSignal<ReadonlySet<string>>(new Set());
   useLayoutEffect(() => {
-    wantedPage.value = 0;
+    requestedPage.value = 0;
   }, [paging?.listing, hasFilter && queryParam('name')]);
   const isComplete = !paging?.next && !paging?.previous;
 
@@ -140,7 +140,7 @@ export function Table<T extends TableRow>(props: TableProps<T>) {
   if (sort && isComplete)
     all.sort((a, b) => compare(sort(a), sort(b)) * (order.value?.isDescending ? -1 : 1));
   if (isPinned) all.sort((a, b) => Number(isPinned(b)) - Number(isPinned(a)));
-  const page = Math.max(0, Math.min(wantedPage.value, Math.ceil(all.length / pageSize) - 1));
+  const page = Math.max(0, Math.min(requestedPage.value, Math.ceil(all.length / pageSize) - 1));
   const shown = all.slice(page * pageSize, (page + 1) * pageSize);
   // Bulk actions never reach a row that is out of sight.
   const selected = shown.filter(({ id }) => selection.value.has(id));
@@ -148,7 +148,7 @@ export function Table<T extends TableRow>(props: TableProps<T>) {
   const sortBy = ({ title, sortKey }: Column<T>) => {
     const isDescending = order.value?.key === title && !order.value.isDescending;
     order.value = { key: title, isDescending };
-    wantedPage.value = 0;
+    requestedPage.value = 0;
     if (sortKey !== undefined) paging?.sort({ key: sortKey, isDescending });
   };
   const isFiltered = props.isFiltered || (hasFilter && queryParam('name') !== '');
@@ -255,7 +255,7 @@ export function Table<T extends TableRow>(props: TableProps<T>) {
             page={page}
             count={all.length}
             paging={paging}
-            turn={(next) => (wantedPage.value = next)}
+            turn={(next) => (requestedPage.value = next)}
           />
         )}
       </div>

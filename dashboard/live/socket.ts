@@ -9,7 +9,7 @@ export const isLive = signal(true);
 
 const againMs = 1_000;
 const againMsMax = 15_000;
-const isWanted = computed(() => who.value != null && !isLocked.value);
+const shouldConnect = computed(() => who.value != null && !isLocked.value);
 
 /** Stays connected while the user is logged in. */
 export function listen(): void {
@@ -37,6 +37,6 @@ export function listen(): void {
     const former = socket;
     socket = undefined;
     former?.close();
-    if (isWanted.value) open();
+    if (shouldConnect.value) open();
   });
 }

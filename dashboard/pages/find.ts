@@ -22,15 +22,15 @@ const textMax = 255;
 const named = ({ id, name }: Found) => new URLSearchParams({ name: name || id });
 
 /** The page of each resource type. */
-const places: Readonly<Record<Kind, (thing: Found) => string>> = {
+const paths: Readonly<Record<Kind, (resource: Found) => string>> = {
   servers: ({ id }) => `/servers/${id}`,
   volumes: ({ id }) => `/volumes/${id}`,
   networks: ({ id }) => `/networks/${id}`,
   containers: ({ name }) => `/buckets/${encodeURIComponent(name)}`,
   stacks: pathOf,
   secrets: ({ id }) => `/secrets/${id}`,
-  images: (thing) => `/images?${named(thing)}`,
-  projects: (thing) => `/projects?${named(thing)}`,
+  images: (resource) => `/images?${named(resource)}`,
+  projects: (resource) => `/projects?${named(resource)}`,
   users: (user) => `/users?${named(user)}`,
 };
 
@@ -38,14 +38,16 @@ const places: Readonly<Record<Kind, (thing: Found) => string>> = {
 const ownOnly: readonly string[] = ['volumes', 'containers', 'stacks'];
 
 const entriesOf = (results: Results): readonly Entry[] =>
-  (Object.keys(places) as Kind[]).flatMap((kind) =>
+  (Object.keys(paths) as Kind[]).flatMap((kind) =>
     (results[kind] ?? [])
-      .filter((thing) => !ownOnly.includes(kind) || thing.project_id === who.value?.project?.id)
-      .map((thing) => ({
-        id: `${kind} ${thing.id}`,
-        name: thing.name || thing.id,
+      .filter(
+        (resource) => !ownOnly.includes(kind) || resource.project_id === who.value?.project?.id,
+      )
+      .map((resource) => ({
+        id: `${kind} ${resource.id}`,
+        name: resource.name || resource.id,
         kind: w.palette.kinds[kind],
-        href: places[kind](thing),
+        href: paths[kind](resource),
       })),
   );
 

@@ -87,8 +87,8 @@ export function rulesOf(caller: Caller): AccessRules {
   return caller.rules ?? defaultRules;
 }
 
-export function hasRole(identity: Identity | undefined, wanted: ReadonlySet<string>): boolean {
-  return identity?.roles.some((role) => wanted.has(role.toLowerCase())) ?? false;
+export function hasRole(identity: Identity | undefined, roles: ReadonlySet<string>): boolean {
+  return identity?.roles.some((role) => roles.has(role.toLowerCase())) ?? false;
 }
 
 /** An administrator of the whole cloud. */

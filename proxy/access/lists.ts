@@ -25,8 +25,8 @@ export interface Asked {
 
 const reads: ReadonlySet<Need> = new Set(['object', 'listing', 'look']);
 
-export function mayByLists(caller: Caller, asked: Asked): boolean {
-  const { account, container, need } = asked;
+export function mayByLists(caller: Caller, request: Asked): boolean {
+  const { account, container, need } = request;
   const { grant } = caller;
   if (grant !== undefined)
     return (
@@ -37,7 +37,7 @@ export function mayByLists(caller: Caller, asked: Asked): boolean {
     isOwner(caller, account) ||
     (reads.has(need) && isReader(caller, account)) ||
     hasAccountRight(caller, account, need) ||
-    (container !== undefined && isGranted(caller, container, asked))
+    (container !== undefined && isGranted(caller, container, request))
   );
 }
 

@@ -52,15 +52,15 @@ export class ChunkedDecoder {
   }
 
   private readLine(input: Buffer, at: number): number {
-    const found = input.indexOf(newline, at);
-    const end = found < 0 ? input.length : found + 1;
+    const lineEnd = input.indexOf(newline, at);
+    const end = lineEnd < 0 ? input.length : lineEnd + 1;
     if (this.trailerBytes + this.line.length + end - at > lineBytesMax) {
       this.state = 'malformed';
       return end;
     }
     const line = this.line + input.toString('latin1', at, end);
-    this.line = found < 0 ? line : '';
-    if (found >= 0)
+    this.line = lineEnd < 0 ? line : '';
+    if (lineEnd >= 0)
       this.state = line.endsWith('\r\n') ? this.after(line.slice(0, -2)) : 'malformed';
     return end;
   }

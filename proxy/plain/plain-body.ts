@@ -21,8 +21,8 @@ export class PlainBody extends WireBody {
   private readonly chunked: ChunkedDecoder | undefined;
   private unreadBytes: number;
   private isAbandoned = false;
-  private heard: (() => void) | undefined;
-  private over: (() => void) | undefined;
+  private onData: (() => void) | undefined;
+  private onEnd: (() => void) | undefined;
 
   constructor({ socket, head, clock, idleMs }: PlainBodyParts) {
     super(head.length, clock, idleMs);
@@ -56,11 +56,11 @@ export class PlainBody extends WireBody {
   /** Takes what belongs to it; returns how many bytes that were. `bytes` are valid only during the call. */
   arrived(bytes: Buffer): number {
     if (this.ended) return 0;
-    this.heard?.();
+    this.onData?.();
     const used = this.chunked?.push(bytes, (data) => this.keep(data)) ?? this.keepOwn(bytes);
     if (this.chunked?.isDone ?? this.unreadBytes === 0) {
       this.end();
-      this.over?.();
+      this.onEnd?.();
     }
     return used;
   }
@@ -68,7 +68,7 @@ export class PlainBody extends WireBody {
   /** Nothing more will arrive. */
   closed(): void {
     this.gone();
-    this.over?.();
+    this.onEnd?.();
   }
 
   abandon(): void {
@@ -77,10 +77,10 @@ export class PlainBody extends WireBody {
     this.socket.resume();
   }
 
-  listen(heard: () => void, over: () => void): void {
-    this.heard = heard;
-    this.over = over;
-    if (this.ended || this.socket.destroyed) over();
+  listen(onData: () => void, onEnd: () => void): void {
+    this.onData = onData;
+    this.onEnd = onEnd;
+    if (this.ended || this.socket.destroyed) onEnd();
   }
 
   override close(): void {

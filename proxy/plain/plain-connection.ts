@@ -40,7 +40,7 @@ export interface PlainParts {
   readonly clock: Clock;
   readonly settings: ProxySettings;
   /** Never fails. */
-  readonly answer: (asked: Asked, way: Way) => Promise<void>;
+  readonly answer: (incoming: Asked, channel: Way) => Promise<void>;
   /** Node's server: bytes that were read are in the socket again. `isBehind`: they came before the last request was answered. */
   readonly handOver: (socket: Socket, isBehind: boolean) => void;
   /** Says no to what ended too early, or did not begin in time. */
@@ -60,7 +60,7 @@ export class PlainConnection implements Way {
   private head: PlainHead | undefined;
   private body: PlainBody | undefined;
   private isAnswering = false;
-  private isKept = false;
+  private isKeptAlive = false;
   private isLast = false;
   /** The next request arrived before the last one was answered. */
   private isBehind = false;
@@ -69,7 +69,7 @@ export class PlainConnection implements Way {
     this.parts = parts;
     this.socket = socket;
     this.secure = 'encrypted' in socket;
-    for (const [event, hear] of this.listeners) socket.on(event, hear);
+    for (const [event, listener] of this.listeners) socket.on(event, listener);
     this.stopReading = readInto(socket, {
       received: (bytes) => this.arrived(bytes),
       target: () => {
@@ -98,8 +98,8 @@ export class PlainConnection implements Way {
     this.isLast = isLast;
     const { clock, settings } = this.parts;
     const { method, headers } = head;
-    const isTold = headers.connection !== undefined;
-    const connection = connectionLines(isTold, isLast, settings.keepAliveMs);
+    const hasConnectionHeader = headers.connection !== undefined;
+    const connection = connectionLines(hasConnectionHeader, isLast, settings.keepAliveMs);
     const frame = { method, connection, date: dateOf(clock) };
     if (!body.isDone || body.isAwaited) return this.sendByNode(reply, head, body);
     const { body: content } = reply;
@@ -167,8 +167,8 @@ export class PlainConnection implements Way {
     if (rest.length > head.bytes)
       this.goPast(rest, head.bytes + body.arrived(rest.subarray(head.bytes)));
     const { secure } = this;
-    const asked = { method, url, headers, rawHeaders, body, peer: socket, secure };
-    const start = () => void parts.answer(asked, this).then(this.answered);
+    const incoming = { method, url, headers, rawHeaders, body, peer: socket, secure };
+    const start = () => void parts.answer(incoming, this).then(this.answered);
     // A long body needs its reader before more of it is read.
     if ((head.length ?? Number.POSITIVE_INFINITY) > heldBytesMax) start();
     else startTogether(start);
@@ -189,14 +189,15 @@ export class PlainConnection implements Way {
   };
 
   private readonly goOn = (): void => {
-    if (!this.isKept) this.socket.setTimeout(this.parts.settings.keepAliveMs + keepAliveSpareMs);
-    this.isKept = true;
+    if (!this.isKeptAlive)
+      this.socket.setTimeout(this.parts.settings.keepAliveMs + keepAliveSpareMs);
+    this.isKeptAlive = true;
     if (this.socket.isPaused()) this.socket.resume();
   };
 
   private leave(bytes: Buffer): void {
     const { socket } = this;
-    for (const [event, hear] of this.listeners) socket.off(event, hear);
+    for (const [event, listener] of this.listeners) socket.off(event, listener);
     this.stopReading();
     socket.setTimeout(0);
     socket.pause();
@@ -224,11 +225,13 @@ export class PlainConnection implements Way {
     const drained = () => response.emit('drain');
     response.assignSocket(socket);
     socket.on('drain', drained);
-    const gone = new Promise((resolve) => response.once('finish', resolve).once('close', resolve));
+    const finished = new Promise((resolve) =>
+      response.once('finish', resolve).once('close', resolve),
+    );
     try {
       const { method } = head;
       await sendReply({ method, connection, response, body, clock, idleMs, keepAliveMs }, reply);
-      await gone;
+      await finished;
     } finally {
       socket.off('drain', drained);
       if (response.socket === socket) response.detachSocket(socket);
@@ -269,10 +272,14 @@ function faultOf(code: string): NodeJS.ErrnoException {
 }
 
 /** A connection stays unless somebody says otherwise; who spoke of it is told that it does, and all for how long. */
-function connectionLines(isTold: boolean, isLast: boolean, keepAliveMs: number): string {
+function connectionLines(
+  hasConnectionHeader: boolean,
+  isLast: boolean,
+  keepAliveMs: number,
+): string {
   if (isLast) return 'Connection: close\r\n';
-  const told = isTold ? 'Connection: keep-alive\r\n' : '';
-  return `${told}Keep-Alive: ${keepAliveOf(keepAliveMs)}\r\n`;
+  const connectionHeader = hasConnectionHeader ? 'Connection: keep-alive\r\n' : '';
+  return `${connectionHeader}Keep-Alive: ${keepAliveOf(keepAliveMs)}\r\n`;
 }
 
 function keepAliveOf(keepAliveMs: number): string {

@@ -155,7 +155,7 @@ function plain(text: string | undefined): string {
 }
 
 /** `REST.GET.OBJECT`, `REST.PUT.VERSIONING`: what S3's own logs call operations. */
-function operationWord({ request, operation }: AccessLine): string {
+function operationLabel({ request, operation }: AccessLine): string {
   const { head, query, key } = request;
   if (operation === 'DeleteObjects') return 'REST.POST.MULTI_OBJECT_DELETE';
   if (operation === 'CopyObject') return 'REST.COPY.OBJECT';
@@ -181,7 +181,7 @@ function renderLine(line: AccessLine, nowUs: number): string {
     request.clientIp || '-',
     requester,
     request.requestId,
-    operationWord(line),
+    operationLabel(line),
     request.key === '' ? '-' : encodeURIComponent(request.key).replaceAll('%2F', '/'),
     quoted(`${method} ${withoutProofs(url)} HTTP/1.1`),
     status,

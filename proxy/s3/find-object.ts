@@ -38,53 +38,53 @@ export interface FoundObject<T> {
 
 /** The object with its bytes. */
 export async function openObject(
-  wanted: Wanted,
+  lookup: Wanted,
   request: S3Request,
   services: S3Services,
 ): Promise<FoundObject<StoredObject>> {
-  const container = await bucketOf(wanted, request, services);
-  const action = actionOf(wanted);
+  const container = await bucketOf(lookup, request, services);
+  const action = actionOf(lookup);
   let object: StoredObject;
   try {
-    const ref = { container, name: wanted.key };
-    object = await services.objects.objects.get(ref, choiceOf(wanted));
+    const ref = { container, name: lookup.key };
+    object = await services.objects.objects.get(ref, choiceOf(lookup));
   } catch (error) {
-    throw seenBy(error, { request, container, wanted });
+    throw seenBy(error, { request, container, wanted: lookup });
   }
-  checkMayDo(request, container, action, { key: wanted.key, info: object.info });
+  checkMayDo(request, container, action, { key: lookup.key, info: object.info });
   if (!isManifest(object.info)) return { container, object };
   return { container, object: await assembled(object, container, { request, services }) };
 }
 
 /** What it is, without its bytes. */
 export async function describeObject(
-  wanted: Wanted,
+  lookup: Wanted,
   request: S3Request,
   services: S3Services,
 ): Promise<FoundObject<ObjectInfo>> {
-  const found = await find(wanted, request, services, async (info) => {
+  const found = await find(lookup, request, services, async (info) => {
     // Who has not the key is not told what it would open.
-    await services.objects.encryption.keyOf(info.system, wanted.customerKey);
+    await services.objects.encryption.keyOf(info.system, lookup.customerKey);
   });
   if (!isManifest(found.object)) return found;
-  const whole = await openObject(wanted, request, services);
+  const whole = await openObject(lookup, request, services);
   return { container: found.container, object: whole.object.info };
 }
 
 /** The same without putting large objects together: for their tags, lists and locks. */
 export async function describeStored(
-  wanted: Wanted,
+  lookup: Wanted,
   request: S3Request,
   services: S3Services,
 ): Promise<FoundObject<ObjectInfo>> {
-  return await find(wanted, request, services);
+  return await find(lookup, request, services);
 }
 
 /** The object of a request that reads it. */
 export function readWanted(request: S3Request, action: Action, versionAction: Action): Wanted {
   const customerKey = customerKeyOf(request.head);
-  const wanted = wantedOf(request, action, versionAction);
-  return customerKey === undefined ? wanted : { ...wanted, customerKey };
+  const lookup = wantedOf(request, action, versionAction);
+  return customerKey === undefined ? lookup : { ...lookup, customerKey };
 }
 
 /** The object of the request itself. */
@@ -126,22 +126,22 @@ function bucketOf(
 
 /** `check` may refuse what was found before it is asked whether the caller may see it. */
 async function find(
-  wanted: Wanted,
+  lookup: Wanted,
   request: S3Request,
   services: S3Services,
   check?: (info: ObjectInfo) => Promise<void>,
 ): Promise<FoundObject<ObjectInfo>> {
-  const container = await bucketOf(wanted, request, services);
-  const action = actionOf(wanted);
-  const ref = { container, name: wanted.key };
+  const container = await bucketOf(lookup, request, services);
+  const action = actionOf(lookup);
+  const ref = { container, name: lookup.key };
   let info: ObjectInfo;
   try {
-    info = await services.objects.objects.head(ref, choiceOf(wanted));
+    info = await services.objects.objects.head(ref, choiceOf(lookup));
     await check?.(info);
   } catch (error) {
-    throw seenBy(error, { request, container, wanted });
+    throw seenBy(error, { request, container, wanted: lookup });
   }
-  checkMayDo(request, container, action, { key: wanted.key, info });
+  checkMayDo(request, container, action, { key: lookup.key, info });
   return { container, object: info };
 }
 

@@ -300,12 +300,12 @@ async function visitSite(
   serving.progress.trace.operation = 'Website';
   exchange.admit?.(undefined);
   const key = checkedKey(decodePercent(head.path.slice(1)));
-  const nobody = {
+  const anonymous = {
     caller: undefined,
     payload: { kind: 'unsigned' },
     signature: undefined,
   } as const;
-  const claims = { head, query: new Map<string, string>(), bucket: site, key, ...nobody };
+  const claims = { head, query: new Map<string, string>(), bucket: site, key, ...anonymous };
   return await serveWebsite(requestOf(exchange, serving, claims), serving.services);
 }
 

@@ -5,7 +5,7 @@ import { headerOfText, textOfHeader, trimBlanks } from '../header-text.ts';
 import { S3Failure } from './reply/s3-failure.ts';
 import type { RequestHead } from './request/request-head.ts';
 
-const keptHeaders = [
+const storedHeaders = [
   'cache-control',
   'content-disposition',
   'content-encoding',
@@ -20,15 +20,15 @@ const metadataBytesMax = 2048;
 /** The fields that a writing request gives an object. */
 export function parseFields(head: RequestHead): ObjectFields {
   const headers: Record<string, string> = {};
-  for (const name of keptHeaders) {
+  for (const name of storedHeaders) {
     const value = head.headers.get(name);
     if (value !== undefined && value !== '') headers[name] = textOfHeader(value);
   }
   const encoding = headers['content-encoding'];
   if (encoding !== undefined) {
-    const kept = withoutChunked(encoding);
-    if (kept === '') delete headers['content-encoding'];
-    else headers['content-encoding'] = kept;
+    const stored = withoutChunked(encoding);
+    if (stored === '') delete headers['content-encoding'];
+    else headers['content-encoding'] = stored;
   }
   const contentType = head.headers.get('content-type');
   return {
@@ -73,7 +73,7 @@ export function renderFields(info: ObjectInfo): Record<string, string> {
     etag: `"${info.etag}"`,
     'content-type': bytesOf(info.contentType),
   };
-  for (const name of keptHeaders) {
+  for (const name of storedHeaders) {
     const value = info.headers[name];
     if (value !== undefined) headers[name] = bytesOf(value);
   }

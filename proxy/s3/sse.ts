@@ -64,15 +64,17 @@ export async function writeKeyOf(
   container: Container,
   services: S3Services,
 ): Promise<WriteKey | undefined> {
-  const wish = requestedEncryption(request.head) ?? defaultEncryptionOf(container);
+  const encryption = requestedEncryption(request.head) ?? defaultEncryptionOf(container);
   if (
-    wish?.kind === 'SSE-C' &&
+    encryption?.kind === 'SSE-C' &&
     documentOf(encryptionDocument, container)?.blocked.includes('SSE-C')
   )
     throw new S3Failure('AccessDenied', {
       message: `The bucket ${container.name} blocks uploads with customer-provided keys (SSE-C). Use another encryption type.`,
     });
-  return wish === undefined ? undefined : await services.objects.encryption.forWrite(wish);
+  return encryption === undefined
+    ? undefined
+    : await services.objects.encryption.forWrite(encryption);
 }
 
 /** A read may carry only SSE-C headers. */

@@ -117,7 +117,7 @@ export function describeCluster(services: SwiftServices, admin: boolean): unknow
   const stages = Object.entries(offered(services)).filter(([name]) => offers.has(name));
   return {
     swift: core(services),
-    ...Object.assign({}, ...stages.map(([, said]) => said)),
+    ...Object.assign({}, ...stages.map(([, section]) => section)),
     slo: {
       max_manifest_segments: segmentsMax,
       max_manifest_size: 8 * 1024 * 1024,
@@ -155,7 +155,7 @@ export function isForAdmins(
   const methods = method === 'HEAD' ? ['HEAD', 'GET'] : [method];
   return methods.some((each) => {
     const text = `${each}\n${expires}\n/info`;
-    const wanted = createHmac('sha1', swift.infoAdminKey).update(text).digest('hex');
-    return isSameText(query.get('swiftinfo_sig') ?? '', wanted);
+    const expected = createHmac('sha1', swift.infoAdminKey).update(text).digest('hex');
+    return isSameText(query.get('swiftinfo_sig') ?? '', expected);
   });
 }

@@ -38,21 +38,21 @@ export function createHostNames(
     if (host === undefined) return await next(exchange);
     let name = host.replace(/:\d+$/, '');
     if (aliases !== undefined && isIP(name) === 0 && !isBelow(name, domains)) {
-      const found = await aliases.find(name);
-      if (typeof found !== 'string') return found;
-      name = found;
+      const alias = await aliases.find(name);
+      if (typeof alias !== 'string') return alias;
+      name = alias;
     }
     if (!remaps) return await next(exchange);
     const path = remap(name, domains, services);
     if (path === 'bad') return textReply(400, 'Bad domain in host header', plain);
     if (path === undefined) return await next(exchange);
     const reply = await next({ ...exchange, url: `${path}${exchange.url}` });
-    return asAsked(reply, path);
+    return withClientPath(reply, path);
   };
 }
 
 /** Where an answer leads on, it leads to the name that was asked for. */
-function asAsked(reply: Reply, path: string): Reply {
+function withClientPath(reply: Reply, path: string): Reply {
   const { Location: location } = reply.headers;
   if (typeof location !== 'string' || !location.includes(path)) return reply;
   return { ...reply, headers: { ...reply.headers, Location: location.replace(path, '') } };
@@ -127,18 +127,18 @@ class Aliases {
     const nowMs = this.services.clock.monotonicMs();
     const held = this.known.get(name);
     if (held !== undefined && held.untilMs > nowMs) return held.name;
-    let found: string | undefined;
+    let alias: string | undefined;
     try {
-      [found] = await this.resolve(name);
+      [alias] = await this.resolve(name);
     } catch (error) {
       // A resolver failure says nothing about the name: keep its last known alias, and cache no absence.
       if (!['ENOTFOUND', 'ENODATA', 'EBADNAME'].includes(systemCodeOf(error) ?? '')) {
         if (held?.name === undefined) return undefined;
-        found = held.name;
+        alias = held.name;
       }
     }
     if (this.known.size >= aliasesMax) this.known.clear();
-    this.known.set(name, { name: found, untilMs: nowMs + aliasLifeMs });
-    return found;
+    this.known.set(name, { name: alias, untilMs: nowMs + aliasLifeMs });
+    return alias;
   }
 }

@@ -23,7 +23,7 @@ export interface SubRequest {
 const noQuery: Query = new Map();
 
 export function subRequest(request: SwiftRequest, sub: SubRequest): SwiftRequest {
-  const body = new GivenBody(sub.body ?? Buffer.alloc(0), sub.length);
+  const body = new SubRequestBody(sub.body ?? Buffer.alloc(0), sub.length);
   const headers: Record<string, string> = { ...sub.headers };
   delete headers['content-length'];
   delete headers['transfer-encoding'];
@@ -66,7 +66,7 @@ export function granted(caller: Caller, grant: Grant): Caller {
   return { ...caller, grant };
 }
 
-class GivenBody implements ExchangeBody {
+class SubRequestBody implements ExchangeBody {
   readonly length: number | undefined;
   private readonly source: AsyncIterable<Buffer>;
   private done = false;

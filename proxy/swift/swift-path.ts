@@ -43,7 +43,7 @@ export type Query = ReadonlyMap<string, string>;
 const noQuery: Query = new Map();
 
 /** Places between names: `name` and a NUL is the first behind that name. */
-const places = new Set(['marker', 'end_marker']);
+const markers = new Set(['marker', 'end_marker']);
 
 /** The query's parameters, the first of each name; undefined when one is not UTF-8 or has a NUL. */
 export function parseQuery(query: string): Query | undefined {
@@ -55,7 +55,7 @@ export function parseQuery(query: string): Query | undefined {
     const name = decodePercent((cut < 0 ? pair : pair.slice(0, cut)).replaceAll('+', ' '));
     if (name === undefined) return undefined;
     const raw = cut < 0 ? '' : pair.slice(cut + 1).replaceAll('+', ' ');
-    const value = decodePercent(raw, places.has(name));
+    const value = decodePercent(raw, markers.has(name));
     if (value === undefined) return undefined;
     if (!parameters.has(name)) parameters.set(name, value);
   }

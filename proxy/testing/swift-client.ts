@@ -24,8 +24,8 @@ export class SwiftClient {
   readonly door: TestSwiftServer;
   private serial = 0;
 
-  constructor(door: TestSwiftServer) {
-    this.door = door;
+  constructor(server: TestSwiftServer) {
+    this.door = server;
   }
 
   static async open(

@@ -73,10 +73,10 @@ function runSwift(): Figures[] {
 
 const names = ['build', 'add a node', 'remove a device', 're-weight'];
 for (let run = 0; run < runs; run++) {
-  const here = runHere();
+  const partitionCounts = runHere();
   const swift = runSwift();
   for (const [index, name] of names.entries()) {
-    const ours = here.figures[index];
+    const ours = partitionCounts.figures[index];
     const theirs = swift[index];
     if (ours === undefined || theirs === undefined) throw new Error('a step has no figures');
     console.log(
@@ -86,5 +86,7 @@ for (let run = 0; run < runs; run++) {
         `dispersion ${ours.dispersion.toFixed(3)} / ${theirs.dispersion.toFixed(3)}`,
     );
   }
-  console.log(`run ${run} all steps, measures and file here: ${here.whole.toFixed(2)} s`);
+  console.log(
+    `run ${run} all steps, measures and file here: ${partitionCounts.whole.toFixed(2)} s`,
+  );
 }

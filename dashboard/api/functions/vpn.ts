@@ -83,10 +83,10 @@ export async function createSite({
   peerCidrs,
   peer,
 }: NewSite): Promise<void> {
-  const made: (readonly [Kind, string])[] = [];
+  const created: (readonly [Kind, string])[] = [];
   const part = async (kind: Kind, values: object): Promise<string> => {
     const { id } = await createVpn(kind, { name, description, ...values });
-    made.push([kind, id]);
+    created.push([kind, id]);
     return id;
   };
   try {
@@ -102,7 +102,7 @@ export async function createSite({
         (await part('vpnservice', { name: router.name, description: '', router_id: router.id })),
     });
   } catch (error) {
-    for (const [kind, id] of made) await deleteVpn(kind, id);
+    for (const [kind, id] of created) await deleteVpn(kind, id);
     throw error;
   }
 }

@@ -17,7 +17,7 @@ interface Threshold {
   readonly event_type?: string;
 }
 
-interface Told {
+interface ApiRecord {
   readonly alarm_id: string;
   readonly name: string;
   readonly project_id: string;
@@ -29,15 +29,15 @@ interface Told {
   readonly [rule: `${string}_rule`]: Threshold | undefined;
 }
 
-export interface Alarm extends Omit<Told, 'alarm_id'> {
+export interface Alarm extends Omit<ApiRecord, 'alarm_id'> {
   readonly id: string;
 }
 
 async function listAlarms(query: string): Promise<readonly Alarm[]> {
   if (isStorageOnly()) return [];
   try {
-    const told = await call<readonly Told[]>(path + query, { mayBeRefused: true });
-    return told.map(({ alarm_id: id, ...alarm }) => ({ id, ...alarm }));
+    const record = await call<readonly ApiRecord[]>(path + query, { mayBeRefused: true });
+    return record.map(({ alarm_id: id, ...alarm }) => ({ id, ...alarm }));
   } catch (error) {
     // A cloud may go without that service.
     if (error instanceof Problem && error.status === 404) return [];
@@ -87,7 +87,7 @@ export async function createAlarm(alarm: BusyAlarm): Promise<void> {
 
 /** An alarm is given back as a whole. */
 export async function switchAlarm({ id }: Pick<Alarm, 'id'>, enabled: boolean): Promise<void> {
-  const { alarm_id: _, ...alarm } = await call<Told>(`${path}/${id}`);
+  const { alarm_id: _, ...alarm } = await call<ApiRecord>(`${path}/${id}`);
   await call(`${path}/${id}`, { method: 'PUT', body: { ...alarm, enabled } });
   alarms.touch();
 }

@@ -18,8 +18,8 @@ export interface Budget {
 export const budgets = new Collection<Budget>(
   beyondStorage(async () => {
     try {
-      const told = await call<{ budgets: readonly Budget[] }>(path, { mayBeRefused: true });
-      return told.budgets;
+      const record = await call<{ budgets: readonly Budget[] }>(path, { mayBeRefused: true });
+      return record.budgets;
     } catch (error) {
       // A cloud may go without that service.
       if (error instanceof Problem && error.status === 404) return [];

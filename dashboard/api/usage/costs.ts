@@ -33,8 +33,10 @@ export async function estimateOf(resources: readonly Priced[]): Promise<Estimate
 
 /** The latest last. */
 export const priceBooks = new Collection<PriceBook>(async () => {
-  type Told = Omit<PriceBook, 'id'> & { readonly version: number };
-  const { price_books } = await call<{ price_books: readonly Told[] }>(`${root}/v1/price_books`);
+  type ApiRecord = Omit<PriceBook, 'id'> & { readonly version: number };
+  const { price_books } = await call<{ price_books: readonly ApiRecord[] }>(
+    `${root}/v1/price_books`,
+  );
   return price_books.map(({ version, ...book }) => ({ id: String(version), ...book }));
 });
 

@@ -42,15 +42,15 @@ interface StackInput {
 /** How measures are refused when none of the resources has such ones. */
 const noMetrics = 'Metrics not found';
 
-async function measured(id: string, span: SpanName, wanted: StackInput): Promise<Measured> {
+async function measured(id: string, span: SpanName, input: StackInput): Promise<Measured> {
   const [seconds, step] = spans[span];
   const start = Math.floor(Date.now() / 1_000) - seconds;
   const query = new URLSearchParams({ start: String(start), granularity: String(step) });
-  const references = wanted.metrics.map((name) => `(${name} ${wanted.method})`).join(' ');
+  const references = input.metrics.map((name) => `(${name} ${input.method})`).join(' ');
   const body = {
     operations: `(metric ${references})`,
-    resource_type: wanted.type,
-    search: { '=': { [wanted.by]: id } },
+    resource_type: input.type,
+    search: { '=': { [input.by]: id } },
   };
   const options = { method: 'POST', body, mayBeRefused: true } as const;
   try {
@@ -64,9 +64,13 @@ async function measured(id: string, span: SpanName, wanted: StackInput): Promise
 }
 
 /** Of all resources together: a server may have several disks and ports. */
-function sumOf(found: Measured, metric: string, scale: (step: number) => number): readonly Point[] {
+function sumOf(
+  measures: Measured,
+  metric: string,
+  scale: (step: number) => number,
+): readonly Point[] {
   const sums = new Map<number, number>();
-  for (const metrics of Object.values(found))
+  for (const metrics of Object.values(measures))
     for (const rows of Object.values(metrics[metric] ?? {}))
       for (const [time, step, value] of rows) {
         const atMs = Date.parse(time);

@@ -48,12 +48,12 @@ export function Diagram() {
     nets.filter((net) => !net['router:external']).map((net) => named('network', net)),
     machines.map((server) => named('server', server)),
   ];
-  const things = all.flatMap((kind) => kind.slice(0, drawnMax));
+  const items = all.flatMap((kind) => kind.slice(0, drawnMax));
   const byType = applianceSources.map((source) => usePolled(source) ?? []);
   const appliances = byType.flatMap((type) => type.slice(0, drawnMax));
-  const places = layoutOf({ things, appliances, wires: present });
-  const { width, height } = sizeOf(places);
-  const from = things.find(({ id }) => id === chosen.value);
+  const positions = layoutOf({ things: items, appliances, wires: present });
+  const { width, height } = sizeOf(positions);
+  const from = items.find(({ id }) => id === chosen.value);
   const turn = (one: Item | undefined, other: Item): void => {
     const wire = one === undefined ? undefined : connectionBetween(one, other);
     if (wire === undefined) chosen.value = one?.id === other.id ? undefined : other.id;
@@ -93,38 +93,38 @@ export function Diagram() {
               <path
                 key={keyOf(wire)}
                 class={classOf(planned.get(keyOf(wire)))}
-                d={curve(places.get(wire.of), places.get(wire.network))}
+                d={curve(positions.get(wire.of), positions.get(wire.network))}
               />
             ))}
             {appliances.flatMap(({ id, attachedTo }) =>
               [...new Set(attachedTo)]
-                .filter((other) => places.get(other)?.column !== places.get(id)?.column)
+                .filter((other) => positions.get(other)?.column !== positions.get(id)?.column)
                 .map((other) => (
                   <path
                     key={id + other}
                     class="wire"
-                    d={curve(places.get(id), places.get(other))}
+                    d={curve(positions.get(id), positions.get(other))}
                   />
                 )),
             )}
           </svg>
-          {things.map((thing) => (
+          {items.map((resource) => (
             <Node
-              key={thing.id}
-              {...{ thing, from, turn }}
-              place={places.get(thing.id)}
-              isJoined={isJoined(from, thing, drawn, planned)}
+              key={resource.id}
+              {...{ thing: resource, from, turn }}
+              place={positions.get(resource.id)}
+              isJoined={isJoined(from, resource, drawn, planned)}
             />
           ))}
           {appliances.map((one) => (
-            <ApplianceNode key={one.id} of={one} place={places.get(one.id)} />
+            <ApplianceNode key={one.id} of={one} place={positions.get(one.id)} />
           ))}
         </div>
       </div>
       {[...all, ...byType].some((kind) => kind.length > drawnMax) && (
         <small>{p.networks.drawn(drawnMax)}</small>
       )}
-      <PlanOf plan={plan} things={things} />
+      <PlanOf plan={plan} things={items} />
     </Card>
   );
 }
@@ -142,11 +142,11 @@ function freeName(taken: readonly Named[]): string {
 /** Whether the two are connected once the plan is done; undefined where they cannot be. */
 function isJoined(
   from: Item | undefined,
-  thing: Item,
+  resource: Item,
   drawn: readonly Connection[],
   planned: ReadonlyMap<string, boolean>,
 ): boolean | undefined {
-  const wire = from === undefined ? undefined : connectionBetween(from, thing);
+  const wire = from === undefined ? undefined : connectionBetween(from, resource);
   if (wire === undefined) return undefined;
   const key = keyOf(wire);
   return planned.get(key) ?? drawn.some((one) => keyOf(one) === key);

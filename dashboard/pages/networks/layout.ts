@@ -18,8 +18,11 @@ export function layoutOf({ things, wires, appliances = [] }: Drawn): ReadonlyMap
     return known.length === 0 ? otherwise : known.reduce((sum, y) => sum + y, 0) / known.length;
   };
   /** Sorted by preferred height, at least one step apart. */
-  const place = (column: number, wishes: readonly (readonly [id: string, y: number])[]): void => {
-    for (const [id, y] of apart(wishes)) placed.set(id, { column: column - shift, y });
+  const place = (
+    column: number,
+    preferred: readonly (readonly [id: string, y: number])[],
+  ): void => {
+    for (const [id, y] of apart(preferred)) placed.set(id, { column: column - shift, y });
   };
   // Without routers their column is omitted.
   const shift = things.some(({ kind }) => kind === 'router') ? 0 : 1;

@@ -17,7 +17,7 @@ interface PlanProps {
 export function PlanOf({ plan, things }: PlanProps) {
   const changes = inOrder(plan.value);
   if (changes.length === 0) return null;
-  const nameOf = (id: string) => things.find((thing) => thing.id === id)?.name || id;
+  const nameOf = (id: string) => things.find((resource) => resource.id === id)?.name || id;
   const apply = async () => {
     for (const change of changes) {
       await (change.isWanted ? connect : disconnect)(change.wire);
@@ -30,8 +30,8 @@ export function PlanOf({ plan, things }: PlanProps) {
       <h3>{p.networks.plan}</h3>
       <ul class="plain">
         {changes.map(({ wire, isWanted }) => {
-          const says = isWanted ? p.networks.connect : p.networks.disconnect;
-          return <li key={keyOf(wire)}>{says(nameOf(wire.of), nameOf(wire.network))}</li>;
+          const label = isWanted ? p.networks.connect : p.networks.disconnect;
+          return <li key={keyOf(wire)}>{label(nameOf(wire.of), nameOf(wire.network))}</li>;
         })}
       </ul>
       <div class="actions">

@@ -30,26 +30,26 @@ export function ChangeStack({ stack }: { readonly stack: WholeStack }) {
   const { template, values } = draft.value;
   const isLoaded = before.value !== '';
   const { template: text, ...rest } = inputOf(draft.value);
-  const wanted = text === before.value ? rest : { template: text, ...rest };
+  const input = text === before.value ? rest : { template: text, ...rest };
   const { parameters: _, ...written } = inputOf(draft.value);
-  const asked = useAnswer(template.trim() === '' ? undefined : JSON.stringify(written), () =>
+  const validation = useAnswer(template.trim() === '' ? undefined : JSON.stringify(written), () =>
     parametersOf(inputOf(draft.value)),
   );
   const plan = useAnswer(
-    isLoaded && asked.found !== undefined ? JSON.stringify(wanted) : undefined,
-    () => changesOf(stack, wanted),
+    isLoaded && validation.found !== undefined ? JSON.stringify(input) : undefined,
+    () => changesOf(stack, input),
   );
   return (
     <FormDialog
       title={p.stacks.changeIt(stack.name)}
       kind="side broad"
       disabled={plan.isAwaited || plan.found === undefined}
-      submit={() => changeStack(stack, wanted)}
+      submit={() => changeStack(stack, input)}
     >
       <TemplateFields
         draft={draft}
-        parameters={asked.found}
-        refusal={asked.refusal}
+        parameters={validation.found}
+        refusal={validation.refusal}
         present={stack.parameters}
       />
       <Changes of={plan.found} refusal={plan.refusal} />

@@ -16,8 +16,8 @@ const shortOf = (type: string): string => type.split('::').at(-1) ?? type;
 
 export function Graph({ resources }: { readonly resources: readonly Resource[] }) {
   const chosen = useSignal<string | undefined>(undefined);
-  const places = layoutOf(resources);
-  const { width, height } = sizeOf(places);
+  const positions = layoutOf(resources);
+  const { width, height } = sizeOf(positions);
   const one = resources.find(({ id }) => id === chosen.value);
   if (resources.length === 0) return <p class="empty">{p.stacks.nothing}</p>;
   return (
@@ -31,7 +31,7 @@ export function Graph({ resources }: { readonly resources: readonly Resource[] }
                 <path
                   key={`${need} ${id}`}
                   class={chosen.value === id || chosen.value === need ? 'wire near' : 'wire'}
-                  d={curve(places.get(need), places.get(id))}
+                  d={curve(positions.get(need), positions.get(id))}
                 />
               )),
             )}
@@ -42,8 +42,8 @@ export function Graph({ resources }: { readonly resources: readonly Resource[] }
               type="button"
               class={`node ${stackKindOf(status)}`}
               style={{
-                left: `${leftOf(places.get(id)?.column ?? 0)}px`,
-                top: `${places.get(id)?.y ?? 0}px`,
+                left: `${leftOf(positions.get(id)?.column ?? 0)}px`,
+                top: `${positions.get(id)?.y ?? 0}px`,
               }}
               aria-pressed={chosen.value === id}
               title={`${type}: ${stackWordOf(status)}`}

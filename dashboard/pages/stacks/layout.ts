@@ -21,12 +21,12 @@ export function layoutOf(resources: readonly Node[]): ReadonlyMap<string, Placed
   const byColumn = Map.groupBy(resources, ({ id }) => columnOf(id));
   const placed = new Map<string, Placed>();
   for (const column of [...byColumn.keys()].toSorted((a, b) => a - b)) {
-    const wishes = (byColumn.get(column) ?? []).map(({ id, needs }, at) => {
+    const preferred = (byColumn.get(column) ?? []).map(({ id, needs }, at) => {
       const heights = needs.flatMap((name) => placed.get(name)?.y ?? []);
       const mean = heights.reduce((sum, y) => sum + y, 0) / heights.length;
       return [id, heights.length === 0 ? at * step : mean] as const;
     });
-    for (const [id, y] of apart(wishes)) placed.set(id, { column, y });
+    for (const [id, y] of apart(preferred)) placed.set(id, { column, y });
   }
   return placed;
 }

@@ -19,21 +19,22 @@ export function NewStack() {
   const draft = useSignal(noDraft);
 
   const { template, values } = draft.value;
-  const wanted = inputOf(draft.value);
-  const { parameters: _, ...written } = wanted;
-  const asked = useAnswer(template.trim() === '' ? undefined : JSON.stringify(written), () =>
-    parametersOf(wanted),
+  const input = inputOf(draft.value);
+  const { parameters: _, ...written } = input;
+  const validation = useAnswer(template.trim() === '' ? undefined : JSON.stringify(written), () =>
+    parametersOf(input),
   );
-  const isWhole = asked.found !== undefined && missingIn(asked.found, values).length === 0;
-  const plan = useAnswer(isWhole ? JSON.stringify(wanted) : undefined, () =>
-    previewStack(name.value || 'new', wanted),
+  const isWhole =
+    validation.found !== undefined && missingIn(validation.found, values).length === 0;
+  const plan = useAnswer(isWhole ? JSON.stringify(input) : undefined, () =>
+    previewStack(name.value || 'new', input),
   );
   return (
     <FormDialog
       title={w.forms.stack}
       kind="side broad"
       errors={{ name: /stack name|already exists/i }}
-      submit={async () => go(pathOf(await createStack(name.value, wanted)))}
+      submit={async () => go(pathOf(await createStack(name.value, input)))}
     >
       <Field
         label={w.name}
@@ -43,7 +44,7 @@ export function NewStack() {
         focus
         required
       />
-      <TemplateFields draft={draft} parameters={asked.found} refusal={asked.refusal} />
+      <TemplateFields draft={draft} parameters={validation.found} refusal={validation.refusal} />
       <Changes of={plan.found} refusal={plan.refusal} />
       <Commands
         lines={[
@@ -55,7 +56,7 @@ export function NewStack() {
             ...['--wait', ...operands(name.value || 'NAME')],
           ],
         ]}
-        send={() => createStack(name.value, wanted)}
+        send={() => createStack(name.value, input)}
       />
     </FormDialog>
   );

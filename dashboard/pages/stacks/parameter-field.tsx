@@ -42,8 +42,8 @@ export function ParameterField({ name, of, given, present, set }: ParameterProps
   const { Type, Label, Description, ConstraintDescription, NoEcho, AllowedValues } = of;
   const hint = [Description, ConstraintDescription].filter(Boolean).join(' ');
   const isSecret = NoEcho === 'true';
-  const said = present ?? (of.Default === undefined ? '' : textFor(of.Default));
-  const usual = Type === 'Boolean' ? said.toLowerCase() : said;
+  const initial = present ?? (of.Default === undefined ? '' : textFor(of.Default));
+  const usual = Type === 'Boolean' ? initial.toLowerCase() : initial;
   const props = {
     label: Label || name,
     value: given ?? (isSecret ? '' : usual),

@@ -38,7 +38,7 @@ export function Resources({ spans, period }: SpansProps) {
         columns={[
           textColumn(w.name, (row) => row.name),
           textColumn(w.type, (row) => p.usage.kinds[row.last.kind]),
-          textColumn(w.size, (row) => factsOf(row.last)),
+          textColumn(w.size, (row) => detailsOf(row.last)),
           timeColumn(p.usage.from, (row) => row.from),
           timeColumn(p.usage.to, (row) => row.last.to),
           numberColumn(p.usage.hours, (row) => row.hours, amount),
@@ -48,7 +48,7 @@ export function Resources({ spans, period }: SpansProps) {
   );
 }
 
-function factsOf({ facts }: Span): string {
+function detailsOf({ facts }: Span): string {
   const { flavor, size_gib: size, type } = facts;
   if (flavor !== undefined) return String(flavor);
   return size === undefined ? '' : [`${size} GiB`, type].filter(Boolean).join(' · ');

@@ -282,13 +282,13 @@ function aclAllows(
  * something does not let that project's readers write. Such callers are signed, and nobody in particular.
  */
 function granteeId(caller: Caller, container: Container, permission: AclPermission): string {
-  const nobody = '';
-  if (caller.account === container.account) return nobody;
+  const noProject = '';
+  if (caller.account === container.account) return noProject;
   const who = { identity: caller.identity, referer: undefined };
   if (isOwner(who, caller.account) || caller.identity.policies !== undefined)
     return ownerId(caller.account);
   const reads = permission === 'READ' || permission === 'READ_ACP';
-  return reads && caller.identity.roles.includes('reader') ? ownerId(caller.account) : nobody;
+  return reads && caller.identity.roles.includes('reader') ? ownerId(caller.account) : noProject;
 }
 
 /** For objects that were read already, where their tags or lists may decide. */

@@ -66,8 +66,8 @@ async function grantHeaders(request: S3Request, services: S3Services): Promise<r
   for (const [header, permission] of grantingHeaders) {
     const value = request.head.headers.get(header);
     if (value === undefined) continue;
-    for (const word of value.split(',')) {
-      const match = /^\s*(id|uri|emailAddress)\s*=\s*"?([^"]*)"?\s*$/i.exec(word);
+    for (const grantee of value.split(',')) {
+      const match = /^\s*(id|uri|emailAddress)\s*=\s*"?([^"]*)"?\s*$/i.exec(grantee);
       if (match === null || grants.length >= grantsMax)
         throw invalidArgument(header, value, 'Argument format not recognized');
       const [, kind = '', who = ''] = match;
@@ -91,8 +91,8 @@ async function granteeOf(kind: string, who: string, services: S3Services): Promi
 }
 
 function groupOf(uri: string): GroupName {
-  const found = Object.entries(groupUris).find(([, known]) => known === uri)?.[0];
-  if (found !== undefined && isGroup(found)) return found;
+  const group = Object.entries(groupUris).find(([, known]) => known === uri)?.[0];
+  if (group !== undefined && isGroup(group)) return group;
   throw invalidArgument('Group/URI', uri, 'Invalid group uri');
 }
 

@@ -68,12 +68,12 @@ export function isGroup(name: string): name is GroupName {
 export function isGranted(
   acl: Acl,
   who: string | undefined,
-  wanted: { readonly permission: Permission; readonly ignorePublic: boolean },
+  required: { readonly permission: Permission; readonly ignorePublic: boolean },
 ): boolean {
   return acl.grants.some(({ grantee, permission }) => {
-    if (permission !== wanted.permission && permission !== 'FULL_CONTROL') return false;
+    if (permission !== required.permission && permission !== 'FULL_CONTROL') return false;
     if (grantee.id !== undefined) return grantee.id === who;
-    if (wanted.ignorePublic) return false;
+    if (required.ignorePublic) return false;
     return (
       grantee.group === 'AllUsers' || (grantee.group === 'AuthenticatedUsers' && who !== undefined)
     );

@@ -66,10 +66,10 @@ function isTlsFloor({ operator, key, values }: Condition): boolean {
 }
 
 function checkKey(key: string): void {
-  const standing = standingOfKey(key);
-  if (standing === 'unknown')
+  const support = standingOfKey(key);
+  if (support === 'unknown')
     throw malformedPolicy(`Policy has an invalid condition key: ${quoted(key)}`);
-  if (standing === 'not-implemented')
+  if (support === 'not-implemented')
     throw new S3Failure('NotImplemented', {
       message: `The condition key ${quoted(key)} is not implemented. Remove the condition, or use another key.`,
     });

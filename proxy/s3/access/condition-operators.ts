@@ -4,11 +4,11 @@ import { BlockList, isIP } from 'node:net';
 import { parseIsoTime } from '../request/iso-time.ts';
 import { Effort, matchesGlob } from './glob.ts';
 
-type Compare = (actual: string, wanted: string, effort: Effort) => boolean;
+type Compare = (actual: string, expected: string, effort: Effort) => boolean;
 
 function numbers(compare: (a: number, b: number) => boolean): Compare {
-  return (actual, wanted) => {
-    const [a, b] = [Number(actual), Number(wanted)];
+  return (actual, expected) => {
+    const [a, b] = [Number(actual), Number(expected)];
     return actual !== '' && !Number.isNaN(a) && !Number.isNaN(b) && compare(a, b);
   };
 }
@@ -19,15 +19,15 @@ function timeOf(text: string): number {
 }
 
 function times(compare: (a: number, b: number) => boolean): Compare {
-  return (actual, wanted) => {
-    const [a, b] = [timeOf(actual), timeOf(wanted)];
+  return (actual, expected) => {
+    const [a, b] = [timeOf(actual), timeOf(expected)];
     return !Number.isNaN(a) && !Number.isNaN(b) && compare(a, b);
   };
 }
 
-function inNetwork(actual: string, wanted: string): boolean {
+function inNetwork(actual: string, expected: string): boolean {
   const address = actual.replace(/^::ffff:(?=\d+\.)/, '');
-  const [network = '', bits] = wanted.split('/');
+  const [network = '', bits] = expected.split('/');
   const family = isIP(network);
   if (family === 0 || isIP(address) !== family) return false;
   const length = bits === undefined ? (family === 4 ? 32 : 128) : Number(bits);
@@ -136,12 +136,12 @@ const stepsOf = (value: string): number => 4 + (value.length >> 2);
 export function holds(
   operator: string,
   actual: readonly string[] | undefined,
-  wanted: readonly string[],
+  expected: readonly string[],
   effort = new Effort(),
 ): boolean {
   const [, set, name = '', ifExists] = form.exec(operator) ?? [];
   if (name === 'Null')
-    return wanted.some((word) => (word.toLowerCase() === 'true') === (actual === undefined));
+    return expected.some((value) => (value.toLowerCase() === 'true') === (actual === undefined));
   const known = operatorOf(name);
   if (known === undefined) return false;
   if (actual === undefined) {
@@ -150,6 +150,6 @@ export function holds(
   }
   const fits = (value: string): boolean =>
     known.negated !==
-    wanted.some((each) => effort.spend(stepsOf(value)) && known.compare(value, each, effort));
+    expected.some((each) => effort.spend(stepsOf(value)) && known.compare(value, each, effort));
   return set === 'ForAllValues' ? actual.every(fits) : actual.some(fits);
 }

@@ -34,9 +34,9 @@ export function evaluatePolicy(
   effort = new Effort(),
 ): Verdict {
   let verdict: Verdict = 'silent';
-  const asked = { ...question, action: question.action.toLowerCase(), effort };
+  const evaluation = { ...question, action: question.action.toLowerCase(), effort };
   for (const statement of statements) {
-    const isApplied = applies(statement, asked);
+    const isApplied = applies(statement, evaluation);
     if (effort.isSpent) return 'deny';
     if (!isApplied) continue;
     if (!statement.allows) return 'deny';
@@ -45,9 +45,9 @@ export function evaluatePolicy(
   return verdict;
 }
 
-type Asked = PolicyQuestion & { readonly effort: Effort };
+type Evaluation = PolicyQuestion & { readonly effort: Effort };
 
-function applies(statement: Statement, question: Asked): boolean {
+function applies(statement: Statement, question: Evaluation): boolean {
   const { action, effort } = question;
   const { actions, notActions, resources, notResources, principals, conditions } = statement;
   if (actions.some((pattern) => matchesGlob(pattern, action, effort)) === notActions) return false;
@@ -65,8 +65,8 @@ function applies(statement: Statement, question: Asked): boolean {
     if (isPrefix && key.startsWith('s3:existingobjecttag/')) return !statement.allows;
     const quote = takesPatterns(operator) ? literally : asItIs;
     const own = accountKeys.test(key) ? inOwnTerms(values, question) : values;
-    const wanted = own.map((value) => substitute(value, question, quote));
-    return holds(operator, question.context(key), wanted, effort);
+    const expected = own.map((value) => substitute(value, question, quote));
+    return holds(operator, question.context(key), expected, effort);
   });
 }
 
@@ -108,7 +108,7 @@ function isRootOf(arn: string, accountId: string): boolean {
 const asItIs = (text: string): string => text;
 
 /** `${aws:username}` and the like; `${*}` is a plain `*`. What the request brings in is never a pattern: a user may be called `*`. */
-function substitute(text: string, question: Asked, quote: (text: string) => string): string {
+function substitute(text: string, question: Evaluation, quote: (text: string) => string): string {
   if (!text.includes('${')) return text;
   return text.replace(/\$\{([^}]{1,100})\}/g, (whole, name: string) => {
     if (name === '*' || name === '?' || name === '$') return quote(name);

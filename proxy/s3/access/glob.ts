@@ -53,12 +53,12 @@ export function matchesGlob(pattern: string, text: string, effort = new Effort()
   let resume = 0;
   while (at < text.length) {
     if (--effort.steps < 0) return false;
-    const wanted = from < pattern.length ? pattern.charCodeAt(from) : -1;
-    if (wanted === star) {
+    const expected = from < pattern.length ? pattern.charCodeAt(from) : -1;
+    if (expected === star) {
       lastStar = from++;
       resume = at;
       if (from === pattern.length) return true;
-    } else if (wanted === anyOne || isSame(wanted, text.charCodeAt(at))) {
+    } else if (expected === anyOne || isSame(expected, text.charCodeAt(at))) {
       from++;
       at++;
     } else if (lastStar >= 0) {
@@ -82,7 +82,7 @@ export function overlapsPrefix(pattern: string, prefix: string, effort: Effort):
   return matchesGlob(starAt < 0 ? head : head.slice(0, starAt + 1), prefix, effort);
 }
 
-const isSame = (wanted: number, given: number): boolean =>
-  wanted === given ||
-  (wanted === literalStar && given === star) ||
-  (wanted === literalAnyOne && given === anyOne);
+const isSame = (expected: number, actual: number): boolean =>
+  expected === actual ||
+  (expected === literalStar && actual === star) ||
+  (expected === literalAnyOne && actual === anyOne);

@@ -72,8 +72,8 @@ export function parsePolicy(text: string, bounds: PolicyBounds): readonly Statem
   for (const name of Object.keys(document))
     if (!['Version', 'Id', 'Statement'].includes(name))
       throw malformedPolicy(`Unknown field ${name}`);
-  const given = document.Statement;
-  const statements = Array.isArray(given) ? given : given === undefined ? [] : [given];
+  const input = document.Statement;
+  const statements = Array.isArray(input) ? input : input === undefined ? [] : [input];
   if (statements.length === 0) throw malformedPolicy('Missing required field Statement');
   if (statements.length > statementsMax)
     throw malformedPolicy(
@@ -196,21 +196,21 @@ function checkResource(resource: string, { bucket }: PolicyBounds): void {
 
 function parsePrincipals(value: Json, { bucket, trust }: PolicyBounds): PrincipalSet | undefined {
   const inverted = value.Principal === undefined && value.NotPrincipal !== undefined;
-  const given = value.Principal ?? value.NotPrincipal;
+  const input = value.Principal ?? value.NotPrincipal;
   if (bucket === undefined && trust !== true) {
-    if (given !== undefined)
+    if (input !== undefined)
       throw malformedPolicy('Policy document should not specify a principal.');
     return undefined;
   }
-  if (given === undefined) throw malformedPolicy('Missing required field Principal');
-  if (given === '*') return { everyone: true, aws: [], canonical: [], inverted };
-  if (!isObject(given)) throw malformedPolicy('Invalid principal in policy');
-  for (const name of Object.keys(given))
+  if (input === undefined) throw malformedPolicy('Missing required field Principal');
+  if (input === '*') return { everyone: true, aws: [], canonical: [], inverted };
+  if (!isObject(input)) throw malformedPolicy('Invalid principal in policy');
+  for (const name of Object.keys(input))
     if (!['AWS', 'CanonicalUser', 'Service', 'Federated'].includes(name))
       throw malformedPolicy(`Invalid principal in policy: unknown type ${name}`);
-  const aws = given.AWS === undefined ? [] : principalList(given.AWS);
+  const aws = input.AWS === undefined ? [] : principalList(input.AWS);
   for (const name of aws) checkPrincipal(name);
-  const canonical = given.CanonicalUser === undefined ? [] : principalList(given.CanonicalUser);
+  const canonical = input.CanonicalUser === undefined ? [] : principalList(input.CanonicalUser);
   return { everyone: aws.includes('*'), aws, canonical, inverted };
 }
 

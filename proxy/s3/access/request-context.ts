@@ -120,8 +120,8 @@ type Tags = readonly (readonly [string, string])[];
 
 /** Keys of conditions come in lower case, tags do not. */
 function tagValue(tags: Tags | undefined, key: string): Values {
-  const wanted = key.slice(key.indexOf('/') + 1);
-  return one(tags?.find(([name]) => name.toLowerCase() === wanted)?.[1]);
+  const tagKey = key.slice(key.indexOf('/') + 1);
+  return one(tags?.find(([name]) => name.toLowerCase() === tagKey)?.[1]);
 }
 
 function requestTags(request: Asking): Tags | undefined {

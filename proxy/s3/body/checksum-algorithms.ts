@@ -82,13 +82,13 @@ function runningCrc(step: (data: Buffer, state: number) => number): RunningCheck
   };
 }
 
-const makers = {
+const factories = {
   xxhash64: async () => (await import('hash-wasm')).createXXHash64(),
   xxhash3: async () => (await import('hash-wasm')).createXXHash3(),
   xxhash128: async () => (await import('hash-wasm')).createXXHash128(),
 } as const;
 
-type EngineName = keyof typeof makers;
+type EngineName = keyof typeof factories;
 
 interface Held {
   state: Uint8Array | undefined;
@@ -105,9 +105,9 @@ const engines = new Map<EngineName, Promise<Engine>>();
 function engineOf(name: EngineName): Promise<Engine> {
   const known = engines.get(name);
   if (known !== undefined) return known;
-  const made = makers[name]().then((hasher): Engine => ({ hasher, held: undefined }));
-  engines.set(name, made);
-  return made;
+  const created = factories[name]().then((hasher): Engine => ({ hasher, held: undefined }));
+  engines.set(name, created);
+  return created;
 }
 
 /**

@@ -67,9 +67,9 @@ export function checkedValue(
 }
 
 /** Names of `x-amz-checksum-algorithm` and the like, in any case; undefined for none. */
-export function namedAlgorithm(word: string | undefined): ChecksumAlgorithm | undefined {
-  if (word === undefined) return undefined;
-  const name = word.toLowerCase();
+export function namedAlgorithm(token: string | undefined): ChecksumAlgorithm | undefined {
+  if (token === undefined) return undefined;
+  const name = token.toLowerCase();
   if (isChecksumAlgorithm(name)) return name;
   throw new S3Failure('InvalidRequest', {
     message: `Checksum algorithm provided is unsupported. Please try again with any of the valid types: [${checksumAlgorithms.join(', ').toUpperCase()}]`,
@@ -90,12 +90,12 @@ function trailerAlgorithm(head: RequestHead, hasTrailers: boolean): ChecksumAlgo
 }
 
 /** An SDK that names an algorithm and sends no checksum has lost it on the way. */
-function checkNamed(head: RequestHead, found: ChecksumAlgorithm | undefined): void {
-  const word = head.headers.get('x-amz-sdk-checksum-algorithm')?.toLowerCase();
-  if (word === undefined || word === found) return;
+function checkNamed(head: RequestHead, algorithm: ChecksumAlgorithm | undefined): void {
+  const token = head.headers.get('x-amz-sdk-checksum-algorithm')?.toLowerCase();
+  if (token === undefined || token === algorithm) return;
   throw new S3Failure('InvalidRequest', {
     message:
-      found === undefined && isChecksumAlgorithm(word)
+      algorithm === undefined && isChecksumAlgorithm(token)
         ? 'x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or x-amz-trailer headers were found.'
         : 'Value for x-amz-sdk-checksum-algorithm header is invalid.',
   });

@@ -26,19 +26,19 @@ export function checksumPlan(
   algorithm: ChecksumAlgorithm | undefined,
   type: string | undefined,
 ): ChecksumPlan | undefined {
-  const word = type?.toUpperCase();
-  if (word !== undefined && word !== 'FULL_OBJECT' && word !== 'COMPOSITE')
+  const token = type?.toUpperCase();
+  if (token !== undefined && token !== 'FULL_OBJECT' && token !== 'COMPOSITE')
     throw new S3Failure('InvalidRequest', {
       message: 'Value for x-amz-checksum-type header is invalid.',
     });
   if (algorithm === undefined) {
-    if (word === undefined) return undefined;
+    if (token === undefined) return undefined;
     throw new S3Failure('InvalidRequest', {
       message:
         'The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm header.',
     });
   }
-  const chosen = word ?? (algorithm === 'crc64nvme' ? 'FULL_OBJECT' : 'COMPOSITE');
+  const chosen = token ?? (algorithm === 'crc64nvme' ? 'FULL_OBJECT' : 'COMPOSITE');
   const possible =
     (chosen === 'FULL_OBJECT' && isCrc(algorithm)) ||
     (chosen === 'COMPOSITE' && algorithm !== 'crc64nvme');
@@ -100,8 +100,8 @@ export function combineParts(
   stored: readonly UploadedPart[],
   { told, start }: { readonly told: readonly CompletedPart[]; readonly start: StartChecksum },
 ): Fields {
-  const toldOf = new Map(told.map((part) => [part.number, part]));
-  for (const part of stored) comparePart(part, toldOf.get(part.number));
+  const declaredByNumber = new Map(told.map((part) => [part.number, part]));
+  for (const part of stored) comparePart(part, declaredByNumber.get(part.number));
   if (plan === undefined || stored.some((part) => part.checksums[plan.algorithm] === undefined))
     return {};
   const { algorithm, type } = plan;
@@ -136,9 +136,9 @@ export function checksumOfPart(checksums: Fields, index: number): Fields {
   return { [algorithm]: value, type: checksumType(checksums) };
 }
 
-function comparePart(stored: UploadedPart, told: CompletedPart | undefined): void {
+function comparePart(stored: UploadedPart, declared: CompletedPart | undefined): void {
   for (const algorithm of checksumAlgorithms) {
-    const value = told?.checksums[algorithm];
+    const value = declared?.checksums[algorithm];
     if (value !== undefined && value !== stored.checksums[algorithm])
       throw new S3Failure('InvalidPart', {
         details: { PartNumber: String(stored.number), ETag: stored.etag },

@@ -27,14 +27,14 @@ export async function sumUp(
 /** The same where what is wanted is known only once the body is asked for. */
 export function sumUpLate(
   body: AsyncIterable<Buffer>,
-  wanted: () => ChecksumAlgorithm | undefined,
+  requested: () => ChecksumAlgorithm | undefined,
 ): SummedBody {
-  let found: SummedBody | undefined;
+  let summed: SummedBody | undefined;
   const opening = async function* () {
-    found = await sumUp(body, wanted());
-    yield* found.body;
+    summed = await sumUp(body, requested());
+    yield* summed.body;
   };
-  return { body: opening(), checksums: () => found?.checksums() ?? {} };
+  return { body: opening(), checksums: () => summed?.checksums() ?? {} };
 }
 
 async function* passing(

@@ -50,16 +50,16 @@ export interface BucketDocument<T> {
   readonly checkedField?: string;
 }
 
-const kept = new WeakMap<Container, Map<string, unknown>>();
+const parsedDocuments = new WeakMap<Container, Map<string, unknown>>();
 
 /** The parsed document of a bucket; undefined where there is none. Parsed once per container row. */
 export function documentOf<T>(document: BucketDocument<T>, container: Container): T | undefined {
   const inner = container.system[document.field];
   if (inner === undefined) return undefined;
-  let known = kept.get(container);
+  let known = parsedDocuments.get(container);
   if (known === undefined) {
     known = new Map();
-    kept.set(container, known);
+    parsedDocuments.set(container, known);
   }
   if (!known.has(document.field)) known.set(document.field, document.parse(parseStoredXml(inner)));
   const value: unknown = known.get(document.field);
@@ -73,8 +73,8 @@ export function getDocument<T>(document: BucketDocument<T>): Operation {
     const inner = container.system[document.field];
     const { absent } = document;
     if (inner !== undefined) {
-      const said = headerOf(document, container.system);
-      return xmlReply(200, s3Document(document.schema.roots[0], inner), said);
+      const header = headerOf(document, container.system);
+      return xmlReply(200, s3Document(document.schema.roots[0], inner), header);
     }
     if ('error' in absent)
       throw new S3Failure(absent.error, { details: { BucketName: request.bucket } });
@@ -95,8 +95,8 @@ export function putDocument<T>(document: BucketDocument<T>): Operation {
       ...word,
       ...(document.checkedField === undefined ? {} : { [document.checkedField]: 'true' }),
     };
-    const frees = document.frees === true;
-    const { system } = await changeSystem(container, services, fields, { frees });
+    const usesReserve = document.frees === true;
+    const { system } = await changeSystem(container, services, fields, { frees: usesReserve });
     // Only now: the work drops what it finds without rules.
     if (document.duty !== undefined)
       await services.objects.duties.ensure(document.duty, placeOf(container));
@@ -110,8 +110,8 @@ export function deleteDocument<T>(document: BucketDocument<T>): Operation {
     const container = await openBucket(request, services, own);
     const { field, header, checkedField } = document;
     const fields = [field, header?.field, checkedField].filter((name) => name !== undefined);
-    const gone = Object.fromEntries(fields.map((name) => [name, undefined]));
-    await changeSystem(container, services, gone);
+    const removed = Object.fromEntries(fields.map((name) => [name, undefined]));
+    await changeSystem(container, services, removed);
     return emptyReply(204);
   };
 }

@@ -83,9 +83,9 @@ export function renderInventory(inventory: Inventory): string {
   );
 }
 
-export function inventoriesOf(kept: string | undefined): Readonly<Record<string, string>> {
-  if (kept === undefined) return {};
-  const parsed: unknown = JSON.parse(kept);
+export function inventoriesOf(stored: string | undefined): Readonly<Record<string, string>> {
+  if (stored === undefined) return {};
+  const parsed: unknown = JSON.parse(stored);
   if (typeof parsed !== 'object' || parsed === null) return {};
   return Object.fromEntries(
     Object.entries(parsed).flatMap(([id, inner]) =>

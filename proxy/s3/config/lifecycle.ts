@@ -135,8 +135,8 @@ function checkTransition(
 }
 
 function parseRule(node: XmlNode): LifecycleRule {
-  const given = node.childText('ID')?.trim();
-  if (given !== undefined && given.length > 255)
+  const input = node.childText('ID')?.trim();
+  if (input !== undefined && input.length > 255)
     throw new S3Failure('InvalidArgument', {
       message: 'ID length should not exceed allowed limit of 255',
     });
@@ -177,7 +177,7 @@ function parseRule(node: XmlNode): LifecycleRule {
   };
   checkActions(rule);
   // A rule without a name gets one that is the same each time.
-  return { ...rule, id: given || hash('md5', JSON.stringify(rule)) };
+  return { ...rule, id: input || hash('md5', JSON.stringify(rule)) };
 }
 
 function checkActions(rule: LifecycleRule): void {

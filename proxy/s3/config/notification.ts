@@ -75,20 +75,20 @@ function isKind(name: string): name is keyof typeof kinds {
 
 function parseRule(kind: keyof typeof kinds, node: XmlNode): NotificationRule {
   const target = requiredText(node, kinds[kind]);
-  const wanted = node.children('Event').map(({ text }) => text.trim());
-  for (const event of wanted)
+  const requested = node.children('Event').map(({ text }) => text.trim());
+  for (const event of requested)
     if (!events.has(event))
       throw new S3Failure('InvalidArgument', {
         message: 'The event is not supported for notifications',
         details: { ArgumentName: event, ArgumentValue: 'null' },
       });
-  const rule = { kind, target, events: wanted, ...parseFilter(node) };
+  const rule = { kind, target, events: requested, ...parseFilter(node) };
   return { ...rule, id: node.childText('Id')?.trim() || hash('md5', JSON.stringify(rule)) };
 }
 
 function parseFilter(node: XmlNode): { readonly prefix: string; readonly suffix: string } {
   const key = node.child('Filter')?.child('S3Key');
-  const found: { prefix?: string; suffix?: string } = {};
+  const filter: { prefix?: string; suffix?: string } = {};
   for (const rule of key?.children('FilterRule') ?? []) {
     const name = requiredText(rule, 'Name').toLowerCase();
     if (name !== 'prefix' && name !== 'suffix')
@@ -97,22 +97,22 @@ function parseFilter(node: XmlNode): { readonly prefix: string; readonly suffix:
         name,
         'filter rule name must be either prefix or suffix',
       );
-    if (found[name] !== undefined)
+    if (filter[name] !== undefined)
       throw invalidArgument(
         'FilterRule.Name',
         name,
         `Cannot specify more than one ${name} rule in a filter.`,
       );
-    found[name] = rule.childText('Value') ?? '';
+    filter[name] = rule.childText('Value') ?? '';
   }
-  return { prefix: found.prefix ?? '', suffix: found.suffix ?? '' };
+  return { prefix: filter.prefix ?? '', suffix: filter.suffix ?? '' };
 }
 
 function renderRule({
   id,
   kind,
   target,
-  events: wanted,
+  events: requested,
   prefix,
   suffix,
 }: NotificationRule): string {
@@ -123,7 +123,7 @@ function renderRule({
     kind,
     element('Id', id) +
       element(kinds[kind], target) +
-      wanted.map((event) => element('Event', event)).join('') +
+      requested.map((event) => element('Event', event)).join('') +
       (rules === '' ? '' : wrap('Filter', wrap('S3Key', rules))),
   );
 }

@@ -63,8 +63,8 @@ export function parsePublicAccess(root: XmlNode): string {
   return publicAccessWords.filter((name) => isTrue(root.childText(name))).join(',');
 }
 
-export function renderPublicAccess(kept: string): string {
-  const on = kept.split(',');
+export function renderPublicAccess(stored: string): string {
+  const on = stored.split(',');
   return publicAccessWords.map((name) => element(name, on.includes(name))).join('');
 }
 

@@ -182,7 +182,7 @@ export class Accounts implements AccountKeys {
     if (role === undefined) throw new S3Failure('InvalidToken');
     const project = ownerId(account);
     return {
-      ...nobodyIn(project),
+      ...anonymousIn(project),
       userId: `${role.id}:${sessionName}`,
       userName: sessionName,
       policies: await this.policiesOf(account, role),
@@ -200,7 +200,7 @@ export class Accounts implements AccountKeys {
       if (group !== undefined) policies.push(...(await this.policiesOf(account, group)));
     }
     const { id: userId, name: userName, path: userPath } = user;
-    return { ...nobodyIn(projectId), userId, userName, userPath, policies };
+    return { ...anonymousIn(projectId), userId, userName, userPath, policies };
   }
 
   /** Inline ones, and those attached as they are now. */
@@ -217,7 +217,7 @@ export class Accounts implements AccountKeys {
   }
 }
 
-function nobodyIn(projectId: string) {
+function anonymousIn(projectId: string) {
   return {
     projectId,
     projectName: undefined,

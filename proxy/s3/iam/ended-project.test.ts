@@ -44,10 +44,10 @@ test('what IAM gave out ends with its project, at once', async () => {
     await ask({ Action: 'PutUserPolicy', UserName: 'ivy', PolicyName: 'all', PolicyDocument });
     await ask({ Action: 'CreateRole', RoleName: 'r', AssumeRolePolicyDocument });
     await ask({ Action: 'PutRolePolicy', RoleName: 'r', PolicyName: 'all', PolicyDocument });
-    const made = await ask({ Action: 'CreateAccessKey', UserName: 'ivy' });
+    const created = await ask({ Action: 'CreateAccessKey', UserName: 'ivy' });
     const ivy = {
-      accessKey: made.text('AccessKeyId'),
-      secret: made.text('SecretAccessKey'),
+      accessKey: created.text('AccessKeyId'),
+      secret: created.text('SecretAccessKey'),
       project: 'blue',
     };
     const assume = { Action: 'AssumeRole', RoleArn: 'arn:aws:iam::blue:role/r' };

@@ -34,7 +34,7 @@ export class EntityStore<S extends TSchema> {
   }
 
   async find(account: string, name: string): Promise<Static<S> | undefined> {
-    return this.parse(await this.options.records.find(await this.place(account, name)));
+    return this.parse(await this.options.records.find(await this.recordKey(account, name)));
   }
 
   async get(account: string, name: string): Promise<Static<S>> {
@@ -98,7 +98,7 @@ export class EntityStore<S extends TSchema> {
     name: string,
     next: (present: Static<S> | undefined) => Static<S> | undefined,
   ): Promise<void> {
-    await this.options.records.update(await this.place(account, name), (text) => {
+    await this.options.records.update(await this.recordKey(account, name), (text) => {
       const entity = next(this.parse(text));
       return entity === undefined ? undefined : JSON.stringify(entity);
     });
@@ -113,7 +113,7 @@ export class EntityStore<S extends TSchema> {
   }
 
   /** Before names were the same in whatever letters, records were kept under them as they were: those stay where they are. */
-  private async place(owner: string, name: string) {
+  private async recordKey(owner: string, name: string) {
     const { kind, records } = this.options;
     const lower = name.toLowerCase();
     if (lower !== name && (await records.find({ kind, owner, name })) !== undefined)

@@ -189,7 +189,7 @@ const actions: Readonly<Record<string, Action>> = {
     const text = query.get('PolicyDocument');
     checkPolicy(text);
     const isUsed = query.find('SetAsDefault') === 'true';
-    let made: Version = { number: 0, createdMs: query.nowMs, text };
+    let created: Version = { number: 0, createdMs: query.nowMs, text };
     await change(query, policy, (present) => {
       if (present.versions.length >= versionsMax)
         throw new IamFailure(
@@ -197,12 +197,12 @@ const actions: Readonly<Record<string, Action>> = {
           `A managed policy can have up to ${versionsMax} versions. Before you create a new version, you must delete an existing one.`,
         );
       const number = present.last + 1;
-      made = { ...made, number };
+      created = { ...created, number };
       const used = isUsed ? number : present.used;
-      const versions = [...present.versions, made];
+      const versions = [...present.versions, created];
       return { ...present, versions, used, last: number, updatedMs: query.nowMs };
     });
-    return wrap('PolicyVersion', renderVersion(made, isUsed ? made.number : 0, false));
+    return wrap('PolicyVersion', renderVersion(created, isUsed ? created.number : 0, false));
   },
   GetPolicyVersion: async (query) => {
     const policy = await readPolicy(query, query.get('PolicyArn'));

@@ -91,9 +91,9 @@ export class IamStore {
   }
 
   async noteNumber(number: string, project: string): Promise<void> {
-    const place = { kind: 'iam-account-number', owner: number, name: project };
-    if ((await this.records.find(place)) === undefined)
-      await this.records.update(place, () => project);
+    const recordKey = { kind: 'iam-account-number', owner: number, name: project };
+    if ((await this.records.find(recordKey)) === undefined)
+      await this.records.update(recordKey, () => project);
   }
 
   /** The project of that number; none where, by a rare chance, two have the same. */
@@ -105,12 +105,12 @@ export class IamStore {
   }
 
   async findKey(accessKey: string): Promise<StoredKey | undefined> {
-    const text = await this.records.find(keyPlace(accessKey));
+    const text = await this.records.find(accessKeyRecord(accessKey));
     return text === undefined ? undefined : Value.Parse(KeyDocument, JSON.parse(text));
   }
 
   async putKey(accessKey: string, key: StoredKey | undefined): Promise<void> {
-    await this.records.update(keyPlace(accessKey), () => key && JSON.stringify(key));
+    await this.records.update(accessKeyRecord(accessKey), () => key && JSON.stringify(key));
   }
 
   /** Whose the key is from now on: a user's name changed. */
@@ -120,6 +120,6 @@ export class IamStore {
   }
 }
 
-function keyPlace(accessKey: string) {
+function accessKeyRecord(accessKey: string) {
   return { kind: 'iam-key', owner: accessKey, name: '' };
 }

@@ -66,9 +66,9 @@ function actionsOf({ word, read, change }: Tagged): Readonly<Record<string, Acti
       return '';
     },
     [`Untag${word}`]: async (query) => {
-      const gone = tagKeys(query);
+      const removed = tagKeys(query);
       await change(query, (tags) =>
-        Object.fromEntries(Object.entries(tags).filter(([key]) => !gone.has(key))),
+        Object.fromEntries(Object.entries(tags).filter(([key]) => !removed.has(key))),
       );
       return '';
     },

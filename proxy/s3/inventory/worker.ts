@@ -32,22 +32,22 @@ export function inventoryWork(context: ReportContext & { readonly log: Logger })
     remedy: "correct the bucket's inventory configuration or its destination bucket",
     lastError: undefined as Error | undefined,
     step: async (): Promise<StepOutcome> => {
-      const [place] = (await context.objects.duties.list(inventoryDuty, after, 1)).entries;
-      if (place === undefined) {
+      const [entry] = (await context.objects.duties.list(inventoryDuty, after, 1)).entries;
+      if (entry === undefined) {
         after = undefined;
         work.lastError = failedInRound;
         failedInRound = undefined;
         return 'idle';
       }
       try {
-        if (await visit(context, place)) after = place;
+        if (await visit(context, entry)) after = entry;
       } catch (error) {
-        after = place;
+        after = entry;
         context.log.warn(
-          { err: error, bucket: place.name },
+          { err: error, bucket: entry.name },
           'failed to write an S3 inventory report',
         );
-        failedInRound = new Error(`bucket ${place.name}: ${messageOf(error)}`);
+        failedInRound = new Error(`bucket ${entry.name}: ${messageOf(error)}`);
       }
       return 'busy';
     },
@@ -56,19 +56,19 @@ export function inventoryWork(context: ReportContext & { readonly log: Logger })
 }
 
 /** False while the bucket has an inventory that is not finished. */
-async function visit(context: ReportContext, place: DutyPlace): Promise<boolean> {
+async function visit(context: ReportContext, entry: DutyPlace): Promise<boolean> {
   const { objects } = context;
-  objects.containers.forget(place.account, place.name);
+  objects.containers.forget(entry.account, entry.name);
   let source: Container;
   try {
-    source = await objects.containers.open(place.account, place.name);
+    source = await objects.containers.open(entry.account, entry.name);
   } catch (error) {
     if (!isFailure(error, 'missing')) throw error;
-    await objects.duties.drop(inventoryDuty, place);
+    await objects.duties.drop(inventoryDuty, entry);
     return true;
   }
   const all = Object.values(inventoriesOf(source.system[inventoryField]));
-  if (all.length === 0) await objects.duties.drop(inventoryDuty, place);
+  if (all.length === 0) await objects.duties.drop(inventoryDuty, entry);
   if (!isAtHome(source)) return true;
   for (const inner of all) {
     const inventory = parseInventory(parseStoredXml(inner));

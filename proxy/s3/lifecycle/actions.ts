@@ -33,8 +33,8 @@ export function isOvertaken(error: unknown): boolean {
   return isFailure(error) && ['missing', 'conflict', 'denied'].includes(error.kind);
 }
 
-function awaitsReplication(facts: DeletionFacts): boolean {
-  const status = replicationStatus(facts.container, facts);
+function awaitsReplication(details: DeletionFacts): boolean {
+  const status = replicationStatus(details.container, details);
   return status === 'PENDING' || status === 'FAILED';
 }
 
@@ -42,19 +42,21 @@ function awaitsReplication(facts: DeletionFacts): boolean {
 export async function expire(
   { objects, notifier }: LifecycleContext,
   { container, name, ...version }: Nominee,
-  isDue: (facts: DeletionFacts) => boolean,
+  isDue: (details: DeletionFacts) => boolean,
   newerCountedMax = 0,
 ): Promise<boolean> {
-  const onlyIf = (facts: DeletionFacts) =>
-    hasSameRules(container, facts.container) && isDue(facts) && !awaitsReplication(facts);
+  const onlyIf = (details: DeletionFacts) =>
+    hasSameRules(container, details.container) && isDue(details) && !awaitsReplication(details);
   try {
     const done = await objects.objects.delete(
       { container, name },
       { mode: 'strict', onlyIf, newerCountedMax, ...version },
     );
-    const madeMarker = done.deleteMarker === true && version.versionId === undefined;
+    const createdMarker = done.deleteMarker === true && version.versionId === undefined;
     notifier.tell(undefined, {
-      event: madeMarker ? 'LifecycleExpiration:DeleteMarkerCreated' : 'LifecycleExpiration:Delete',
+      event: createdMarker
+        ? 'LifecycleExpiration:DeleteMarkerCreated'
+        : 'LifecycleExpiration:Delete',
       container,
       key: name,
       ...(done.versionId === undefined ? {} : { versionId: done.versionId }),

@@ -93,11 +93,11 @@ async function visit(
   }
   const age = { sinceMs: before.supersededUs / 1000, newer: before.older };
   const newerMax = Math.max(0, ...rules.map((rule) => rule.newerNoncurrent ?? 0));
-  const isGone =
+  const isDeleted =
     fitting.some((rule) => isDue(context, rule, age)) &&
     (await expire(context, nominee, isJustified, newerMax));
   const listed = { container, rules: fitting, ...age };
-  if (!isGone && !isDeleteMarker && classOf(context, listed, entry) !== undefined)
+  if (!isDeleted && !isDeleteMarker && classOf(context, listed, entry) !== undefined)
     await transition(context, nominee, (info) => {
       // The id `null` may belong to a newer version by now.
       if (info.modifiedUs !== modifiedUs) return undefined;

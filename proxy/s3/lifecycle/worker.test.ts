@@ -32,10 +32,10 @@ function open() {
     });
   const bucket = async (name: string, action: string, keys: number, more = {}) => {
     const rules = `<Rule><ID>r</ID><Status>Enabled</Status><Filter></Filter>${action}</Rule>`;
-    const place = { account: 'a', name };
+    const entry = { account: 'a', name };
     const system = { 's3-lifecycle': rules, ...more };
-    const { container } = await service.containers.create({ ...place, system });
-    await service.duties.ensure('lifecycle', place);
+    const { container } = await service.containers.create({ ...entry, system });
+    await service.duties.ensure('lifecycle', entry);
     for (let at = 0; at < keys; at++)
       for (let version = 0; version < (action === noncurrent ? 2 : 1); version++)
         await service.objects.put({ container, name: `k${at}`, body: Buffer.alloc(1) });

@@ -77,7 +77,7 @@ async function step(
   const { clock, objects } = context;
   const untilMs = clock.monotonicMs() + stepMsMax;
   const stored = parsePosition(await objects.duties.recall(noteName));
-  let at = stored ?? (await nextPlace(context, undefined));
+  let at = stored ?? (await nextEntry(context, undefined));
   if (at === undefined) return undefined;
   for (let buckets = 0; at !== undefined && buckets < stepBucketsMax; buckets++) {
     at = await advance(context, at, estimate);
@@ -97,10 +97,10 @@ async function advance(
   const rules = container === undefined ? undefined : documentOf(lifecycleDocument, container);
   if (container === undefined || rules === undefined) {
     await context.objects.duties.drop(lifecycleDuty, at.place);
-    return await nextPlace(context, at);
+    return await nextEntry(context, at);
   }
   // Its versions are not all here yet.
-  if (isImporting(container)) return await nextPlace(context, at);
+  if (isImporting(container)) return await nextEntry(context, at);
   const active = rules.filter(({ enabled }) => enabled);
   for (const phase of phases.slice(phases.indexOf(at.phase))) {
     const marker = phase === at.phase ? at.marker : [];
@@ -116,7 +116,7 @@ async function advance(
     await estimate.measure(container, at.pages + 1);
     return { ...at, phase, marker: more, pages: at.pages + 1 };
   }
-  return await nextPlace(context, at);
+  return await nextEntry(context, at);
 }
 
 export interface PhasePage {
@@ -137,13 +137,13 @@ async function runPhase(
   return await expireUploads(context, page);
 }
 
-async function nextPlace(
+async function nextEntry(
   { objects }: LifecycleContext,
   after: Position | undefined,
 ): Promise<Position | undefined> {
-  const [place] = (await objects.duties.list(lifecycleDuty, after?.place, 1)).entries;
+  const [entry] = (await objects.duties.list(lifecycleDuty, after?.place, 1)).entries;
   const buckets = after === undefined ? 0 : after.buckets + 1;
-  return place && { place, phase: 'objects', marker: [], buckets, pages: 0 };
+  return entry && { place: entry, phase: 'objects', marker: [], buckets, pages: 0 };
 }
 
 async function findContainer(

@@ -51,10 +51,10 @@ export function createNotifier(options: NotifierOptions): Notifier {
         const sequencer = ((BigInt(Math.floor(nowUs)) << 12n) + (sequence & 4095n))
           .toString(16)
           .toUpperCase();
-        const facts = { happened, request, configurationId: rule.id, nowUs, sequencer };
+        const details = { happened, request, configurationId: rule.id, nowUs, sequencer };
         sender.add(happened.container.account, {
           target,
-          document: eventDocument({ ...facts, region: options.settings.region }),
+          document: eventDocument({ ...details, region: options.settings.region }),
         });
       }
     },

@@ -16,14 +16,14 @@ export interface EventFacts {
   readonly sequencer: string;
 }
 
-export function eventDocument(facts: EventFacts): string {
-  const { happened, request, configurationId, nowUs, sequencer } = facts;
+export function eventDocument(details: EventFacts): string {
+  const { happened, request, configurationId, nowUs, sequencer } = details;
   const { container, event, key, size, etag, versionId } = happened;
   const owner = { principalId: ownerId(container.account) };
   const record = {
     eventVersion: '2.1',
     eventSource: 'aws:s3',
-    awsRegion: regionName(facts.region),
+    awsRegion: regionName(details.region),
     eventTime: new Date(nowUs / 1000).toISOString(),
     eventName: event,
     userIdentity: { principalId: request?.caller?.identity.userId ?? 'anonymous' },

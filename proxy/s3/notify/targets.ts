@@ -68,7 +68,7 @@ function stream(url: URL): Target {
   let client: Promise<import('ioredis').Redis> | undefined;
   const connect = async () => {
     const { Redis } = await import('ioredis');
-    const made = new Redis(server.href, {
+    const client = new Redis(server.href, {
       ...(server.protocol === 'rediss:' ? { tls: systemTrust() } : {}),
       maxRetriesPerRequest: 1,
       connectTimeout: sendMs,
@@ -80,8 +80,8 @@ function stream(url: URL): Target {
       autoResendUnfulfilledCommands: false,
     });
     // Every command tells its own failure; without a listener the library would print them.
-    made.on('error', () => undefined);
-    return made;
+    client.on('error', () => undefined);
+    return client;
   };
   return {
     send: async (document) => {

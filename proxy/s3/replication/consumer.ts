@@ -20,7 +20,7 @@ const inFlightMax = 16;
 const storeInFlightMax = 64;
 const scanEntries = 1_000;
 
-export function replicationConsumer(given: Omit<ReplicationParts, 'quotas'>): Consumer {
+export function replicationConsumer(input: Omit<ReplicationParts, 'quotas'>): Consumer {
   let quotas: Quotas | undefined;
   const gates = new Map<string, Gate>();
   const destinationOf = (
@@ -32,8 +32,8 @@ export function replicationConsumer(given: Omit<ReplicationParts, 'quotas'>): Co
     const gate =
       gates.get(name) ?? new Gate({ name, inFlightMax: storeInFlightMax, waitingMax: 10_000 });
     gates.set(name, gate);
-    quotas ??= new Quotas(given.objects);
-    const parts = { ...given, quotas };
+    quotas ??= new Quotas(input.objects);
+    const parts = { ...input, quotas };
     return {
       key: hash('md5', rules.map((rule) => `${rule.scope} ${startTimeUs(container, rule)}`).join()),
       inFlightMax,

@@ -29,16 +29,16 @@ interface Replicating {
 
 export async function getDestination(
   { containers }: ObjectService,
-  asked: Replicating,
+  request: Replicating,
 ): Promise<Container> {
-  const { source, rule, key } = asked;
+  const { source, rule, key } = request;
   const target = await containers
     .resolve(rule.destination.bucket, source.account)
     .catch((error: unknown) => {
       throw isFailure(error, 'missing') ? invalidRequest('Destination bucket must exist.') : error;
     });
-  const action = asked.isDeleteMarker === true ? 's3:ReplicateDelete' : 's3:ReplicateObject';
-  checkMayReplicate(requestOfOwner(asked), target, action, { key });
+  const action = request.isDeleteMarker === true ? 's3:ReplicateDelete' : 's3:ReplicateObject';
+  checkMayReplicate(requestOfOwner(request), target, action, { key });
   const owner = ownerId(target.account);
   // Without this, whoever takes the name of a deleted destination would receive the objects.
   if (![owner, accountNumber(owner)].includes(rule.account ?? ownerId(source.account)))

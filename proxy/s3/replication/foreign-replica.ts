@@ -18,7 +18,7 @@ import type { ForeignRequest, ForeignResponse, ForeignStore } from './foreign-st
 import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
 
 type Headers = Readonly<Record<string, string>>;
-type Ask = (query: string, request: Omit<ForeignRequest, 'path'>) => Promise<ForeignResponse>;
+type Send = (query: string, request: Omit<ForeignRequest, 'path'>) => Promise<ForeignResponse>;
 
 const pauseMs = 2_000;
 const abortMs = 5_000;
@@ -36,25 +36,25 @@ export async function writeForeignReplica(
       'replication-refused',
       `The project may no longer use ${rule.destination.arn}. Check replication-targets.yaml`,
     );
-  const ask = asking(store, source);
+  const send = senderTo(store, source);
   if (replicaId !== '') {
-    await updateReplica(ask, source, clock.nowUs());
+    await updateReplica(send, source, clock.nowUs());
     return replicaId;
   }
   const upload = async () => {
     const stored = await objects.objects.get(ref, ref);
     const headers = headersOf({ ...source, info: stored.info }, clock.nowUs());
-    if (stored.info.parts !== undefined) return await uploadParts(ask, stored, headers);
-    return await ask('', putRange(stored, { ...stored.info, offset: 0 }, headers));
+    if (stored.info.parts !== undefined) return await uploadParts(send, stored, headers);
+    return await send('', putRange(stored, { ...stored.info, offset: 0 }, headers));
   };
-  const { headers } = source.isDeleteMarker ? await ask('', { method: 'DELETE' }) : await upload();
+  const { headers } = source.isDeleteMarker ? await send('', { method: 'DELETE' }) : await upload();
   return uriEncode(String(headers['x-amz-version-id'] ?? 'null'), false);
 }
 
 const fieldOf = ({ body }: ForeignResponse, name: string): string | undefined =>
   new RegExp(`<${name}>([^<]{1,1024})<`).exec(body.toString('utf8', 0, 16_384))?.[1];
 
-function asking(store: ForeignStore, { ref, rule, signal }: ReplicaSource): Ask {
+function senderTo(store: ForeignStore, { ref, rule, signal }: ReplicaSource): Send {
   const { target, bucket } = rule.destination;
   return async (query, request) => {
     const path = `/${bucket}/${uriEncode(ref.name, true)}${query}`;
@@ -119,17 +119,17 @@ function putRange(
 }
 
 async function uploadParts(
-  ask: Ask,
+  send: Send,
   stored: StoredObject,
   headers: Headers,
 ): Promise<ForeignResponse> {
-  const created = await ask('?uploads=', { method: 'POST', headers });
+  const created = await send('?uploads=', { method: 'POST', headers });
   const upload = `?uploadId=${uriEncode(fieldOf(created, 'UploadId') ?? '', false)}`;
   try {
     let offset = 0;
     let listed = '';
     for (const part of stored.info.parts ?? []) {
-      const sent = await ask(
+      const sent = await send(
         `${upload}&partNumber=${part.number}`,
         putRange(stored, { ...part, offset }),
       );
@@ -139,11 +139,11 @@ async function uploadParts(
       );
       offset += part.size;
     }
-    return await ask(upload, { method: 'POST', ...xml('CompleteMultipartUpload', listed) });
+    return await send(upload, { method: 'POST', ...xml('CompleteMultipartUpload', listed) });
   } catch (error) {
     // The first failure is the one to report. A store that is away keeps the parts until its own rules abort the upload.
     await Promise.allSettled([
-      ask(upload, { method: 'DELETE', signal: AbortSignal.timeout(abortMs) }),
+      send(upload, { method: 'DELETE', signal: AbortSignal.timeout(abortMs) }),
     ]);
     throw error;
   }
@@ -155,12 +155,12 @@ const xml = (root: string, inner: string) => ({
 });
 
 async function updateReplica(
-  ask: Ask,
+  send: Send,
   { info, replicaId }: ReplicaSource,
   nowUs: number,
 ): Promise<void> {
   const put = (resource: string, root: string, inner: string) =>
-    ask(`?${resource}=&versionId=${replicaId}`, { method: 'PUT', ...xml(root, inner) });
+    send(`?${resource}=&versionId=${replicaId}`, { method: 'PUT', ...xml(root, inner) });
   const [mode, hold] = [lockInForce(info, nowUs), info.system[legalHoldField]];
   try {
     await put('tagging', 'Tagging', renderTagSet(tagsOf(info.system)));

@@ -24,6 +24,6 @@ export interface ForeignStores {
   /** Undefined unless the account may use this bucket of this target. */
   find(
     account: string,
-    place: { readonly target: string; readonly bucket: string },
+    destination: { readonly target: string; readonly bucket: string },
   ): Promise<ForeignStore | undefined>;
 }

@@ -31,9 +31,15 @@ export async function writeLocalReplica(
   const { objects, clock, quotas } = parts;
   const { ref, rule, info, isDeleteMarker, order } = source;
   const nowUs = clock.nowUs();
-  const asked = { source: ref.container, rule, key: ref.name, nowMs: nowUs / 1000, isDeleteMarker };
-  const target = await getDestination(objects, asked);
-  if (!isDeleteMarker) checkMayLock(asked, target, info.system);
+  const request = {
+    source: ref.container,
+    rule,
+    key: ref.name,
+    nowMs: nowUs / 1000,
+    isDeleteMarker,
+  };
+  const target = await getDestination(objects, request);
+  if (!isDeleteMarker) checkMayLock(request, target, info.system);
   if (source.replicaId === '' && !isDeleteMarker) await quotas.check(target, info.size);
   const fields = await fieldsOfReplica(parts, source, target);
   await objects.versions.copy({
@@ -52,12 +58,12 @@ async function fieldsOfReplica(
 ): Promise<Fields> {
   if (isDeleteMarker) return { [replicaField]: order };
   const dropped = [aclField, ownerField, ...(keepsLocks(target.system) ? [] : lockFields)];
-  const kept = Object.entries(info.system).filter(
+  const retained = Object.entries(info.system).filter(
     ([name]) => !dropped.includes(name) && !name.startsWith(receiptPrefix),
   );
   const storageClass = rule.storageClass ?? storageClassOf(info.system);
   const fields = withChanges(
-    { ...defaultLock(target, clock.nowUs() / 1000), ...Object.fromEntries(kept) },
+    { ...defaultLock(target, clock.nowUs() / 1000), ...Object.fromEntries(retained) },
     {
       [replicaField]: order,
       [storageClassField]: storageClass === standardClass ? undefined : storageClass,

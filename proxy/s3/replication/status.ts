@@ -52,9 +52,9 @@ export function startTimes(
   rules: readonly ReplicationRule[],
   nowUs: number,
 ): Fields {
-  const kept = new Set(enabledRules(container).map(({ scope }) => scope));
+  const retained = new Set(enabledRules(container).map(({ scope }) => scope));
   const times = rules.map(
-    (rule) => `${rule.scope}=${kept.has(rule.scope) ? startTimeUs(container, rule) : nowUs}`,
+    (rule) => `${rule.scope}=${retained.has(rule.scope) ? startTimeUs(container, rule) : nowUs}`,
   );
   return { [sinceField]: times.join('&') };
 }

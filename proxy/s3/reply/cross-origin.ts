@@ -25,8 +25,8 @@ export async function preflight(
     throw new S3Failure('BadRequest', {
       message: 'Invalid Access-Control-Request-Method: null',
     });
-  const asked = headers.get('access-control-request-headers') ?? '';
-  const names = asked.split(',').map((name) => name.trim().toLowerCase());
+  const requested = headers.get('access-control-request-headers') ?? '';
+  const names = requested.split(',').map((name) => name.trim().toLowerCase());
   const question = { origin, method, headers: names.filter((name) => name !== '') };
   const rules = await rulesOf(bucket, services);
   const rule = rules === undefined ? undefined : findCorsRule(rules, question);
@@ -57,8 +57,8 @@ export async function crossOrigin(
   const rules = await rulesOf(bucket, services);
   if (rules === undefined) return {};
   // A page may say what it is going to do, as if it asked first.
-  const asked = exchange.headers['access-control-request-method'];
-  const question = { origin, method: asked ?? exchange.method, headers: [] };
+  const requested = exchange.headers['access-control-request-method'];
+  const question = { origin, method: requested ?? exchange.method, headers: [] };
   const rule = findCorsRule(rules, question);
   return rule === undefined ? {} : corsHeaders(rule, question);
 }

@@ -97,7 +97,7 @@ export function renderedError(thrown: unknown, hasCondition = false): RenderedEr
 }
 
 /** Facts of failures from below that S3's document names: what the client said itself, or may know. */
-const shownFacts: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+const shownDetails: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'upload-missing': { upload: 'UploadId' },
   'part-missing': { number: 'PartNumber', etag: 'ETag' },
   'part-too-small': {
@@ -110,7 +110,7 @@ const shownFacts: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 function detailsOf(thrown: unknown): Record<string, string> {
-  const shown = thrown instanceof Failure ? shownFacts[thrown.code] : undefined;
+  const shown = thrown instanceof Failure ? shownDetails[thrown.code] : undefined;
   if (shown === undefined || !(thrown instanceof Failure)) return {};
   const details: Record<string, string> = {};
   for (const [fact, name] of Object.entries(shown)) {
@@ -132,14 +132,14 @@ export interface ErrorPlace {
   readonly hostId: string;
 }
 
-export function errorDocument(error: RenderedError, place: ErrorPlace): string {
+export function errorDocument(error: RenderedError, context: ErrorPlace): string {
   const details = Object.entries(error.details).map(([name, value]) => element(name, value));
   const inner =
     element('Code', error.code) +
     element('Message', error.message) +
     details.join('') +
-    element('Resource', place.resource) +
-    element('RequestId', place.requestId) +
-    element('HostId', place.hostId);
+    element('Resource', context.resource) +
+    element('RequestId', context.requestId) +
+    element('HostId', context.hostId);
   return plainDocument('Error', inner);
 }

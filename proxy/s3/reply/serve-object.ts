@@ -44,8 +44,10 @@ export function planServing(request: S3Request, container: Container, info: Obje
   }
   const wholeRange = { offset: 0, length: info.size };
   const part = partRange(request, info);
-  const asked = rangeApplies(request.head, info) ? request.head.headers.get('range') : undefined;
-  const range = part ?? parseRange(asked, info.size);
+  const requested = rangeApplies(request.head, info)
+    ? request.head.headers.get('range')
+    : undefined;
+  const range = part ?? parseRange(requested, info.size);
   const headers = { ...renderFields(info), ...ownHeaders(request, container, info) };
   headers['last-modified'] = modified;
   headers['accept-ranges'] = 'bytes';

@@ -24,13 +24,13 @@ export async function openCopySource(
 ): Promise<OpenedSource> {
   const source = parseCopySource(request.head.headers.get('x-amz-copy-source') ?? '');
   const customerKey = customerKeyOf(request.head, 'x-amz-copy-source-');
-  const wanted: Wanted = {
+  const lookup: Wanted = {
     ...source,
     action: 's3:GetObject',
     versionAction: 's3:GetObjectVersion',
     ...(customerKey === undefined ? {} : { customerKey }),
   };
-  const { object } = await openObject(wanted, asReader(request, source), services);
+  const { object } = await openObject(lookup, asReader(request, source), services);
   const verdict = judge(readConditions(request.head, 'x-amz-copy-source-'), object.info);
   if (verdict !== 'go') throw failedReadCondition(request.head, object.info, 'x-amz-copy-source-');
   return { ...source, object };

@@ -4,14 +4,14 @@ import { invalidArgument } from '../reply/s3-failure.ts';
 import { type Level, type Route, routes } from '../routes.ts';
 import type { RequestHead } from './request-head.ts';
 
-interface Asked {
+interface QueryCondition {
   readonly name: string;
   readonly value: string | undefined;
 }
 
 interface Candidate {
   readonly route: Route;
-  readonly asked: readonly Asked[];
+  readonly asked: readonly QueryCondition[];
 }
 
 /** By level, then method. */
@@ -23,14 +23,14 @@ const candidates: Readonly<Record<Level, Map<string, Candidate[]>>> = {
 /** Parameters that name what a request is about. */
 const subjects = new Set<string>();
 for (const route of routes) {
-  const asked = (route.query ?? '').split('&').flatMap((text): Asked[] => {
+  const conditions = (route.query ?? '').split('&').flatMap((text): QueryCondition[] => {
     const [name = '', value] = text.split('=');
     return name === '' ? [] : [{ name, value }];
   });
-  for (const { name } of asked) subjects.add(name);
+  for (const { name } of conditions) subjects.add(name);
   const ofLevel = candidates[route.on];
   const list = ofLevel.get(route.method) ?? [];
-  list.push({ route, asked });
+  list.push({ route, asked: conditions });
   ofLevel.set(route.method, list);
 }
 
@@ -53,16 +53,19 @@ export function findRoute(
   query: ReadonlyMap<string, string>,
 ): Route | undefined {
   for (const { route, asked } of candidates[level].get(head.method) ?? []) {
-    if (asked.length > 0 && (query.size === 0 || !isAsked(asked, query))) continue;
+    if (asked.length > 0 && (query.size === 0 || !matchesQuery(asked, query))) continue;
     if (route.header === undefined || head.headers.has(route.header)) return route;
   }
   return undefined;
 }
 
-function isAsked(asked: readonly Asked[], query: ReadonlyMap<string, string>): boolean {
-  return asked.every(({ name, value }) => {
-    const given = query.get(name);
-    return given !== undefined && (value === undefined || value === given);
+function matchesQuery(
+  conditions: readonly QueryCondition[],
+  query: ReadonlyMap<string, string>,
+): boolean {
+  return conditions.every(({ name, value }) => {
+    const actual = query.get(name);
+    return actual !== undefined && (value === undefined || value === actual);
   });
 }
 

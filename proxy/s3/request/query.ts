@@ -11,8 +11,8 @@ export function parseQuery(raw: string): ReadonlyMap<string, string> {
   for (const piece of raw.split('&')) {
     if (piece === '') continue;
     const equals = piece.indexOf('=');
-    const name = decodeWord(equals < 0 ? piece : piece.slice(0, equals));
-    const value = equals < 0 ? '' : decodeWord(piece.slice(equals + 1));
+    const name = decodeComponent(equals < 0 ? piece : piece.slice(0, equals));
+    const value = equals < 0 ? '' : decodeComponent(piece.slice(equals + 1));
     if (!query.has(name)) query.set(name, value);
     if (query.size > parametersMax)
       throw new S3Failure('InvalidURI', {
@@ -22,7 +22,7 @@ export function parseQuery(raw: string): ReadonlyMap<string, string> {
   return query;
 }
 
-function decodeWord(raw: string): string {
+function decodeComponent(raw: string): string {
   return decodePercent(raw.includes('+') ? raw.replaceAll('+', ' ') : raw);
 }
 

@@ -59,15 +59,15 @@ export interface V2Place {
 }
 
 /** `date`: the `Date` header, or the expiry of a presigned URL. Its characters are bytes (latin1). */
-export function stringToSignV2(head: RequestHead, date: string, place: V2Place): string {
+export function stringToSignV2(head: RequestHead, date: string, target: V2Place): string {
   const header = (name: string) => head.headers.get(name) ?? '';
   const lines = [head.method, header('content-md5'), header('content-type'), date];
   const amz = [...head.headers.keys()].filter((name) => name.startsWith('x-amz-')).sort();
   for (const name of amz) lines.push(`${name}:${trimBlanks(header(name))}`);
-  const bucket = place.virtualBucket === undefined ? '' : `/${place.virtualBucket}`;
-  const resource = canonicalSubresources(head.query, place.bareWhenEmpty === true);
+  const bucket = target.virtualBucket === undefined ? '' : `/${target.virtualBucket}`;
+  const resource = canonicalSubresources(head.query, target.bareWhenEmpty === true);
   const path = `${bucket}${head.path}`;
-  lines.push(`${place.otherEnding === true ? withOtherEnding(path) : path}${resource}`);
+  lines.push(`${target.otherEnding === true ? withOtherEnding(path) : path}${resource}`);
   return lines.join('\n');
 }
 
@@ -89,7 +89,7 @@ export function hasEmptySubresource(rawQuery: string): boolean {
 
 /** Sorted by name; values decoded. */
 function canonicalSubresources(rawQuery: string, bareWhenEmpty: boolean): string {
-  const found: { readonly name: string; readonly text: string }[] = [];
+  const entries: { readonly name: string; readonly text: string }[] = [];
   for (const piece of rawQuery.split('&')) {
     const equals = piece.indexOf('=');
     // As it is read later: `%61cl` is `acl`, and must not be left unsigned.
@@ -98,11 +98,11 @@ function canonicalSubresources(rawQuery: string, bareWhenEmpty: boolean): string
     const value = equals < 0 ? '' : decodePercent(piece.slice(equals + 1));
     const bare = equals < 0 || (bareWhenEmpty && value === '');
     const text = bare ? name : `${name}=${Buffer.from(value, 'utf8').toString('latin1')}`;
-    found.push({ name, text });
+    entries.push({ name, text });
   }
-  if (found.length === 0) return '';
-  found.sort((one, other) => (one.name < other.name ? -1 : one.name > other.name ? 1 : 0));
-  return `?${found.map(({ text }) => text).join('&')}`;
+  if (entries.length === 0) return '';
+  entries.sort((one, other) => (one.name < other.name ? -1 : one.name > other.name ? 1 : 0));
+  return `?${entries.map(({ text }) => text).join('&')}`;
 }
 
 export function signV2(secret: string, text: string): string {

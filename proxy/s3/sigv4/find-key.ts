@@ -23,7 +23,7 @@ export interface FoundKey {
 }
 
 /** Keys as they were found: the authenticator remembers them for a moment, and so is what was made of them. */
-const made = new WeakMap<AccessKey, FoundKey>();
+const derived = new WeakMap<AccessKey, FoundKey>();
 
 /** The secret of an access key, and whose it is; at once where the authenticator remembers it. */
 export function findKey(
@@ -35,19 +35,19 @@ export function findKey(
   const known = sources.authenticator.s3Secret(accessKey);
   if (known === undefined || known instanceof Promise)
     return askForKey(accessKey, undefined, sources, known);
-  let found = made.get(known);
-  if (found?.caller.accessKey !== accessKey) {
-    found = { secret: known.secret, caller: callerOf(accessKey, known.identity) };
-    made.set(known, found);
+  let key = derived.get(known);
+  if (key?.caller.accessKey !== accessKey) {
+    key = { secret: known.secret, caller: callerOf(accessKey, known.identity) };
+    derived.set(known, key);
   }
-  return found;
+  return key;
 }
 
 async function askForKey(
   accessKey: string,
   token: string | undefined,
   sources: KeySources,
-  asked?: ReturnType<Authenticator['s3Secret']>,
+  pending?: ReturnType<Authenticator['s3Secret']>,
 ): Promise<FoundKey> {
   const { accounts } = sources;
   if (token !== undefined) {
@@ -55,7 +55,7 @@ async function askForKey(
     const session = await accounts.openSession(accessKey, token);
     return { secret: session.secret, caller: callerOf(accessKey, session.identity) };
   }
-  const known = (await asked) ?? (await accounts?.findUserKey(accessKey));
+  const known = (await pending) ?? (await accounts?.findUserKey(accessKey));
   if (known === undefined) throw unknownKey(accessKey);
   return { secret: known.secret, caller: callerOf(accessKey, known.identity) };
 }

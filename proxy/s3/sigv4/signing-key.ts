@@ -18,7 +18,7 @@ interface Remembered {
 
 const blockBytes = 64;
 const digestBytes = 32;
-const keptTextMax = 1024;
+const cachedTextMax = 1024;
 
 /**
  * A key whose HMAC-SHA256 is two calls of the one-shot hash over buffers that are laid out once (RFC 2104 §2: the key's pads, then what is
@@ -40,17 +40,17 @@ export class SigningKey {
 
   /** Hex signature of a string whose characters are bytes. */
   sign(text: string): string {
-    const inner = this.roomFor(text.length);
+    const inner = this.bufferFor(text.length);
     inner.write(text, blockBytes, 'latin1');
     this.outer.write(hash('sha256', inner, 'binary'), blockBytes, 'latin1');
     return hash('sha256', this.outer, 'hex');
   }
 
-  private roomFor(length: number): Buffer {
+  private bufferFor(length: number): Buffer {
     if (this.inner.length === blockBytes + length) return this.inner;
     const inner = Buffer.alloc(blockBytes + length);
     this.innerPad.copy(inner);
-    if (length <= keptTextMax) this.inner = inner;
+    if (length <= cachedTextMax) this.inner = inner;
     return inner;
   }
 }

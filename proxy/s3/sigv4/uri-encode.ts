@@ -9,7 +9,7 @@ const encodedByte: readonly string[] = Array.from({ length: 256 }, (_, byte) => 
 });
 
 const canonicalPath = /^[A-Za-z0-9\-._~/]*$/;
-const canonicalWord = /^[A-Za-z0-9\-._~]*$/;
+const canonicalComponent = /^[A-Za-z0-9\-._~]*$/;
 
 /** Decodes what the client encoded and encodes it again, so that `%7e`, `~` and `%7E` agree. A `/` stays, and so does `%2F` become one. */
 export function canonicalizePath(rawPath: string): string {
@@ -17,8 +17,10 @@ export function canonicalizePath(rawPath: string): string {
 }
 
 /** The same for a query's name or value, where `+` means a space and `/` is encoded. */
-export function canonicalizeQueryWord(rawWord: string): string {
-  return canonicalWord.test(rawWord) ? rawWord : recode(rawWord, { slash: '%2F', plus: '%20' });
+export function canonicalizeQueryWord(rawComponent: string): string {
+  return canonicalComponent.test(rawComponent)
+    ? rawComponent
+    : recode(rawComponent, { slash: '%2F', plus: '%20' });
 }
 
 /** Encodes a string's UTF-8 bytes; with `keepSlash`, `/` stays. */

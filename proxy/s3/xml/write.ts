@@ -46,8 +46,8 @@ const declaration = '<?xml version="1.0" encoding="UTF-8"?>\n';
 const s3Namespace = 'http://s3.amazonaws.com/doc/2006-03-01/';
 
 /** What surrounds the entries of a listing; `facts` is the XML that precedes them. */
-export function s3Frame(root: string, facts: string): ListingFrame {
-  const open = `${declaration}<${root} xmlns="${s3Namespace}">${facts}`;
+export function s3Frame(root: string, elements: string): ListingFrame {
+  const open = `${declaration}<${root} xmlns="${s3Namespace}">${elements}`;
   return { open, separator: '', close: `</${root}>` };
 }
 

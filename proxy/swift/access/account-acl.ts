@@ -36,8 +36,8 @@ export function cleanAccountAcl(text: string): string {
     if (grantees.some((grantee) => typeof grantee !== 'string'))
       throw problem(`Elements of ${jsonText(right)} list must be strings`);
   }
-  const kept = Object.entries(parsed).sort(([a], [b]) => (a < b ? -1 : 1));
-  return kept.length === 0 ? '' : jsonAscii(Object.fromEntries(kept));
+  const entries = Object.entries(parsed).sort(([a], [b]) => (a < b ? -1 : 1));
+  return entries.length === 0 ? '' : jsonAscii(Object.fromEntries(entries));
 }
 
 function jsonAscii(value: unknown): string {

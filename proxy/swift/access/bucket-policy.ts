@@ -22,16 +22,16 @@ export function isDenied(
 ): boolean {
   // Nearly no container has one.
   if (container.system[policyField] === undefined) return false;
-  const asking = askingOf(caller, container, object);
+  const context = askingOf(caller, container, object);
   // The requests that a bulk request makes have its origin.
   const effort = caller.origin && effortOf(caller.origin);
   const verdict = evaluatePolicy(
     rightsOf(container).policy,
     {
-      principal: asking.caller && principalOf(asking.caller),
+      principal: context.caller && principalOf(context.caller),
       action,
       resource: `arn:aws:s3:::${container.name}${object === undefined ? '' : `/${object}`}`,
-      context: contextOf(asking, container, undefined),
+      context: contextOf(context, container, undefined),
     },
     effort,
   );

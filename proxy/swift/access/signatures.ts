@@ -24,8 +24,8 @@ export function readSignature(text: string): Signature | undefined {
   return digest === undefined ? undefined : { digest, bytes };
 }
 
-export function isSignature({ bytes }: Signature, wanted: Buffer): boolean {
-  return bytes.length === wanted.length && timingSafeEqual(bytes, wanted);
+export function isSignature({ bytes }: Signature, expected: Buffer): boolean {
+  return bytes.length === expected.length && timingSafeEqual(bytes, expected);
 }
 
 /** Undefined if the digest is allowed. `/info` publishes the list, so the message reveals nothing. */

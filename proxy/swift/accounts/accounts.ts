@@ -96,8 +96,8 @@ export const getAccount: Operation<SwiftRequest> = async (request, services) => 
 
 export const postAccount: Operation<SwiftRequest> = async (request, services) => {
   const { exchange, path, caller } = request;
-  const given = headerOf(exchange, 'x-account-access-control');
-  const acl = given === undefined ? undefined : cleanAccountAcl(fromHeader(given) ?? given);
+  const header = headerOf(exchange, 'x-account-access-control');
+  const acl = header === undefined ? undefined : cleanAccountAcl(fromHeader(header) ?? header);
   authorize(caller, path.account, undefined, 'owner');
   checkName(request);
   const change = readMetadata(exchange, 'account');
@@ -117,8 +117,8 @@ function accountFields(
   acl: string | undefined,
   { offers }: SwiftServices,
 ): Account['system'] {
-  const kept = acl === undefined ? system : { ...system, [accountAclField]: acl };
-  const own = offers.has('etag-quoter') ? applyQuoting(exchange, 'Account', kept) : kept;
+  const stored = acl === undefined ? system : { ...system, [accountAclField]: acl };
+  const own = offers.has('etag-quoter') ? applyQuoting(exchange, 'Account', stored) : stored;
   if (!isReseller(caller)) return own;
   const limited = applyQuotas(exchange, own);
   const readOnly = headerOf(exchange, readOnlyHeader);
@@ -141,8 +141,9 @@ function gone(): Reply {
 /** Only those who run the cloud make and delete accounts, and only where the settings let them. */
 function checkManagement(request: SwiftRequest, services: SwiftServices): Reply | undefined {
   const { caller, path, exchange } = request;
-  const mayAsk = isReseller(caller) || (exchange.method === 'PUT' && isOwner(caller, path.account));
-  if (!mayAsk) throw denial(caller, path.account);
+  const isAllowed =
+    isReseller(caller) || (exchange.method === 'PUT' && isOwner(caller, path.account));
+  if (!isAllowed) throw denial(caller, path.account);
   if (!services.swift.accountManagement) return page(405, { Allow: 'GET, HEAD, POST, OPTIONS' });
   if (!isReseller(caller)) throw denial(caller, path.account);
   return undefined;

@@ -71,15 +71,15 @@ export function applyFields(exchange: Exchange, present: Fields, services: Swift
       );
     const text = fromHeader(value);
     if (text === undefined) throw refusal('bad-request', 'Metadata must be valid UTF-8');
-    const kept = clean(text, services);
-    const isPublic = field === readAclField && kept.split(',').some(isPublicEntry);
+    const cleaned = clean(text, services);
+    const isPublic = field === readAclField && cleaned.split(',').some(isPublicEntry);
     if (isPublic && publicAccessOf(present).blockPublicAcls)
       throw refusal(
         'forbidden',
         'Public access to the container is blocked. Remove the public entries from the ACL, or turn off BlockPublicAcls with the S3 API.',
       );
-    if (kept === '') next.delete(field);
-    else next.set(field, kept);
+    if (cleaned === '') next.delete(field);
+    else next.set(field, cleaned);
   }
   const location = readVersionsLocation(exchange, services);
   if (location !== undefined) {

@@ -97,7 +97,7 @@ async function listed(
 }
 
 /** The policy that the request asks for; undefined for none. */
-function wantedPolicy(exchange: Exchange, { policies }: SwiftServices): string | undefined {
+function requestedPolicy(exchange: Exchange, { policies }: SwiftServices): string | undefined {
   const name = headerOf(exchange, 'x-storage-policy');
   if (!name) return undefined;
   const policy = policies.find(name);
@@ -116,14 +116,14 @@ export const putContainer: Operation<ContainerRequest> = async (request, service
   const fields = fieldsFor(request, services);
   const system = fields({});
   const metadata = applyChange({}, change);
-  const policy = wantedPolicy(exchange, services);
+  const policy = requestedPolicy(exchange, services);
   const length = Buffer.byteLength(path.container);
   if (length > nameBytesMax)
     throw refusal('bad-request', `Container name length of ${length} longer than ${nameBytesMax}`, {
       'Content-Type': htmlType,
     });
-  await checkRoom(request, services);
-  const made = await services.objects.containers.create({
+  await checkContainerLimit(request, services);
+  const created = await services.objects.containers.create({
     account: path.account,
     name: path.container,
     metadata,
@@ -131,15 +131,15 @@ export const putContainer: Operation<ContainerRequest> = async (request, service
     policy: policy ?? services.policies.byDefault.name,
     mode: 'available',
   });
-  if (made.created) return { status: 201, headers: { 'Content-Type': htmlType }, body: '' };
-  if (policy !== undefined && policy !== policyOf(made.container, services))
+  if (created.created) return { status: 201, headers: { 'Content-Type': htmlType }, body: '' };
+  if (policy !== undefined && policy !== policyOf(created.container, services))
     throw refusal('conflict');
   await changeContainer(request, services, change);
   return page(202);
 };
 
 /** Refuses one container too many, where their number is limited. */
-async function checkRoom(
+async function checkContainerLimit(
   { path }: ContainerRequest,
   { objects, swift }: SwiftServices,
 ): Promise<void> {

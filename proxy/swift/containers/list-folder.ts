@@ -9,7 +9,7 @@ export async function listFolder(
   container: Container,
   range: ListingRange,
 ): Promise<readonly ObjectListEntry[]> {
-  const found: ObjectListEntry[] = [];
+  const entries: ObjectListEntry[] = [];
   const folder = range.prefix ?? '';
   /** The object that a collapsed name stands for, unless the listing begins behind it. */
   const itself = async (prefix: string): Promise<readonly ObjectListEntry[]> => {
@@ -20,18 +20,18 @@ export async function listFolder(
   };
   let { marker } = range;
   for (;;) {
-    const place = marker === undefined ? {} : { marker };
-    const limit = range.limit - found.length;
-    const page = await containers.list(container, { ...range, ...place, limit });
+    const location = marker === undefined ? {} : { marker };
+    const limit = range.limit - entries.length;
+    const page = await containers.list(container, { ...range, ...location, limit });
     for (let at = 0; at < page.entries.length; at += inFlightMax) {
       const some = page.entries.slice(at, at + inFlightMax);
       const objects = some.map(async (entry) =>
         entry.name === undefined ? await itself(entry.prefix) : [entry],
       );
-      found.push(...(await Promise.all(objects)).flat().filter(({ name }) => name !== folder));
+      entries.push(...(await Promise.all(objects)).flat().filter(({ name }) => name !== folder));
     }
     const last = page.entries.at(-1);
-    if (!page.more || last === undefined || found.length >= range.limit) return found;
+    if (!page.more || last === undefined || entries.length >= range.limit) return entries;
     marker = last.name ?? last.prefix;
   }
 }

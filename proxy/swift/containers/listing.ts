@@ -138,8 +138,12 @@ function versionJson(
   { name, versionId }: Pick<ObjectSummary, 'name' | 'versionId'>,
   container: Pick<Container, 'account' | 'name'>,
 ): string {
-  const place = locationOf({ account: container.account, container: container.name, object: name });
-  return `, "symlink_path": ${jsonText(`${place}?version-id=${versionId}`)}, "version_symlink": true`;
+  const location = locationOf({
+    account: container.account,
+    container: container.name,
+    object: name,
+  });
+  return `, "symlink_path": ${jsonText(`${location}?version-id=${versionId}`)}, "version_symlink": true`;
 }
 
 function linkJson(system: Fields, account: string): string {

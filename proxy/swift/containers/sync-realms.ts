@@ -44,9 +44,13 @@ export function parseSyncTo(value: string, settings: SyncSettings): SyncTarget |
   const endpoint = realms.endpoint(realm, cluster);
   if (endpoint === undefined)
     return `No cluster endpoint for ${JSON.stringify(realm)} ${JSON.stringify(cluster)}`;
-  const place = `${account}/${container}`;
+  const location = `${account}/${container}`;
   const { pathname } = new URL(endpoint);
-  return { realm, path: `${pathname.replace(/\/+$/, '')}/${place}`, url: `${endpoint}/${place}` };
+  return {
+    realm,
+    path: `${pathname.replace(/\/+$/, '')}/${location}`,
+    url: `${endpoint}/${location}`,
+  };
 }
 
 /** The value as a container keeps it; refuses what no cluster of ours stands for. */

@@ -20,16 +20,16 @@ export function applyVersioning(
   fields: ReadonlyMap<string, string>,
   services: SwiftServices,
 ): ReadonlyMap<string, string> {
-  const wanted = headerOf(exchange, enabledHeader);
+  const header = headerOf(exchange, enabledHeader);
   const isVersioned = fields.has(versioningField);
-  if (wanted === undefined) {
+  if (header === undefined) {
     if (isVersioned) refuseBeside(fields);
     return fields;
   }
   if (!services.offers.has('versioned-writes'))
     throw refusal('precondition-failed', 'Object versioning is disabled');
   refuseBeside(fields);
-  const on = isTrue(wanted);
+  const on = isTrue(header);
   // What never kept versions has none to suspend.
   if (!on && !isVersioned) return fields;
   if (!on && keepsLocks(toFields(fields)))

@@ -94,7 +94,7 @@ class Extraction {
   private readonly errors: [string, string][] = [];
   private readonly seen = new Set<string>();
   private created = 0;
-  private containersMade = 0;
+  private containersCreated = 0;
   private worst = 400;
 
   constructor(request: SwiftRequest, next: SwiftHandler, services: SwiftServices) {
@@ -170,17 +170,17 @@ class Extraction {
   }: SwiftPath): Promise<[string, string] | undefined> {
     if (container === undefined || this.seen.has(container)) return undefined;
     this.seen.add(container);
-    const ask = (method: string) =>
+    const send = (method: string) =>
       settled(() => this.next(subRequest(this.request, { method, path: { account, container } })));
-    const found = await ask('HEAD');
-    if (isSuccess(found)) return undefined;
-    const made = found.status === 404 ? await ask('PUT') : found;
-    if (made.status === 401) throw refusal('unauthorized');
+    const existing = await send('HEAD');
+    if (isSuccess(existing)) return undefined;
+    const created = existing.status === 404 ? await send('PUT') : existing;
+    if (created.status === 401) throw refusal('unauthorized');
     const shown = encodePercent(`/v1/${account}/${container}`);
-    if (!isSuccess(made)) return [shown, statusLine(made.status)];
-    this.containersMade += 1;
+    if (!isSuccess(created)) return [shown, statusLine(created.status)];
+    this.containersCreated += 1;
     const { extractContainersMax: max } = this.services.swift;
-    if (this.containersMade > max)
+    if (this.containersCreated > max)
       throw refusal('bad-request', `More than ${max} containers to create from tar.`);
     return undefined;
   }

@@ -76,7 +76,7 @@ export async function follow(
     );
   } catch (error) {
     if (!isFailure(error) || last === undefined) throw error;
-    const reply = renderFailure(worded(error, services));
+    const reply = renderFailure(withSwiftMessage(error, services));
     if (reply.status === 500) throw error;
     const headers = { ...reply.headers, 'Content-Location': locationOf(last) };
     throw new RenderedFailure(error, { ...reply, headers });
@@ -84,7 +84,7 @@ export async function follow(
 }
 
 /** Failures of links in Swift's words. */
-function worded(error: Failure, { swift }: SwiftServices): Failure {
+function withSwiftMessage(error: Failure, { swift }: SwiftServices): Failure {
   const { etag, wanted } = error.facts;
   if (error.code === 'link-too-long')
     return refusal(

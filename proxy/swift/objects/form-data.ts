@@ -29,14 +29,14 @@ type Event = FormPart | { readonly is: 'end' } | { readonly is: 'error'; readonl
 export async function* readForm(exchange: Exchange): AsyncIterable<FormPart> {
   const events: Event[] = [];
   let wake: (() => void) | undefined;
-  const say = (event: Event) => {
+  const emit = (event: Event) => {
     events.push(event);
     wake?.();
     wake = undefined;
   };
-  const parser = openParser(exchange, say);
+  const parser = openParser(exchange, emit);
   const source = Readable.from(exchange.body, { objectMode: false });
-  source.on('error', (error) => say({ is: 'error', error }));
+  source.on('error', (error) => emit({ is: 'error', error }));
   source.pipe(parser);
   try {
     for (;;) {
@@ -59,13 +59,13 @@ function formFailure(error: unknown): unknown {
   return isFailure(error) ? error : refusal('bad-request', `FormPost: ${messageOf(error)}`);
 }
 
-function openParser(exchange: Exchange, say: (event: Event) => void): NodeJS.WritableStream {
+function openParser(exchange: Exchange, emit: (event: Event) => void): NodeJS.WritableStream {
   const parser = new Busboy({
     headers: { ...exchange.headers, 'content-type': exchange.headers['content-type'] ?? '' },
     preservePath: true,
     limits: { fieldSize: valueBytesMax, fields: fieldsMax, headerPairs: 20 },
   });
-  parser.on('field', (name, value) => say({ is: 'field', name, value }));
+  parser.on('field', (name, value) => emit({ is: 'field', name, value }));
   parser.on('file', (_name, stream, filename, _encoding, contentType) => {
     if (filename === undefined || filename === '') {
       stream.resume();
@@ -73,9 +73,9 @@ function openParser(exchange: Exchange, say: (event: Event) => void): NodeJS.Wri
     }
     // A form that ends inside the file is said by an event alone, which a reader that comes later would miss.
     stream.on('error', (error) => stream.destroy(error));
-    say({ is: 'file', filename, contentType, body: stream });
+    emit({ is: 'file', filename, contentType, body: stream });
   });
-  parser.on('error', (error) => say({ is: 'error', error }));
-  parser.on('finish', () => say({ is: 'end' }));
+  parser.on('error', (error) => emit({ is: 'error', error }));
+  parser.on('finish', () => emit({ is: 'end' }));
   return parser;
 }

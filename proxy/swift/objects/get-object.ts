@@ -77,14 +77,14 @@ function isMultipart(info: ObjectInfo): boolean {
 }
 
 export const getObject: Operation<ObjectRequest> = async (request, services) => {
-  const found = await findObject(request, services);
-  const reply = await answer(request, services, found);
-  if (found.at === undefined) return reply;
+  const object = await findObject(request, services);
+  const reply = await answer(request, services, object);
+  if (object.at === undefined) return reply;
   return {
     ...reply,
     headers: {
       ...reply.headers,
-      'Content-Location': locationOf(found.at, request.exchange.prefix),
+      'Content-Location': locationOf(object.at, request.exchange.prefix),
     },
   };
 };

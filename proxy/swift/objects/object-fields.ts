@@ -10,7 +10,7 @@ import { decodePercent, fromHeader, httpDate } from '../text.ts';
 import { guessContentType } from './content-types.ts';
 
 const nameBytesMax = 1024;
-const keptHeaders = [
+const storedHeaders = [
   'content-disposition',
   'content-encoding',
   'content-language',
@@ -88,22 +88,22 @@ export function readFields(exchange: Exchange, name: string, nowUs: number): Obj
 }
 
 export function readKept(exchange: Exchange): Readonly<Record<string, string>> {
-  let kept: Record<string, string> | undefined;
-  for (const name of keptHeaders) {
+  let stored: Record<string, string> | undefined;
+  for (const name of storedHeaders) {
     const value = headerOf(exchange, name);
     if (value === undefined || value === '') continue;
-    kept ??= {};
-    kept[name] = fromHeader(value) ?? value;
+    stored ??= {};
+    stored[name] = fromHeader(value) ?? value;
   }
-  return kept ?? noneKept;
+  return stored ?? noHeaders;
 }
 
-const noneKept: Readonly<Record<string, string>> = Object.freeze({});
+const noHeaders: Readonly<Record<string, string>> = Object.freeze({});
 
 function readContentType(exchange: Exchange, name: string): string {
-  const given = headerOf(exchange, 'content-type');
-  if (!given || isTrue(headerOf(exchange, 'x-detect-content-type'))) return guessContentType(name);
-  const type = fromHeader(given);
+  const header = headerOf(exchange, 'content-type');
+  if (!header || isTrue(headerOf(exchange, 'x-detect-content-type'))) return guessContentType(name);
+  const type = fromHeader(header);
   if (type === undefined) throw refusal('bad-request', 'Invalid Content-Type');
   return type;
 }

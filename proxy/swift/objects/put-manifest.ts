@@ -42,8 +42,8 @@ export async function putManifest(
   requireLength(exchange, manifestBytesMax);
   checkObjectName(path.object);
   const body = await exchange.body.whole(manifestBytesMax);
-  const wanted = parseManifest(body, `${path.container}/${path.object}`);
-  const store = () => storeManifest(request, services, { container, wanted });
+  const declared = parseManifest(body, `${path.container}/${path.object}`);
+  const store = () => storeManifest(request, services, { container, wanted: declared });
   if (!isTrue(query.get('heartbeat'))) return await store();
   const format = reportFormat(exchange);
   return {
@@ -64,14 +64,14 @@ async function storeManifest(
   { container, wanted }: CheckedManifest,
 ): Promise<Reply> {
   const { exchange, path } = request;
-  const found = await findSegments(request, services, wanted);
-  const problems = found.flatMap(({ problems: each }) => each);
+  const resolved = await findSegments(request, services, wanted);
+  const problems = resolved.flatMap(({ problems: each }) => each);
   if (problems.length > 0) throw new ManifestProblems(problems, reportFormat(exchange));
-  const segments = found.map(({ segment }) => segment);
-  const size = found.reduce((sum, { length }) => sum + length, 0);
+  const segments = resolved.map(({ segment }) => segment);
+  const size = resolved.reduce((sum, { length }) => sum + length, 0);
   const etag = manifestEtag(segments);
-  const given = headerOf(exchange, 'etag');
-  if (given && stripQuotes(given).toLowerCase() !== etag) throw refusal('unprocessable');
+  const header = headerOf(exchange, 'etag');
+  if (header && stripQuotes(header).toLowerCase() !== etag) throw refusal('unprocessable');
   const fields = readFields(exchange, path.object, services.clock.nowUs());
   const conditions = readPutConditions(request);
   const encryption = await encryptionOf(services);
@@ -124,7 +124,7 @@ class ManifestProblems extends SwiftRefusal {
   }
 }
 
-interface FoundSegment {
+interface ResolvedSegment {
   readonly segment: ManifestSegment;
   /** Bytes that it adds to the whole. */
   readonly length: number;
@@ -134,35 +134,35 @@ interface FoundSegment {
 async function findSegments(
   request: ObjectRequest,
   services: SwiftServices,
-  wanted: readonly WantedSegment[],
-): Promise<readonly FoundSegment[]> {
-  const found: FoundSegment[] = [];
+  declared: readonly WantedSegment[],
+): Promise<readonly ResolvedSegment[]> {
+  const resolved: ResolvedSegment[] = [];
   const pacer = new Pacer(services.clock);
-  for (let at = 0; at < wanted.length; at += headsInFlightMax) {
+  for (let at = 0; at < declared.length; at += headsInFlightMax) {
     await pacer.pause();
-    const batch = wanted.slice(at, at + headsInFlightMax);
-    const looked = batch.map((segment, index) =>
-      findSegment(request, services, segment, at + index === wanted.length - 1),
+    const batch = declared.slice(at, at + headsInFlightMax);
+    const lookups = batch.map((segment, index) =>
+      findSegment(request, services, segment, at + index === declared.length - 1),
     );
-    found.push(...(await Promise.all(looked)));
+    resolved.push(...(await Promise.all(lookups)));
   }
-  return found;
+  return resolved;
 }
 
 async function findSegment(
   request: ObjectRequest,
   services: SwiftServices,
-  wanted: WantedSegment,
+  declared: WantedSegment,
   isLast: boolean,
-): Promise<FoundSegment> {
-  if (wanted.path === undefined) {
-    const length = Buffer.byteLength(wanted.data, 'base64');
-    return { segment: { data: wanted.data }, length, problems: [] };
+): Promise<ResolvedSegment> {
+  if (declared.path === undefined) {
+    const length = Buffer.byteLength(declared.data, 'base64');
+    return { segment: { data: declared.data }, length, problems: [] };
   }
-  const name = encodePercent(wanted.given);
+  const name = encodePercent(declared.given);
   try {
-    const info = await headSegment(request, services, wanted.path);
-    return checkSegment(wanted, info, isLast);
+    const info = await headSegment(request, services, declared.path);
+    return checkSegment(declared, info, isLast);
   } catch (error) {
     if (!isFailure(error) || statusOf(error) >= 500) throw error;
     return { segment: {}, length: 0, problems: [[name, statusLine(statusOf(error))]] };
@@ -185,18 +185,18 @@ async function headSegment(
 }
 
 function checkSegment(
-  wanted: Extract<WantedSegment, { readonly path: string }>,
+  declared: Extract<WantedSegment, { readonly path: string }>,
   info: ObjectInfo,
   isLast: boolean,
-): FoundSegment {
+): ResolvedSegment {
   const problems: (readonly [string, string])[] = [];
-  const name = encodePercent(wanted.given);
+  const name = encodePercent(declared.given);
   const size = info.kind === 'slo' ? Number(info.system['slo-size'] ?? 0) : info.size;
   const etag = publicEtag(info);
   let length = size;
   let range: string | undefined;
-  if (wanted.range !== undefined) {
-    const bounds = resolveRange(wanted.range, size);
+  if (declared.range !== undefined) {
+    const bounds = resolveRange(declared.range, size);
     if (bounds === undefined) problems.push([name, 'Unsatisfiable Range']);
     else {
       length = bounds.last - bounds.first + 1;
@@ -205,12 +205,12 @@ function checkSegment(
   }
   if (length < 1 && !isLast)
     problems.push([name, 'Too small; each segment must be at least 1 byte.']);
-  if (wanted.sizeBytes !== undefined && wanted.sizeBytes !== size)
+  if (declared.sizeBytes !== undefined && declared.sizeBytes !== size)
     problems.push([name, 'Size Mismatch']);
-  if (wanted.etag !== undefined && stripQuotes(wanted.etag).toLowerCase() !== etag)
+  if (declared.etag !== undefined && stripQuotes(declared.etag).toLowerCase() !== etag)
     problems.push([name, 'Etag Mismatch']);
   const segment: ManifestSegment = {
-    name: `/${wanted.path}`,
+    name: `/${declared.path}`,
     bytes: size,
     hash: etag,
     content_type: info.contentType,

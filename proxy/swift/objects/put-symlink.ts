@@ -39,7 +39,7 @@ export async function putSymlink(
   const at = { ...target, account: account ?? path.account };
   if (at.account === path.account && at.container === path.container && at.object === path.object)
     throw refusal('bad-request', 'Symlink cannot target itself');
-  const found = etag === undefined ? undefined : await findTarget(request, services, at, etag);
+  const resolved = etag === undefined ? undefined : await findTarget(request, services, at, etag);
   const fields = readFields(exchange, path.object, services.clock.nowUs());
   const conditions = readPutConditions(request);
   const encryption = await encryptionOf(services);
@@ -49,13 +49,13 @@ export async function putSymlink(
     ...fields,
     contentType: headerOf(exchange, 'content-type')
       ? (fields.contentType ?? '')
-      : (found?.contentType ?? 'application/symlink'),
+      : (resolved?.contentType ?? 'application/symlink'),
     system: {
       [linkTargetField]: `${target.container}/${target.object}`,
       ...(account === undefined ? {} : { [linkAccountField]: account }),
-      ...(etag === undefined || found === undefined
+      ...(etag === undefined || resolved === undefined
         ? {}
-        : { [linkEtagField]: etag, [linkBytesField]: String(found.size), ...found.slo }),
+        : { [linkEtagField]: etag, [linkBytesField]: String(resolved.size), ...resolved.slo }),
     },
     kind: 'symlink',
     ...writtenAt(request),
@@ -80,8 +80,8 @@ function readTarget({ exchange }: ObjectRequest) {
       `${targetHeader} header must be of the form <container name>/<object name>`,
     );
   const target = parseObjectPath(targetHeader, value);
-  const given = headerOf(exchange, 'x-symlink-target-account');
-  const account = given === undefined ? undefined : checkAccount(decodePercent(given));
+  const header = headerOf(exchange, 'x-symlink-target-account');
+  const account = header === undefined ? undefined : checkAccount(decodePercent(header));
   const tag = headerOf(exchange, 'x-symlink-target-etag');
   const etag = tag ? stripQuotes(tag) : undefined;
   if (etag !== undefined && /[;"\\]/.test(etag))
@@ -97,7 +97,7 @@ export function checkAccount(name: string | undefined): string {
   return name;
 }
 
-interface FoundTarget {
+interface ResolvedTarget {
   readonly size: number;
   readonly contentType: string;
   /** For listings: the ETag of a static large object. */
@@ -110,16 +110,16 @@ async function findTarget(
   services: SwiftServices,
   at: ObjectPlace,
   etag: string,
-): Promise<FoundTarget> {
+): Promise<ResolvedTarget> {
   const { caller } = request;
-  let found: FollowedObject;
+  let resolved: FollowedObject;
   try {
     await learnRight(caller, at.account, services);
     const container = await openContainer(request, services, at.account, at.container);
     authorize(caller, at.account, container, 'object', at);
     const stored = await services.objects.objects.get({ container, name: at.object });
     const only = { etag, staticOnly: true, from: at };
-    found = await follow({ caller, path: { ...at } }, services, stored, only);
+    resolved = await follow({ caller, path: { ...at } }, services, stored, only);
   } catch (error) {
     if (isFailure(error, 'missing'))
       throw refusal('conflict', 'X-Symlink-Target does not exist', {
@@ -127,7 +127,7 @@ async function findTarget(
       });
     throw error;
   }
-  const { info } = found.stored;
+  const { info } = resolved.stored;
   const size = info.kind === 'slo' ? Number(info.system['slo-size']) : info.size;
   const sloEtag = info.system['slo-etag'];
   const slo = sloEtag === undefined ? {} : { 'slo-etag': sloEtag };

@@ -52,8 +52,8 @@ export function writeVersion(
   // When the current one is to go says nothing of the version.
   if (versionId !== 'null' && query.has('version-id')) delete headers['X-Delete-At'];
   if (versionId === 'null' || query.has('version-id')) return;
-  const place = `/v1/${encodePercent(`${path.account}/${path.container}/${path.object}`)}`;
-  headers['Content-Location'] ??= `${place}?version-id=${versionId}`;
+  const location = `/v1/${encodePercent(`${path.account}/${path.container}/${path.object}`)}`;
+  headers['Content-Location'] ??= `${location}?version-id=${versionId}`;
 }
 
 /** A version that is a deletion: it is not there, and the answer says why. */

@@ -18,9 +18,9 @@ export function createAccountQuotas(services: SwiftServices): SwiftStage {
     const { exchange, path, caller } = request;
     const { method } = exchange;
     if (path.container === undefined) {
-      const given = quotaHeaders(exchange);
-      if (given.length > 0 && !isReseller(caller)) return page(403);
-      if (given.some(({ value }) => value !== '' && !/^\d+$/.test(value))) return page(400);
+      const header = quotaHeaders(exchange);
+      if (header.length > 0 && !isReseller(caller)) return page(403);
+      if (header.some(({ value }) => value !== '' && !/^\d+$/.test(value))) return page(400);
     } else if (method === 'PUT' && isObjectRequest(request) && !isReseller(caller))
       await checkQuotas(request, services);
     return await next(request);

@@ -22,7 +22,7 @@ import {
 } from '../swift-request.ts';
 import { decodePercent, encodePercent, isTrue, titleCase } from '../text.ts';
 
-interface Place {
+interface CopyPath {
   readonly account: string;
   readonly container: string;
   readonly object: string;
@@ -50,8 +50,8 @@ async function copyTo(
     throw refusal('precondition-failed', 'Destination header required', {
       'Content-Type': htmlType,
     });
-  const given = headerOf(exchange, 'destination-account');
-  const account = given === undefined ? path.account : checkAccount(decodePercent(given));
+  const header = headerOf(exchange, 'destination-account');
+  const account = header === undefined ? path.account : checkAccount(decodePercent(header));
   const target = { account, ...parseObjectPath('Destination', destination) };
   return await copy({ request, next, services }, path, target);
 }
@@ -64,8 +64,8 @@ async function copyFrom(
   const { exchange, path } = request;
   if (exchange.body.length !== 0)
     throw refusal('bad-request', 'Copy requests require a zero byte body');
-  const given = headerOf(exchange, 'x-copy-from-account');
-  const account = given ? checkAccount(decodePercent(given)) : path.account;
+  const header = headerOf(exchange, 'x-copy-from-account');
+  const account = header ? checkAccount(decodePercent(header)) : path.account;
   const source = parseObjectPath('X-Copy-From', headerOf(exchange, 'x-copy-from') ?? '');
   return await copy({ request, next, services }, { account, ...source }, path);
 }
@@ -76,16 +76,18 @@ interface CopyContext {
   readonly services: SwiftServices;
 }
 
-async function copy(context: CopyContext, source: Place, target: Place): Promise<Reply> {
+async function copy(context: CopyContext, source: CopyPath, target: CopyPath): Promise<Reply> {
   const { request, next, services } = context;
   for (const { account } of [source, target]) await learnRight(request.caller, account, services);
   const read = await readSource(context, source);
-  const { reply: found } = read;
-  if (found.status >= 300) return found;
-  const length = Number(found.headers['Content-Length'] ?? found.headers['content-length']);
+  const { reply: sourceReply } = read;
+  if (sourceReply.status >= 300) return sourceReply;
+  const length = Number(
+    sourceReply.headers['Content-Length'] ?? sourceReply.headers['content-length'],
+  );
   if (!(length <= services.settings.objectBytesMax)) return page(413);
   const headers = sinkHeaders(request, read);
-  const body = found.body ?? Buffer.alloc(0);
+  const body = sourceReply.body ?? Buffer.alloc(0);
   const sink = subRequest(request, {
     method: 'PUT',
     path: target,
@@ -94,19 +96,19 @@ async function copy(context: CopyContext, source: Place, target: Place): Promise
     body: typeof body === 'string' ? Buffer.from(body) : body,
     length,
   });
-  const facts = told(source, found, headers);
+  const copiedFrom = copiedFromHeaders(source, sourceReply, headers);
   if (isTrue(request.query.get('heartbeat')))
-    return withBlanks(request, services, facts, () => settled(() => next(sink)));
+    return withBlanks(request, services, copiedFrom, () => settled(() => next(sink)));
   const stored = await next(sink);
   if (!isSuccess(stored)) return stored;
-  return { ...stored, headers: { ...stored.headers, ...facts } };
+  return { ...stored, headers: { ...stored.headers, ...copiedFrom } };
 }
 
 /** The answer begins at once, and says at its end what came of it. */
 function withBlanks(
   { exchange }: ObjectRequest,
   { clock }: SwiftServices,
-  facts: Readonly<Record<string, string | number>>,
+  copiedFrom: Readonly<Record<string, string | number>>,
   store: () => Promise<Reply>,
 ): Reply {
   const format = reportFormat(exchange);
@@ -115,12 +117,12 @@ function withBlanks(
     const status = statusLine(reply.status);
     const isStored = isSuccess(reply);
     const fields = {
-      ...facts,
+      ...copiedFrom,
       ...(isStored ? reply.headers : {}),
       'Response Status': status,
       'Response Body': isStored ? '' : reasonOf(reply.status),
     };
-    const failed = isStored ? [] : [[String(facts['X-Copied-From']), status] as const];
+    const failed = isStored ? [] : [[String(copiedFrom['X-Copied-From']), status] as const];
     return renderReport(format, fields, failed, 'copy');
   };
   const body = withHeartbeat(clock, outcome);
@@ -133,7 +135,7 @@ interface Source {
   readonly isManifest: boolean;
 }
 
-async function readSource({ request, next }: CopyContext, source: Place): Promise<Source> {
+async function readSource({ request, next }: CopyContext, source: CopyPath): Promise<Source> {
   const headers = headersOf(request.exchange);
   for (const name of copyHeaders) delete headers[name];
   const read = (query: SwiftRequest['query']) =>
@@ -178,35 +180,36 @@ const readOnly = ['range', 'if-match', 'if-none-match', 'trailer', 'expect'];
 /** The source's headers with the request's over them, or (X-Fresh-Metadata) the request's alone. */
 function sinkHeaders(
   { exchange }: ObjectRequest,
-  { reply: found, isManifest }: Source,
+  { reply: sourceReply, isManifest }: Source,
 ): Record<string, string> {
   const own = headersOf(exchange);
-  const kept: Record<string, string> = {};
+  const copied: Record<string, string> = {};
   const isFresh = isTrue(own['x-fresh-metadata']);
-  for (const [name, value] of Object.entries(found.headers)) {
+  for (const [name, value] of Object.entries(sourceReply.headers)) {
     const lower = name.toLowerCase();
     if (isFresh ? lower.startsWith('x-symlink-target') : !sourceOnly.has(lower))
-      kept[lower] = String(value);
+      copied[lower] = String(value);
   }
-  const headers = { ...kept, ...own };
+  const headers = { ...copied, ...own };
   for (const name of [...copyHeaders, ...readOnly]) delete headers[name];
-  const isLarge = found.headers['X-Static-Large-Object'] !== undefined;
-  const manifest = found.headers['X-Object-Manifest'];
+  const isLarge = sourceReply.headers['X-Static-Large-Object'] !== undefined;
+  const manifest = sourceReply.headers['X-Object-Manifest'];
   if (manifest !== undefined && isManifest) headers['x-object-manifest'] = String(manifest);
-  if (found.status === 200 && !isLarge && (manifest === undefined || isManifest))
-    headers.etag = String(found.headers.Etag ?? '');
+  if (sourceReply.status === 200 && !isLarge && (manifest === undefined || isManifest))
+    headers.etag = String(sourceReply.headers.Etag ?? '');
   else delete headers.etag;
-  if (!own['content-type']) headers['content-type'] = String(found.headers['Content-Type'] ?? '');
+  if (!own['content-type'])
+    headers['content-type'] = String(sourceReply.headers['Content-Type'] ?? '');
   return headers;
 }
 
 /** What the answer tells of the source, and the metadata that the copy has. */
-function told(
-  source: Place,
-  found: Reply,
+function copiedFromHeaders(
+  source: CopyPath,
+  sourceReply: Reply,
   sent: Readonly<Record<string, string>>,
 ): Record<string, string | number> {
-  const { 'Last-Modified': modified, 'X-Object-Version-Id': version } = found.headers;
+  const { 'Last-Modified': modified, 'X-Object-Version-Id': version } = sourceReply.headers;
   const headers: Record<string, string | number> = {
     'X-Copied-From': encodePercent(`${source.container}/${source.object}`),
     'X-Copied-From-Account': encodePercent(source.account),

@@ -37,50 +37,52 @@ function words(text: string): string[] {
 export function createCors(services: SwiftServices): SwiftStage {
   const { corsAllowOrigin, corsExposeHeaders, corsStrict } = services.swift;
   const everywhere = words(corsAllowOrigin);
-  const isAllowed = ({ origin }: Rules, asked: string) => {
+  const isAllowed = ({ origin }: Rules, requestOrigin: string) => {
     const allowed = [...everywhere, ...origin.split(/\s+/)];
-    return allowed.includes('*') || allowed.includes(asked);
+    return allowed.includes('*') || allowed.includes(requestOrigin);
   };
-  const grant = ({ origin }: Rules, asked: string): ReplyHeaders =>
+  const grant = ({ origin }: Rules, requestOrigin: string): ReplyHeaders =>
     origin.trim() === '*'
       ? { 'Access-Control-Allow-Origin': '*' }
-      : { 'Access-Control-Allow-Origin': asked, Vary: 'Origin' };
+      : { 'Access-Control-Allow-Origin': requestOrigin, Vary: 'Origin' };
 
-  const preflight = async (request: SwiftRequest, asked: string): Promise<Reply> => {
+  const preflight = async (request: SwiftRequest, requestOrigin: string): Promise<Reply> => {
     const rules = await rulesOf(request, services);
     const allow = allowedMethods(request, services);
     const method = headerOf(request.exchange, 'access-control-request-method');
     if (rules === undefined) return { status: 200, headers: { Allow: allow }, body: '' };
     const known = method !== undefined && allow.split(', ').includes(method);
-    if (!isAllowed(rules, asked) || !known) return page(401, { Allow: allow });
-    const wanted = words(headerOf(request.exchange, 'access-control-request-headers') ?? '');
+    if (!isAllowed(rules, requestOrigin) || !known) return page(401, { Allow: allow });
+    const requestedHeaders = words(
+      headerOf(request.exchange, 'access-control-request-headers') ?? '',
+    );
     const headers: Record<string, string | number> = {
       Allow: allow,
-      ...grant(rules, asked),
+      ...grant(rules, requestOrigin),
       'Access-Control-Allow-Methods': allow,
       ...(rules.maxAge === undefined ? {} : { 'Access-Control-Max-Age': toHeader(rules.maxAge) }),
     };
-    if (wanted.length > 0) {
-      headers['Access-Control-Allow-Headers'] = wanted.join(', ');
+    if (requestedHeaders.length > 0) {
+      headers['Access-Control-Allow-Headers'] = requestedHeaders.join(', ');
       const vary = 'Access-Control-Request-Headers';
       headers.Vary = headers.Vary === undefined ? vary : `${headers.Vary}, ${vary}`;
     }
     return { status: 200, headers, body: '' };
   };
 
-  const dress = (reply: Reply, rules: Rules, asked: string): Reply => {
-    if (corsStrict && !isAllowed(rules, asked)) return reply;
-    const given = grant(rules, asked);
+  const dress = (reply: Reply, rules: Rules, requestOrigin: string): Reply => {
+    if (corsStrict && !isAllowed(rules, requestOrigin)) return reply;
+    const granted = grant(rules, requestOrigin);
     const metadata = Object.keys(reply.headers).filter((name) =>
       /^x-(?:container|object)-meta/i.test(name),
     );
     const exposed = [...exposedAlways, ...words(corsExposeHeaders), ...words(rules.exposed)];
     const names = new Set([...exposed, ...metadata].map((name) => name.toLowerCase()));
-    const vary = [reply.headers.Vary, given.Vary].filter((each) => each !== undefined).join(', ');
+    const vary = [reply.headers.Vary, granted.Vary].filter((each) => each !== undefined).join(', ');
     const headers = {
       'Access-Control-Expose-Headers': toHeader([...names].join(', ')),
       ...reply.headers,
-      ...given,
+      ...granted,
       ...(vary === '' ? {} : { Vary: vary }),
     };
     return { ...reply, headers };
@@ -89,12 +91,12 @@ export function createCors(services: SwiftServices): SwiftStage {
   const serve = async (
     request: SwiftRequest,
     answer: () => Promise<Reply>,
-    asked: string,
+    requestOrigin: string,
   ): Promise<Reply> => {
-    if (request.exchange.method === 'OPTIONS') return await preflight(request, asked);
+    if (request.exchange.method === 'OPTIONS') return await preflight(request, requestOrigin);
     const reply = await settled(answer);
     const rules = await rulesOf(request, services);
-    return rules === undefined ? reply : dress(reply, rules, asked);
+    return rules === undefined ? reply : dress(reply, rules, requestOrigin);
   };
   return (request, next) => {
     const origin = headerOf(request.exchange, 'origin');

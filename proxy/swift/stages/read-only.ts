@@ -22,9 +22,9 @@ export function createReadOnly(services: SwiftServices): SwiftStage {
     return own === undefined || own === '' ? readOnly : isTrue(own);
   };
   const accountOf = ({ exchange, path }: SwiftRequest) => {
-    const given =
+    const header =
       exchange.method === 'COPY' ? headerOf(exchange, 'destination-account') : undefined;
-    return given === undefined ? path.account : (decodePercent(given) ?? path.account);
+    return header === undefined ? path.account : (decodePercent(header) ?? path.account);
   };
   /** The switch itself stays within reach: or what was shut could not be opened again. */
   const setsSwitch = ({ exchange, path, caller }: SwiftRequest) =>

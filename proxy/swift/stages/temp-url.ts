@@ -167,7 +167,7 @@ function refuseDisallowed({ exchange }: SwiftRequest): void {
 }
 
 /** What a page of a folder says again in its links, and the name for the file. */
-const keptQuery = [
+const retainedQuery = [
   ...['temp_url_sig', 'temp_url_expires', 'temp_url_prefix', 'temp_url_ip_range'],
   ...['inline', 'filename'],
 ];
@@ -186,7 +186,7 @@ function narrowed(
     ...inner,
     // The body stays the client's own, and so does how its length is told.
     exchange: { ...inner.exchange, headers: { ...headers }, body: exchange.body },
-    query: new Map([...query].filter(([name]) => keptQuery.includes(name))),
+    query: new Map([...query].filter(([name]) => retainedQuery.includes(name))),
     caller: granted(caller, grant),
   };
 }

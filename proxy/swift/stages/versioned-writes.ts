@@ -29,7 +29,7 @@ const listed = 1_000;
 const tickUs = 1_000;
 
 export function createVersionedWrites(services: SwiftServices): SwiftStage {
-  const kept = async (request: ObjectRequest, next: SwiftHandler): Promise<Reply> => {
+  const versioned = async (request: ObjectRequest, next: SwiftHandler): Promise<Reply> => {
     const { method } = request.exchange;
     const { account, container: name } = request.path;
     const container = await openContainer(request, services, account, name);
@@ -54,7 +54,7 @@ export function createVersionedWrites(services: SwiftServices): SwiftStage {
   return (request, next) => {
     const { method } = request.exchange;
     const isWrite = method === 'PUT' || method === 'DELETE';
-    return isWrite && isObjectRequest(request) ? kept(request, next) : next(request);
+    return isWrite && isObjectRequest(request) ? versioned(request, next) : next(request);
   };
 }
 
@@ -80,7 +80,7 @@ class VersionKeeper {
     const { path, internal } = this.options.request;
     if (internal?.ifMatch === undefined) return;
     const query = new Map([['symlink', 'get']]);
-    const current = await this.ask({ method: 'HEAD', path, query });
+    const current = await this.send({ method: 'HEAD', path, query });
     if (current.status === 404 || current.headers['X-Object-Manifest'] !== undefined) return;
     check(current);
     if (!internal.ifMatch.includes(stripQuotes(String(current.headers.Etag))))
@@ -117,7 +117,7 @@ class VersionKeeper {
     const name = `${this.prefix}${timestamp(atUs).padStart(16, '0')}`;
     const headers = { 'content-type': deleteMarkerType };
     const path = this.versionPath(name);
-    const reply = await this.ask({ method: 'PUT', path, headers });
+    const reply = await this.send({ method: 'PUT', path, headers });
     if (reply.status === 503 && hadObject) {
       const marker = { body: Buffer.alloc(0), contentType: deleteMarkerType, frees: true };
       await this.options.services.objects.objects.put({ ...(await this.refOf(path)), ...marker });
@@ -132,7 +132,7 @@ class VersionKeeper {
     for await (const version of this.newestFirst()) {
       if (version.contentType === deleteMarkerType) return await this.popMarker(version);
       if (!(await this.restore(version.name))) continue;
-      return await this.ask({ method: 'DELETE', path: this.versionPath(version.name) });
+      return await this.send({ method: 'DELETE', path: this.versionPath(version.name) });
     }
     return await next({ ...request, path });
   }
@@ -140,7 +140,7 @@ class VersionKeeper {
   /** The last thing that happened was a deletion: undone, unless something was written since. */
   private async popMarker(marker: ObjectSummary): Promise<Reply> {
     const { request, next } = this.options;
-    const current = await this.ask({ method: 'HEAD', path: request.path });
+    const current = await this.send({ method: 'HEAD', path: request.path });
     if (current.status !== 404) {
       check(current);
       return await next(request);
@@ -148,11 +148,11 @@ class VersionKeeper {
     for await (const version of this.newestFirst(marker.name)) {
       if (version.contentType === deleteMarkerType) break;
       if (!(await this.restore(version.name))) continue;
-      const gone = await this.ask({ method: 'DELETE', path: this.versionPath(version.name) });
-      if (gone.status !== 404) check(gone);
+      const deleted = await this.send({ method: 'DELETE', path: this.versionPath(version.name) });
+      if (deleted.status !== 404) check(deleted);
       break;
     }
-    return await this.ask({ method: 'DELETE', path: this.versionPath(marker.name) });
+    return await this.send({ method: 'DELETE', path: this.versionPath(marker.name) });
   }
 
   private async restore(name: string): Promise<boolean> {
@@ -220,13 +220,13 @@ class VersionKeeper {
   /** An object as it is stored: a symlink itself, a manifest itself. */
   private async read(path: SwiftPath): Promise<Reply> {
     const query = new Map([['symlink', 'get']]);
-    const reply = await this.ask({ method: 'GET', path, query });
+    const reply = await this.send({ method: 'GET', path, query });
     const isManifest =
       reply.headers['X-Static-Large-Object'] !== undefined ||
       reply.headers['X-Object-Manifest'] !== undefined;
     if (!isManifest) return reply;
     const raw = new Map([...query, ['multipart-manifest', 'get'], ['format', 'raw']]);
-    const manifest = await this.ask({ method: 'GET', path, query: raw });
+    const manifest = await this.send({ method: 'GET', path, query: raw });
     const isHollow = Buffer.isBuffer(manifest.body) && manifest.body.equals(Buffer.from('[]'));
     return isHollow
       ? reply
@@ -240,12 +240,12 @@ class VersionKeeper {
     const headers: Record<string, string> = {};
     for (const [name, value] of Object.entries(found.headers)) {
       const lower = name.toLowerCase();
-      if (!notKept.has(lower)) headers[lower] = String(value);
+      if (!notCopied.has(lower)) headers[lower] = String(value);
     }
     const isStatic = found.headers['X-Static-Large-Object'] !== undefined;
     const query = new Map(isStatic && isRaw(found) ? [['multipart-manifest', 'put']] : []);
     const body = found.body ?? Buffer.alloc(0);
-    return await this.ask({
+    return await this.send({
       method: 'PUT',
       path,
       query,
@@ -255,7 +255,7 @@ class VersionKeeper {
     });
   }
 
-  private async ask(sub: Parameters<typeof subRequest>[1]): Promise<Reply> {
+  private async send(sub: Parameters<typeof subRequest>[1]): Promise<Reply> {
     const { request, next } = this.options;
     const caller = granted(request.caller, { account: request.path.account });
     const inner = subRequest(request, { ...sub, caller, internal: { restoring: true } });
@@ -263,7 +263,7 @@ class VersionKeeper {
   }
 }
 
-const notKept = new Set([
+const notCopied = new Set([
   'etag',
   'content-length',
   'x-static-large-object',

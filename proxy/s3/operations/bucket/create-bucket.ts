@@ -31,7 +31,7 @@ export const createBucket: Operation = async (request, services) => {
     ...tags,
     ...(await headerFields(request, services, ownerId(caller.account))),
   };
-  const wanted = {
+  const options = {
     account: caller.account,
     name: bucket,
     globalName: true,
@@ -40,9 +40,9 @@ export const createBucket: Operation = async (request, services) => {
     ...(policy === undefined ? {} : { policy }),
   };
   try {
-    await services.objects.containers.create(wanted);
+    await services.objects.containers.create(options);
   } catch (error) {
-    if (!(await isMadeAgain(error, wanted, request, services))) throw renamed(error, bucket);
+    if (!(await isRecreated(error, options, request, services))) throw renamed(error, bucket);
   }
   return emptyReply(200, { location: `/${bucket}` });
 };
@@ -51,7 +51,7 @@ export const createBucket: Operation = async (request, services) => {
  * In its oldest region S3 lets an owner create a bucket again: nothing changes but its access list, which is what the request says now. A caller who
  * asks for settings that the bucket has not, or may not change its list, is told that it is there.
  */
-async function isMadeAgain(
+async function isRecreated(
   error: unknown,
   { account, name, system, policy }: CreateContainer,
   request: S3Request,
@@ -137,14 +137,14 @@ async function configurationOf(
   const configuration = parseXml(document, xmlSchemas.createBucket);
   const constraint = configuration.childText('LocationConstraint')?.trim() ?? '';
   const regional = objects.regions.joined?.policyNames() ?? [];
-  const [place = '', policy] = regional.includes(constraint)
+  const [location = '', policy] = regional.includes(constraint)
     ? ['', constraint]
     : constraint.split(/:(.*)/s);
-  if (place !== '' && settings.region !== '' && place !== settings.region)
+  if (location !== '' && settings.region !== '' && location !== settings.region)
     throw new S3Failure('IllegalLocationConstraintException', {
-      message: `The ${place} location constraint is incompatible for the region specific endpoint this request was sent to.`,
+      message: `The ${location} location constraint is incompatible for the region specific endpoint this request was sent to.`,
     });
-  if (place !== '' && place !== settings.region) checkIsLocal(place, objects);
+  if (location !== '' && location !== settings.region) checkIsLocal(location, objects);
   const tags = tagsOfConfiguration(configuration);
   if (policy === undefined) return { tags };
   if (!regional.includes(policy) && !objects.codingPolicies.some(({ name }) => name === policy))
@@ -160,17 +160,17 @@ async function configurationOf(
 const anyRegion = /^(RegionOne|default|auto|US|EU|[a-z]{2}(-[a-z]+)+-\d+)$/;
 
 /** A mistyped policy or another region's name must not yield a bucket that is only here. */
-function checkIsLocal(place: string, { regions: { joined } }: S3Services['objects']): void {
+function checkIsLocal(location: string, { regions: { joined } }: S3Services['objects']): void {
   if (joined === undefined) return;
   const [[own, ...others], policies] = [joined.regionNames(), joined.policyNames()];
-  if (others.includes(place))
+  if (others.includes(location))
     throw new S3Failure('IllegalLocationConstraintException', {
-      message: `This endpoint is in region ${own}. Create the bucket at the endpoint of region ${place}.`,
+      message: `This endpoint is in region ${own}. Create the bucket at the endpoint of region ${location}.`,
     });
-  if (others.length === 0 || place === own || anyRegion.test(place)) return;
+  if (others.length === 0 || location === own || anyRegion.test(location)) return;
   throw new S3Failure('InvalidLocationConstraint', {
     message: `The specified location-constraint is not valid. Use one of: ${[own, ...policies].join(', ')}.`,
-    details: { LocationConstraint: place },
+    details: { LocationConstraint: location },
   });
 }
 

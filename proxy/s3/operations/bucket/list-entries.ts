@@ -97,7 +97,7 @@ export interface ListingStyle {
 
 /** The document: `facts`, the objects, and then the common prefixes. */
 export function renderPage(
-  facts: string,
+  elements: string,
   entries: readonly ObjectListEntry[],
   { clock, encode, owner }: ListingStyle,
 ): Promise<Buffer> {
@@ -107,5 +107,10 @@ export function renderPage(
       : wrap('CommonPrefixes', element('Prefix', encode(entry.prefix)));
   const objects = entries.filter(({ prefix }) => prefix === undefined);
   const prefixes = entries.filter(({ prefix }) => prefix !== undefined);
-  return renderListing(clock, objects.concat(prefixes), render, s3Frame('ListBucketResult', facts));
+  return renderListing(
+    clock,
+    objects.concat(prefixes),
+    render,
+    s3Frame('ListBucketResult', elements),
+  );
 }

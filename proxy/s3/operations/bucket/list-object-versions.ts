@@ -31,7 +31,7 @@ export const listObjectVersions: Operation = async (request, services) => {
     );
   const limit = pageLimit(query, 'max-keys');
   const encode = nameEncoder(query);
-  const wanted: ListVersions = {
+  const options: ListVersions = {
     limit,
     ...(prefix === '' ? {} : { prefix }),
     ...(delimiter === '' ? {} : { delimiter }),
@@ -41,10 +41,10 @@ export const listObjectVersions: Operation = async (request, services) => {
   const page: Page<VersionListEntry> =
     limit === 0
       ? { entries: [], more: false }
-      : await services.objects.containers.listVersions(container, wanted);
+      : await services.objects.containers.listVersions(container, options);
   const owner = await ownerElementsOf(page.entries, container.account, services);
   const last = page.more ? page.entries.at(-1) : undefined;
-  const facts =
+  const elements =
     element('Name', request.bucket) +
     element('Prefix', encode(prefix)) +
     element('KeyMarker', encode(keyMarker)) +
@@ -55,7 +55,7 @@ export const listObjectVersions: Operation = async (request, services) => {
     (query.has('encoding-type') ? element('EncodingType', 'url') : '') +
     element('IsTruncated', page.more);
   const render = (entry: VersionListEntry) => renderEntry(entry, encode, owner);
-  const frame = s3Frame('ListVersionsResult', facts);
+  const frame = s3Frame('ListVersionsResult', elements);
   return xmlReply(200, await renderListing(services.clock, page.entries, render, frame));
 };
 

@@ -32,7 +32,7 @@ export const listObjectsV2: Operation = async (request, services) => {
   const last = page.entries.at(-1);
   const next = page.more && last !== undefined ? encodeToken(positionAfter(last)) : undefined;
   const startAfter = query.get('start-after');
-  const facts =
+  const elements =
     element('Name', request.bucket) +
     element('Prefix', encode(prefix)) +
     optionalElement('StartAfter', startAfter === undefined ? undefined : encode(startAfter)) +
@@ -44,7 +44,7 @@ export const listObjectsV2: Operation = async (request, services) => {
     (query.has('encoding-type') ? element('EncodingType', 'url') : '') +
     element('IsTruncated', page.more);
   const { clock } = services;
-  return xmlReply(200, await renderPage(facts, page.entries, { clock, encode, owner }));
+  return xmlReply(200, await renderPage(elements, page.entries, { clock, encode, owner }));
 };
 
 /** The token, where there is one, has been further than `start-after`. */

@@ -28,7 +28,7 @@ export const listObjects: Operation = async (request, services) => {
   const owner = await ownerElementsOf(page.entries, container.account, services);
   const last = page.entries.at(-1);
   const next = page.more && delimiter !== '' ? (last?.prefix ?? last?.name) : undefined;
-  const facts =
+  const elements =
     element('Name', request.bucket) +
     element('Prefix', plainOrEncoded(prefix, encode)) +
     element('Marker', encode(marker)) +
@@ -38,5 +38,5 @@ export const listObjects: Operation = async (request, services) => {
     (query.has('encoding-type') ? element('EncodingType', 'url') : '') +
     element('IsTruncated', page.more);
   const { clock } = services;
-  return xmlReply(200, await renderPage(facts, page.entries, { clock, encode, owner }));
+  return xmlReply(200, await renderPage(elements, page.entries, { clock, encode, owner }));
 };

@@ -39,15 +39,15 @@ export const copyObject: Operation = async (request, services) => {
     storedAlgorithm(info.checksums) ??
     fallbackAlgorithm(services.settings.defaultChecksum);
   // The copy has no parts, so a multipart source's checksum is computed again over all bytes.
-  const kept = info.kind === 'multipart' ? {} : info.checksums;
-  const needed = algorithm !== undefined && kept[algorithm] === undefined ? algorithm : undefined;
+  const stored = info.kind === 'multipart' ? {} : info.checksums;
+  const needed = algorithm !== undefined && stored[algorithm] === undefined ? algorithm : undefined;
   const summed = await sumUp(source.object.read(0, info.size), needed);
   const conditions = writeConditions(head);
   const put: PutObject = {
     container,
     name: key,
     ...fields,
-    checksums: needed === undefined ? kept : {},
+    checksums: needed === undefined ? stored : {},
     body: needed === undefined ? (source.object.inline ?? summed.body) : summed.body,
     length: info.size,
     mode: 'strict',
@@ -55,21 +55,21 @@ export const copyObject: Operation = async (request, services) => {
     ...(conditions === undefined ? {} : { conditions }),
     ...(encryption === undefined ? {} : { encryption }),
   };
-  const made = await conditionally(() => services.objects.objects.put(put), conditions);
-  const { size, etag } = made.info;
-  const about = { container, key, size, etag, ...versionOf(made.info) };
+  const created = await conditionally(() => services.objects.objects.put(put), conditions);
+  const { size, etag } = created.info;
+  const about = { container, key, size, etag, ...versionOf(created.info) };
   services.notifier.tell(request, { event: 'ObjectCreated:Copy', ...about });
   const inner =
-    element('LastModified', listingDate(made.info.modifiedUs)) +
+    element('LastModified', listingDate(created.info.modifiedUs)) +
     element('ETag', `"${etag}"`) +
-    checksumElements(made.info.checksums, true);
+    checksumElements(created.info.checksums, true);
   const from =
     info.versionId === undefined ? {} : { 'x-amz-copy-source-version-id': info.versionId };
   return xmlReply(200, s3Document('CopyObjectResult', inner), {
     ...from,
-    ...writtenVersion(made.info),
-    ...encryptionHeaders(made.info.system),
-    ...expirationHeaders(container, made.info, request),
+    ...writtenVersion(created.info),
+    ...encryptionHeaders(created.info.system),
+    ...expirationHeaders(container, created.info, request),
   });
 };
 
@@ -95,8 +95,8 @@ function copiedFields(
   const keepTags = directiveOf(request, 'x-amz-tagging-directive') === 'COPY' && tags !== undefined;
   const system = withoutEncryption({ ...own, ...(keepTags ? { [tagsField]: tags } : {}) });
   if (metadata === 'REPLACE') return { ...parseFields(request.head), system };
-  const { contentType, headers, metadata: kept } = info;
-  return { contentType, headers, metadata: kept, system };
+  const { contentType, headers, metadata: stored } = info;
+  return { contentType, headers, metadata: stored, system };
 }
 
 const changing = [

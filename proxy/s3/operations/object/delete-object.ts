@@ -34,9 +34,9 @@ export const deleteObject: Operation = async (request, services) => {
 
 /** The caller asks for it, and may. */
 export function bypassesGovernance(request: S3Request, container: Container, key: string): boolean {
-  const asked = request.head.headers.get('x-amz-bypass-governance-retention');
+  const header = request.head.headers.get('x-amz-bypass-governance-retention');
   return (
-    asked?.toLowerCase() === 'true' &&
+    header?.toLowerCase() === 'true' &&
     mayDo(request, container, 's3:BypassGovernanceRetention', { key })
   );
 }
@@ -50,9 +50,9 @@ export function tellDeleted(
     done,
   }: { readonly container: Container; readonly key: string; readonly done: DeleteOutcome },
 ): void {
-  const made = done.deleteMarker === true && request.query.get('versionId') === undefined;
+  const created = done.deleteMarker === true && request.query.get('versionId') === undefined;
   services.notifier.tell(request, {
-    event: made ? 'ObjectRemoved:DeleteMarkerCreated' : 'ObjectRemoved:Delete',
+    event: created ? 'ObjectRemoved:DeleteMarkerCreated' : 'ObjectRemoved:Delete',
     container,
     key,
     ...(done.versionId === undefined ? {} : { versionId: done.versionId }),

@@ -19,8 +19,8 @@ type Attribute = (typeof knownAttributes)[number];
 export const getObjectAttributes: Operation = async (request, services) => {
   const attributes = parseAttributes(request);
   pageOf(request);
-  const wanted = readWanted(request, 's3:GetObjectAttributes', 's3:GetObjectVersionAttributes');
-  const { object: info } = await describeObject(wanted, request, services);
+  const lookup = readWanted(request, 's3:GetObjectAttributes', 's3:GetObjectVersionAttributes');
+  const { object: info } = await describeObject(lookup, request, services);
   if (judge(readConditions(request.head), info) !== 'go') throw new S3Failure('PreconditionFailed');
   const inner = attributes.map((attribute) => render[attribute](info, request)).join('');
   const headers = { 'last-modified': httpDate(info.modifiedUs), ...versionHeader(info) };
@@ -34,11 +34,11 @@ function parseAttributes(request: S3Request): readonly Attribute[] {
       message:
         'The x-amz-object-attributes header specifying the attributes to be retrieved is either missing or empty',
     });
-  const words = header.split(',').map((word) => word.trim());
-  for (const word of words)
+  const names = header.split(',').map((name) => name.trim());
+  for (const word of names)
     if (!knownAttributes.some((name) => name === word))
       throw invalidArgument('x-amz-object-attributes', header, 'Invalid attribute name specified.');
-  return knownAttributes.filter((name) => words.includes(name));
+  return knownAttributes.filter((name) => names.includes(name));
 }
 
 const render: Readonly<Record<Attribute, (info: ObjectInfo, request: S3Request) => string>> = {

@@ -9,8 +9,8 @@ import { refuseEncryptionOnRead } from '../../sse.ts';
 
 export const getObject: Operation = async (request, services) => {
   refuseEncryptionOnRead(request.head);
-  const wanted = readWanted(request, 's3:GetObject', 's3:GetObjectVersion');
-  const { container, object } = await openObject(wanted, request, services);
+  const lookup = readWanted(request, 's3:GetObject', 's3:GetObjectVersion');
+  const { container, object } = await openObject(lookup, request, services);
   const { status, range, headers: own } = planServing(request, container, object.info);
   const headers = withReplicationStatus(own, services.objects, { container, info: object.info });
   if (status === 304) {

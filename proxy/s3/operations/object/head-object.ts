@@ -8,8 +8,8 @@ import { refuseEncryptionOnRead } from '../../sse.ts';
 
 export const headObject: Operation = async (request, services) => {
   refuseEncryptionOnRead(request.head);
-  const wanted = readWanted(request, 's3:GetObject', 's3:GetObjectVersion');
-  const { container, object } = await describeObject(wanted, request, services);
+  const lookup = readWanted(request, 's3:GetObject', 's3:GetObjectVersion');
+  const { container, object } = await describeObject(lookup, request, services);
   const { status, headers: own } = planServing(request, container, object);
   const headers = withReplicationStatus(own, services.objects, { container, info: object });
   return { status, headers };

@@ -11,23 +11,23 @@ import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
 
 export const getObjectAcl: Operation = async (request, services) => {
-  const wanted = wantedOf(request, 's3:GetObjectAcl', 's3:GetObjectVersionAcl');
-  const { container, object } = await describeStored(wanted, request, services);
+  const lookup = wantedOf(request, 's3:GetObjectAcl', 's3:GetObjectVersionAcl');
+  const { container, object } = await describeStored(lookup, request, services);
   const acl = decodeAcl(object.system[aclField], ownerId(container.account));
   const version = object.versionId === undefined ? {} : { 'x-amz-version-id': object.versionId };
   return xmlReply(200, await renderAcl(acl, services), version);
 };
 
 export const putObjectAcl: Operation = async (request, services) => {
-  const wanted = wantedOf(request, 's3:PutObjectAcl', 's3:PutObjectVersionAcl');
-  const { container, object } = await describeStored(wanted, request, services);
+  const lookup = wantedOf(request, 's3:PutObjectAcl', 's3:PutObjectVersionAcl');
+  const { container, object } = await describeStored(lookup, request, services);
   const rights = rightsOf(container);
   const bucketOwner = ownerId(container.account);
   const { owner } = decodeAcl(object.system[aclField], bucketOwner);
   const acl = await aclOfRequest(request, services, { owner, bucketOwner });
   if (!aclsCount(rights)) throw new S3Failure('AccessControlListNotSupported');
   if (rights.publicAccess.blockPublicAcls && isPublicAcl(acl)) throw new S3Failure('AccessDenied');
-  const changed = await changeObject(services, { container, wanted }, () => ({
+  const changed = await changeObject(services, { container, wanted: lookup }, () => ({
     [aclField]: encodeAcl(acl),
   }));
   services.notifier.tell(request, { event: 'ObjectAcl:Put', container, key: request.key });

@@ -22,8 +22,8 @@ import { element, s3Document } from '../../xml/write.ts';
 import { bypassesGovernance } from './delete-object.ts';
 
 export const getObjectRetention: Operation = async (request, services) => {
-  const wanted = wantedOf(request, 's3:GetObjectRetention', 's3:GetObjectRetention');
-  const { container, object } = await describeStored(wanted, request, services);
+  const lookup = wantedOf(request, 's3:GetObjectRetention', 's3:GetObjectRetention');
+  const { container, object } = await describeStored(lookup, request, services);
   checkHasLock(container);
   const { [lockModeField]: mode, [lockUntilField]: until } = object.system;
   if (mode === undefined || until === undefined)
@@ -38,18 +38,18 @@ interface Retention {
 }
 
 export const putObjectRetention: Operation = async (request, services) => {
-  const wanted = wantedOf(request, 's3:PutObjectRetention', 's3:PutObjectRetention');
+  const lookup = wantedOf(request, 's3:PutObjectRetention', 's3:PutObjectRetention');
   const document = await readDocument(request, services.settings.documentBytesMax);
   const retention = parseRetention(document);
   const requestLock = lockNames(retention);
-  const { container } = await describeStored(wanted, { ...request, requestLock }, services);
+  const { container } = await describeStored(lookup, { ...request, requestLock }, services);
   checkHasLock(container);
   const until = retention && untilSeconds(retention.until, request.nowMs);
   const next = retention && { mode: retention.mode, until: until ?? '' };
   const bypass = bypassesGovernance(request, container, request.key);
   await changeObject(
     services,
-    { container, wanted, changesLock: true, frees: bypass },
+    { container, wanted: lookup, changesLock: true, frees: bypass },
     (present) => {
       checkRetention(present, next, { nowMs: request.nowMs, bypass });
       return { [lockModeField]: next?.mode, [lockUntilField]: next?.until };
@@ -95,8 +95,8 @@ function checkRetention(
 }
 
 export const getObjectLegalHold: Operation = async (request, services) => {
-  const wanted = wantedOf(request, 's3:GetObjectLegalHold', 's3:GetObjectLegalHold');
-  const { container, object } = await describeStored(wanted, request, services);
+  const lookup = wantedOf(request, 's3:GetObjectLegalHold', 's3:GetObjectLegalHold');
+  const { container, object } = await describeStored(lookup, request, services);
   checkHasLock(container);
   const hold = object.system[legalHoldField];
   if (hold === undefined) throw new S3Failure('NoSuchObjectLockConfiguration');
@@ -104,15 +104,15 @@ export const getObjectLegalHold: Operation = async (request, services) => {
 };
 
 export const putObjectLegalHold: Operation = async (request, services) => {
-  const wanted = wantedOf(request, 's3:PutObjectLegalHold', 's3:PutObjectLegalHold');
+  const lookup = wantedOf(request, 's3:PutObjectLegalHold', 's3:PutObjectLegalHold');
   const document = await readDocument(request, services.settings.documentBytesMax);
   const status = wordOf(parseXml(document, xmlSchemas.legalHold), 'Status', ['ON', 'OFF']);
   const requestLock = { 'x-amz-object-lock-legal-hold': status };
-  const { container } = await describeStored(wanted, { ...request, requestLock }, services);
+  const { container } = await describeStored(lookup, { ...request, requestLock }, services);
   checkHasLock(container);
   await changeObject(
     services,
-    { container, wanted, changesLock: true, frees: status === 'OFF' },
+    { container, wanted: lookup, changesLock: true, frees: status === 'OFF' },
     () => ({
       [legalHoldField]: status,
     }),

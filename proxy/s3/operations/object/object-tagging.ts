@@ -24,21 +24,21 @@ function versionHeader({ versionId }: ObjectInfo): Record<string, string> {
 }
 
 export const getObjectTagging: Operation = async (request, services) => {
-  const wanted = wantedOf(request, 's3:GetObjectTagging', 's3:GetObjectVersionTagging');
-  const { object } = await describeStored(wanted, request, services);
+  const lookup = wantedOf(request, 's3:GetObjectTagging', 's3:GetObjectVersionTagging');
+  const { object } = await describeStored(lookup, request, services);
   const inner = renderTagSet(tagsOf(object.system));
   return xmlReply(200, s3Document('Tagging', inner), versionHeader(object));
 };
 
 export const putObjectTagging: Operation = async (request, services) => {
-  const wanted = wantedOf(request, 's3:PutObjectTagging', 's3:PutObjectVersionTagging');
+  const lookup = wantedOf(request, 's3:PutObjectTagging', 's3:PutObjectVersionTagging');
   const document = await readDocument(request, services.settings.documentBytesMax);
   const root = parseXml(document, xmlSchemas.tagging);
   const requestTags = parseTagSet(root, objectTagsMax);
   const tagged = { ...request, requestTags };
-  const { container } = await describeStored(wanted, tagged, services);
-  const changed = await changeObject(services, { container, wanted }, (present) => {
-    const action = wanted.versionId === undefined ? wanted.action : wanted.versionAction;
+  const { container } = await describeStored(lookup, tagged, services);
+  const changed = await changeObject(services, { container, wanted: lookup }, (present) => {
+    const action = lookup.versionId === undefined ? lookup.action : lookup.versionAction;
     checkMayDo(tagged, container, action, { key: request.key, info: present });
     return { [tagsField]: requestTags.length === 0 ? undefined : encodeTags(requestTags) };
   });
@@ -47,9 +47,9 @@ export const putObjectTagging: Operation = async (request, services) => {
 };
 
 export const deleteObjectTagging: Operation = async (request, services) => {
-  const wanted = wantedOf(request, 's3:DeleteObjectTagging', 's3:DeleteObjectVersionTagging');
-  const { container } = await describeStored(wanted, request, services);
-  const changed = await changeObject(services, { container, wanted }, () => ({
+  const lookup = wantedOf(request, 's3:DeleteObjectTagging', 's3:DeleteObjectVersionTagging');
+  const { container } = await describeStored(lookup, request, services);
+  const changed = await changeObject(services, { container, wanted: lookup }, () => ({
     [tagsField]: undefined,
   }));
   services.notifier.tell(request, { event: 'ObjectTagging:Delete', container, key: request.key });

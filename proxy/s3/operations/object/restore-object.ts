@@ -7,8 +7,8 @@ import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
 
 export const restoreObject: Operation = async (request, services) => {
-  const wanted = wantedOf(request, 's3:RestoreObject', 's3:RestoreObject');
-  await describeStored(wanted, request, services);
+  const lookup = wantedOf(request, 's3:RestoreObject', 's3:RestoreObject');
+  await describeStored(lookup, request, services);
   const document = await readDocument(request, services.settings.documentBytesMax);
   if (document.length > 0) parseXml(document, xmlSchemas.restore);
   throw new S3Failure('InvalidObjectState', {

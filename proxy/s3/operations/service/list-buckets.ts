@@ -18,7 +18,7 @@ export const listBuckets: Operation = async (request, { objects, settings }) => 
   const prefix = request.query.get('prefix');
   const token = request.query.get('continuation-token');
   const bounds = { name: 'max-buckets', min: 1, max: bucketsMax };
-  const wanted: ListContainers = {
+  const options: ListContainers = {
     limit: numberParameter(request.query, bounds) ?? bucketsMax,
     ...(prefix === undefined ? {} : { prefix }),
     ...(token === undefined ? {} : { marker: decodeToken(token).after }),
@@ -27,8 +27,8 @@ export const listBuckets: Operation = async (request, { objects, settings }) => 
   const isElsewhere = (request.query.get('bucket-region') ?? region) !== region;
   const page = isElsewhere
     ? { entries: [], more: false }
-    : await objects.accounts.listContainers(caller.account, wanted);
-  const shown = asksForPages(request.query) ? region : undefined;
+    : await objects.accounts.listContainers(caller.account, options);
+  const shown = isPaginated(request.query) ? region : undefined;
   const last = page.entries.at(-1)?.name;
   const next = page.more && last !== undefined ? encodeToken({ after: last }) : undefined;
   const owner =
@@ -43,7 +43,7 @@ export const listBuckets: Operation = async (request, { objects, settings }) => 
 };
 
 /** Only who asks for pages is told the region of each. */
-function asksForPages(query: ReadonlyMap<string, string>): boolean {
+function isPaginated(query: ReadonlyMap<string, string>): boolean {
   return ['prefix', 'continuation-token', 'max-buckets', 'bucket-region'].some((name) =>
     query.has(name),
   );

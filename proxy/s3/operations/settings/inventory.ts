@@ -66,8 +66,8 @@ export const putInventory: Operation = async (request, services) => {
 
 export const deleteInventory: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:PutInventoryConfiguration');
-  const { [idOf(request)]: gone, ...rest } = inventoriesOf(container.system[inventoryField]);
-  if (gone === undefined) throw new S3Failure('NoSuchConfiguration');
+  const { [idOf(request)]: removed, ...rest } = inventoriesOf(container.system[inventoryField]);
+  if (removed === undefined) throw new S3Failure('NoSuchConfiguration');
   await changeSystem(container, services, { [inventoryField]: JSON.stringify(rest) });
   return emptyReply(204);
 };

@@ -22,19 +22,19 @@ const [root] = xmlSchemas.publicAccess.roots;
 
 export const getPublicAccessBlock: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:GetBucketPublicAccessBlock');
-  const kept = container.system[publicAccessField];
-  if (kept === undefined)
+  const stored = container.system[publicAccessField];
+  if (stored === undefined)
     throw new S3Failure('NoSuchPublicAccessBlockConfiguration', {
       details: { BucketName: request.bucket },
     });
-  return xmlReply(200, s3Document(root, renderPublicAccess(kept)));
+  return xmlReply(200, s3Document(root, renderPublicAccess(stored)));
 };
 
 export const putPublicAccessBlock: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:PutBucketPublicAccessBlock');
   const document = await readDocument(request, services.settings.documentBytesMax);
-  const kept = parsePublicAccess(parseXml(document, xmlSchemas.publicAccess));
-  await changeSystem(container, services, { [publicAccessField]: kept });
+  const stored = parsePublicAccess(parseXml(document, xmlSchemas.publicAccess));
+  await changeSystem(container, services, { [publicAccessField]: stored });
   return emptyReply(200);
 };
 

@@ -39,12 +39,12 @@ function checkType(head: RequestHead, plan: ChecksumPlan | undefined): void {
 }
 
 function checkWholeForm(head: RequestHead): void {
-  const told = checksumAlgorithms.filter((name) => head.headers.has(headerOf(name)));
-  if (told.length > 1)
+  const declared = checksumAlgorithms.filter((name) => head.headers.has(headerOf(name)));
+  if (declared.length > 1)
     throw invalidRequest(
       'Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.',
     );
-  for (const name of told)
+  for (const name of declared)
     if (!isChecksum(name, bare(head.headers.get(headerOf(name)) ?? '')))
       throw invalidRequest(`Value for ${headerOf(name)} header is invalid.`);
 }
@@ -58,10 +58,10 @@ function checkSizeForm(head: RequestHead): void {
 }
 
 function checkPart({ number, checksums }: CompletedPart, plan: ChecksumPlan | undefined): void {
-  const told = checksumAlgorithms.filter((name) => checksums[name] !== undefined);
-  const [name] = told;
+  const declared = checksumAlgorithms.filter((name) => checksums[name] !== undefined);
+  const [name] = declared;
   const isWellFormed =
-    told.length < 2 && (name === undefined || isChecksum(name, checksums[name] ?? ''));
+    declared.length < 2 && (name === undefined || isChecksum(name, checksums[name] ?? ''));
   if (!isWellFormed)
     throw invalidArgument(
       'Checksum',
@@ -90,10 +90,10 @@ function bare(checksum: string): string {
 }
 
 export function checkSize(head: RequestHead, size: number): void {
-  const told = head.headers.get('x-amz-mp-object-size');
-  if (told !== undefined && Number(told) !== size)
+  const declared = head.headers.get('x-amz-mp-object-size');
+  if (declared !== undefined && Number(declared) !== size)
     throw invalidRequest(
-      `The provided 'x-amz-mp-object-size' header value ${told} does not match what was computed: ${size}`,
+      `The provided 'x-amz-mp-object-size' header value ${declared} does not match what was computed: ${size}`,
     );
 }
 
@@ -105,8 +105,8 @@ export function checkWhole(
 ): void {
   if (plan === undefined) return;
   for (const name of checksumAlgorithms) {
-    const told = head.headers.get(headerOf(name));
-    if (told !== undefined && bare(told) !== bare(checksums[name] ?? ''))
+    const declared = head.headers.get(headerOf(name));
+    if (declared !== undefined && bare(declared) !== bare(checksums[name] ?? ''))
       throw new S3Failure('BadDigest', {
         message: `The ${name.toUpperCase()} you specified did not match the calculated checksum.`,
       });

@@ -20,7 +20,7 @@ export const listMultipartUploads: Operation = async (request, services) => {
   const uploadIdMarker = keyMarker === '' ? '' : (query.get('upload-id-marker') ?? '');
   const limit = pageLimit(query, 'max-uploads');
   const encode = nameEncoder(query);
-  const wanted: ListUploads = {
+  const options: ListUploads = {
     limit,
     ...(prefix === '' ? {} : { prefix }),
     ...(delimiter === '' ? {} : { delimiter }),
@@ -30,7 +30,7 @@ export const listMultipartUploads: Operation = async (request, services) => {
   const page =
     limit === 0
       ? { entries: [], more: false }
-      : await services.objects.uploads.list(container, wanted);
+      : await services.objects.uploads.list(container, options);
   const last = page.more ? page.entries.at(-1) : undefined;
   const owner = await ownersOf(page.entries.map(whoseOf), container.account, services);
   const inner =

@@ -43,8 +43,10 @@ export const uploadPart: Operation = async (request, services) => {
   };
   const part = await services.objects.uploads.putPart(put);
   // What nobody asked for is kept for the whole object, and not shown of the part.
-  const isAsked = plan !== undefined || opened.algorithm !== undefined;
-  const { 'x-amz-checksum-type': _, ...checksums } = checksumHeaders(isAsked ? part.checksums : {});
+  const hasChecksum = plan !== undefined || opened.algorithm !== undefined;
+  const { 'x-amz-checksum-type': _, ...checksums } = checksumHeaders(
+    hasChecksum ? part.checksums : {},
+  );
   return emptyReply(200, {
     etag: `"${part.etag}"`,
     ...checksums,
