@@ -5,6 +5,7 @@
  * Invariant: a replica is only put where every domain on the way holds fewer of the partition's replicas
  * than its ceiling, and only taken from a domain that keeps its floor.
  */
+import assert from 'node:assert/strict';
 import type { Random } from '#common';
 import { noDevice } from './limits.ts';
 import { depthMax, type Tree } from './tree.ts';
@@ -155,6 +156,9 @@ export class Board {
     (this.floating[row] as Uint8Array)[partition] = 1;
     this.state[partition] = moved;
     this.countHere(device, 1);
+    // Invariant: a placed replica takes no domain above its ceiling. A device's ceiling is at
+    // most 1, so the replica shares its device with no other of the partition.
+    assert(this.crowding(device) === 0, 'a placed replica crowds no domain');
   }
 
   private changeHeld(leaf: number, change: number): void {

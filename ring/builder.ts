@@ -8,6 +8,7 @@
  *
  * Pure: the same spec, ring, seed and times give the same ring.
  */
+import assert from 'node:assert/strict';
 import { Failure, seededRandom } from '#common';
 import { Board, countHeld, locked } from './board.ts';
 import { allPaid, free, settleByChains } from './chains.ts';
@@ -68,6 +69,7 @@ export function buildRing(spec: RingSpec, old?: Ring, times?: BuildTimes): Built
     version: (old?.version ?? 0) + 1,
     nextPartPower: old?.nextPartPower,
   });
+  if (old !== undefined) assertRebalance(old, ring);
   const lastMoved = times?.lastMoved.map((hour, partition) =>
     changed(old, ring, partition) ? times.nowHour : hour,
   );
@@ -86,6 +88,24 @@ function checkInputs(spec: RingSpec, old?: Ring, times?: BuildTimes): void {
     throw new Failure('invalid', 'bad-last-moved', message, {
       facts: { times: times.lastMoved.length, partitions: 2 ** spec.partPower },
     });
+  }
+}
+
+function assertRebalance(old: Ring, ring: Ring): void {
+  // Invariant: a ring keeps an entry for every device ID of its predecessor.
+  assert(ring.devices.length >= old.devices.length, 'no device ID becomes free');
+  for (let partition = 0; partition < ring.partitionCount; partition++) {
+    let moved = 0;
+    let movedMax = 1;
+    for (let row = 0; row < ring.rows.length; row++) {
+      const before = old.rows[row]?.[partition];
+      const after = ring.rows[row]?.[partition];
+      if (before === undefined || after === undefined || before === after) continue;
+      if (ring.devices[before] === undefined) movedMax = 0;
+      else moved++;
+    }
+    // Invariant: at most one replica of a partition moves, and none if it has lost a device.
+    assert(moved <= movedMax, 'the other replicas of a moving partition stay');
   }
 }
 

@@ -4,13 +4,14 @@
  * Partitions are dealt with one by one, from the root down. A spot that must hold `c` more replicas over the
  * `m` partitions left gives this one floor(c / m) or ceil(c / m).
  *
- * Invariant: whichever of the two is chosen, (c - n) / (m - 1) stays between the floor and the ceiling of
+ * Whichever of the two is chosen, (c - n) / (m - 1) stays between the floor and the ceiling of
  * c / m. So any choice can be completed, chance is free to decide, no device gets two replicas of a partition
  * (its c / m is at most 1), and when no partition is left nothing is owed. Chance matters: it pairs every
  * device with many others, so that many share the work of replacing one that fails.
  */
+import assert from 'node:assert/strict';
 import type { Random } from '#common';
-import { must, type Tree } from './tree.ts';
+import type { Tree } from './tree.ts';
 
 export interface DrawInput {
   readonly tree: Tree;
@@ -22,8 +23,8 @@ export interface DrawInput {
 
 export function drawAll(input: DrawInput): void {
   const { rows, random } = input;
-  const assigner = new Assigner(input.tree, input.quotas, random);
   const partitions = (rows[0] as Uint16Array).length;
+  const assigner = new Assigner(input, partitions);
   const shortest = (rows.at(-1) as Uint16Array).length;
   const ids = new Int32Array(rows.length);
   for (let partition = 0; partition < partitions; partition++) {
@@ -41,6 +42,8 @@ export function drawAll(input: DrawInput): void {
 
 class Assigner {
   private readonly tree: Tree;
+  private readonly quotas: Int32Array;
+  private readonly partitions: number;
   private readonly owed: Int32Array;
   private readonly random: Random;
   /** How many replicas of the current partition each spot of the current path was given. */
@@ -49,8 +52,10 @@ class Assigner {
   private ids: Int32Array = new Int32Array(0);
   private count = 0;
 
-  constructor(tree: Tree, quotas: Int32Array, random: Random) {
+  constructor({ tree, quotas, random }: DrawInput, partitions: number) {
     this.tree = tree;
+    this.quotas = quotas;
+    this.partitions = partitions;
     this.owed = quotas.slice();
     this.random = random;
     this.given = new Int32Array(tree.spots);
@@ -62,11 +67,12 @@ class Assigner {
     this.count = 0;
     this.owed[0] = (this.owed[0] as number) - replicas;
     this.descend(0, replicas, partitionsLeft);
-    must(this.count === replicas, 'each replica is dealt to a device');
+    assert(this.count === replicas, 'each replica is dealt to a device');
   }
 
   checkEmpty(): void {
-    must(
+    // Invariant: every device and domain of a new ring holds exactly its quota.
+    assert(
       this.owed.every((remaining) => remaining === 0),
       'every quota is met when all partitions are dealt',
     );
@@ -77,12 +83,17 @@ class Assigner {
     const start = tree.firstChild[domain] as number;
     const end = tree.firstChild[domain + 1] as number;
     if (start === end) {
+      // Invariant: a partition's replicas are on distinct devices.
+      assert(replicas === 1, 'a device holds one replica of a partition');
       this.ids[this.count++] = tree.deviceAt[domain] as number;
       return;
     }
     this.split(start, end, replicas, left);
     for (let child = start; child < end; child++) {
       const share = given[child] as number;
+      const excess = share * this.partitions - (this.quotas[child] as number);
+      // Invariant: a domain holds the floor or the ceiling of its average per partition.
+      assert(Math.abs(excess) < this.partitions, 'a new ring has the best dispersion');
       if (share === 0) continue;
       owed[child] = (owed[child] as number) - share;
       this.descend(child, share, left);

@@ -2,10 +2,10 @@
  * The three sweeps of a rebalance, in the order of urgency. Each moves at most one replica of a partition
  * (only replicas without a device are placed regardless), so that the others keep serving.
  */
+import assert from 'node:assert/strict';
 import type { Board } from './board.ts';
 import { locked, untouched } from './board.ts';
 import { noDevice } from './limits.ts';
-import { must } from './tree.ts';
 
 /**
  * Places the replicas that have no device: of removed devices, and added ones. A partition that only gains a
@@ -21,7 +21,7 @@ export function fillHoles(board: Board, isNew: (row: number, partition: number) 
       if (board.deviceIn(row, partition) !== noDevice) continue;
       const needy = board.seekNeediest(noDevice);
       const leaf = needy >= 0 ? needy : board.seekAnywhere(noDevice);
-      must(leaf >= 0, 'a replica without a device finds one');
+      assert(leaf >= 0, 'a replica without a device finds one');
       board.place(row, partition, leaf);
       lost ||= !isNew(row, partition);
     }

@@ -5,28 +5,29 @@
  * lets a ring meet its quotas exactly. Among the roundings that do so and keep the worst deviation from the
  * weights tolerable, the one nearest to what devices hold already is chosen, so that rounding moves nothing.
  */
+import assert from 'node:assert/strict';
 import { weightedChildren } from './targets.ts';
-import { isTolerable, tradeQuotas } from './trades.ts';
-import { must, sumUp, type Tree } from './tree.ts';
+import { deviationMax, isTolerable, tradeQuotas } from './trades.ts';
+import { sumUp, type Tree } from './tree.ts';
 
 const epsilon = 1e-6;
 
 export interface QuotaInput {
   readonly tree: Tree;
-  /** Average replicas per spot. */
+  /** Average replicas per domain. */
   readonly targets: Float64Array;
   readonly partitions: number;
-  /** Replicas of one partition that a well spread ring would put in each spot at most. */
+  /** Replicas of one partition that a well spread ring would put in each domain at most. */
   readonly allowed: Float64Array;
   /** All replicas of all partitions. */
   readonly slots: number;
-  /** What each device holds now, by spot. */
+  /** What each device holds now, by domain. */
   readonly held: Int32Array;
 }
 
 /** One device whose target is not whole, so that it may be rounded either way. */
 interface Choice {
-  readonly spot: number;
+  readonly domain: number;
   readonly floorError: number;
   readonly ceilError: number;
   readonly prefersCeil: boolean;
@@ -50,9 +51,16 @@ export function planQuotas(input: QuotaInput): Int32Array {
   for (;;) {
     const { quotas } = planFrom({ ...input, held: best });
     // Each round has fewer replicas in crowded domains than the one before.
-    if (crowding(input, quotas) >= crowding(input, best)) return best;
+    if (crowding(input, quotas) >= crowding(input, best)) break;
     best = quotas;
   }
+  for (const [domain, quota] of best.entries()) {
+    if (input.tree.deviceAt[domain] === -1) continue;
+    const target = (input.targets[domain] as number) * input.partitions;
+    // Invariant: a device's quota is within two partitions of its target.
+    assert(Math.abs(quota - target) < deviationMax, 'a quota is near its target');
+  }
+  return best;
 }
 
 /** Whether planning could have led to this. */
@@ -97,7 +105,7 @@ function planFrom(input: QuotaInput): Plan {
   };
   const order = choices.toSorted((a, b) => rank(a) - rank(b) || byWorstFirst(a, b));
   const taken = extras.take(order);
-  must(taken !== undefined, 'every rounding up found a device');
+  assert(taken !== undefined, 'every rounding up found a device');
   for (const domain of taken) {
     for (let at = domain; at >= 0; at = tree.parent[at] as number) {
       quotas[at] = (quotas[at] as number) + 1;
@@ -105,7 +113,7 @@ function planFrom(input: QuotaInput): Plan {
   }
   const fair = (leaf: number): number => fairShare(input, leaf);
   tradeQuotas({ ...input, quotas, tolerated, fairShare: fair });
-  must(quotas[0] === input.slots, 'quotas add up to all replicas');
+  assert(quotas[0] === input.slots, 'quotas add up to all replicas');
   return { quotas, tolerated };
 }
 
@@ -126,11 +134,11 @@ function chooseBounds(
     const taken = extras.take(order);
     if (taken === undefined) return undefined;
     const errors = choices.map((choice) =>
-      taken.has(choice.spot) ? choice.ceilError : choice.floorError,
+      taken.has(choice.domain) ? choice.ceilError : choice.floorError,
     );
     return { extras, tolerated: errors.reduce((most, error) => Math.max(most, error), plain) };
   });
-  must(loose !== undefined, 'every rounding up found a device');
+  assert(loose !== undefined, 'every rounding up found a device');
   return tight !== undefined && tight.tolerated <= loose.tolerated ? tight : loose;
 }
 
@@ -167,7 +175,7 @@ function weigh(input: QuotaInput, domain: number, exact: number): Choice {
   const fair = fairShare(input, domain);
   const floor = Math.floor(exact + epsilon);
   return {
-    spot: domain,
+    domain,
     floorError: Math.abs(floor / fair - 1),
     ceilError: Math.abs((floor + 1) / fair - 1),
     prefersCeil: (input.held[domain] as number) > floor,
@@ -224,16 +232,16 @@ class Extras {
       owedBelow[parent] = (owedBelow[parent] as number) + remaining;
     }
     const chosen = new Set<number>();
-    for (const { spot } of order) {
-      if (!this.fits(spot, taken, owedBelow)) continue;
-      chosen.add(spot);
-      this.record(spot, taken, owedBelow);
+    for (const { domain } of order) {
+      if (!this.fits(domain, taken, owedBelow)) continue;
+      chosen.add(domain);
+      this.record(domain, taken, owedBelow);
     }
     const isComplete = this.least.every((least, domain) => (taken[domain] as number) >= least);
     return isComplete ? chosen : undefined;
   }
 
-  /** Roundings up that a spot must still get, when `below` of them are owed to its children. */
+  /** Roundings up that a domain must still get, when `below` of them are owed to its children. */
   private remaining(domain: number, taken: number, below: number): number {
     return Math.max(0, below, (this.least[domain] as number) - taken);
   }

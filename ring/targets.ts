@@ -7,9 +7,9 @@
  *    than the ceiling of an even split among its siblings; weights decide between these bounds.
  * 3. The overload says how far a device may be filled beyond 1 to come nearer to 2.
  */
+import assert from 'node:assert/strict';
 import { Failure } from '#common';
 import type { Tree } from './tree.ts';
-import { must } from './tree.ts';
 
 /** Slack for sums of fractions that should be whole. */
 const epsilon = 1e-9;
@@ -167,6 +167,6 @@ function settle(claims: readonly Claim[], shares: number[], total: number): numb
     rest -= settled - share;
     shares[index] = settled;
   }
-  must(Math.abs(rest) < 1e-6, 'shares add up');
+  assert(Math.abs(rest) < 1e-6, 'shares add up');
   return shares;
 }

@@ -6,7 +6,7 @@ import type { QuotaInput } from './quotas.ts';
 import { depthMax, type Tree } from './tree.ts';
 
 /** However much is tolerated, nobody ends further than this many partitions from the exact target. */
-const stepsMax = 2;
+export const deviationMax = 2;
 
 export interface TradeInput extends QuotaInput {
   /** Changed in place. */
@@ -39,7 +39,7 @@ export function isTolerable(
   quota: number,
 ): boolean {
   const exact = (by.targets[leaf] as number) * by.partitions;
-  if (Math.abs(quota - exact) >= stepsMax || quota > by.partitions) return false;
+  if (Math.abs(quota - exact) >= deviationMax || quota > by.partitions) return false;
   return Math.abs(quota / by.fair - 1) <= by.tolerated;
 }
 

@@ -4,7 +4,6 @@
  * Tree nodes ("spots") are numbered breadth first, so the children of one are side by side and the parent
  * of any has a smaller number: one upward or downward pass is a plain loop.
  */
-import { Failure } from '#common';
 import type { RingDevice } from './device.ts';
 
 /** Spots on the way from a region to a device: region, zone, node, device. */
@@ -118,13 +117,5 @@ export function sumUp(tree: Tree, values: Int32Array | Float64Array): void {
   for (let domain = tree.spots - 1; domain > 0; domain--) {
     const parent = tree.parent[domain] as number;
     values[parent] = (values[parent] as number) + (values[domain] as number);
-  }
-}
-
-/** An invariant of the builder: what breaks it is a mistake in this module, never in its input. */
-export function must(truth: boolean, what: string): asserts truth {
-  if (!truth) {
-    const message = `Broken ring invariant: ${what}. Report this as a bug`;
-    throw new Failure('bug', 'ring-invariant', message);
   }
 }

@@ -2,7 +2,8 @@
  * A change from one ring to another in waves: each wave is a ring that differs from the one before in one replica of each of some partitions, and
  * in nothing else. Pure, like the builder: where a change was stopped, the next wave follows from the ring then in force.
  */
-import { assert, Failure } from '#common';
+import assert from 'node:assert/strict';
+import { Failure } from '#common';
 import { replicasMax } from './limits.ts';
 import { largestGroup, machineOf } from './machines.ts';
 import { Ring } from './placement.ts';
@@ -30,9 +31,12 @@ export function nextWave(current: Ring, target: Ring, options: WaveOptions): Rin
     // Fragments go by weights alone.
     (hasOtherWeights(current, target) ? current.rows : undefined);
   if (rows === undefined) return undefined;
+  const devices = devicesOfBoth(current, target);
+  // Invariant: a ring keeps an entry for every device ID of its predecessor.
+  assert(devices.length >= current.devices.length, 'no device ID becomes free');
   return new Ring({
     partPower: current.partPower,
-    devices: devicesOfBoth(current, target),
+    devices,
     rows,
     version: (current.version ?? 0) + 1,
     nextPartPower: current.nextPartPower,
