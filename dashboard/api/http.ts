@@ -1,5 +1,7 @@
 /** API requests. The dashboard's listener adds the session's token. */
+
 import { signal } from '@preact/signals';
+import { sleep } from '../backoff.ts';
 
 /** What went wrong, in words for people, with the id that finds it in the cloud's log. */
 export class Problem extends Error {
@@ -169,7 +171,7 @@ async function send(
   } catch (error) {
     init.signal?.throwIfAborted();
     if (waitMs === undefined) throw new Problem(String(error), { status: 0, code: 'unreachable' });
-    await new Promise((resolve) => setTimeout(resolve, waitMs));
+    await sleep(waitMs);
     return send(path, init, later);
   }
 }

@@ -1,5 +1,7 @@
 /** The session: user, project and permissions. */
+
 import { signal } from '@preact/signals';
+import { sleep } from '../backoff.ts';
 import { w } from '../i18n/index.ts';
 import { answered, call, isLocked, Problem } from './http.ts';
 
@@ -66,7 +68,7 @@ export async function findSession(): Promise<void> {
     } catch (error) {
       if (!(error instanceof Problem) || ![502, 503].includes(error.status)) throw error;
       outage.value = error.message;
-      await new Promise((resolve) => setTimeout(resolve, outageRetryMs));
+      await sleep(outageRetryMs);
     } finally {
       if (who.value !== undefined) outage.value = undefined;
     }

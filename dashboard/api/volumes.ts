@@ -1,4 +1,5 @@
 /** Volumes and snapshots. */
+import { sleep } from '../backoff.ts';
 import { Collection, type Named } from '../live/collection.ts';
 import { type Call, call } from './http.ts';
 import { own } from './session.ts';
@@ -95,7 +96,7 @@ export async function createVolume(name: string, size: number): Promise<string> 
     if (volume.status === 'available') return id;
     if (volume.status === 'error')
       throw new Error(`Volume ${name} could not be created. See Activity for the cause.`);
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+    await sleep(pollMs);
   }
 }
 

@@ -1,14 +1,15 @@
 /** The websocket on which the cloud reports changes. */
+
 import { computed, effect, signal } from '@preact/signals';
 import { isLocked } from '../api/http.ts';
 import { who } from '../api/session.ts';
+import { backoffMs } from '../backoff.ts';
 import { touchAll } from './collection.ts';
 
 /** False from a lost connection until the next one is open. */
 export const isLive = signal(true);
 
-const againMs = 1_000;
-const againMsMax = 15_000;
+const reconnectBackoff = { firstMs: 1_000, maxMs: 15_000 };
 const shouldConnect = computed(() => who.value != null && !isLocked.value);
 
 /** Stays connected while the user is logged in. */
@@ -29,7 +30,7 @@ export function listen(): void {
     opened.addEventListener('close', () => {
       isLive.value = false;
       if (socket !== opened) return;
-      timer = setTimeout(open, Math.min(againMs * 2 ** failures++, againMsMax));
+      timer = setTimeout(open, backoffMs(failures++, reconnectBackoff));
     });
   };
   effect(() => {

@@ -6,6 +6,7 @@
  * 4. cancelling aborts the upload, which frees its parts.
  */
 
+import { backoffMs, sleep } from '../../backoff.ts';
 import { p } from '../../i18n/pages.ts';
 import type { Named } from '../../live/collection.ts';
 import type { TransferControl } from '../../transfers/queue.ts';
@@ -21,7 +22,7 @@ const partMibMin = 8;
 /** One ListParts call returns this many. */
 const partsMax = 1_000;
 const attemptsMax = 30;
-const retryMsMax = 15_000;
+const retryBackoff = { firstMs: 500, maxMs: 15_000 };
 
 /** Fails with status 412 if the object exists and the user has not agreed to replace it. */
 export async function uploadObject(
@@ -105,10 +106,7 @@ async function withRetries<T>(request: () => Promise<T>, signal: AbortSignal): P
       if (!(error instanceof Problem) || attempt === attemptsMax) throw error;
       if (error.status === 401 || error.code === 'InvalidToken') isLocked.value = true;
       else if (![0, 408, 429, 500, 502, 503, 504].includes(error.status)) throw error;
-      do
-        await new Promise((resolve) =>
-          setTimeout(resolve, Math.min(250 * 2 ** attempt, retryMsMax)),
-        );
+      do await sleep(backoffMs(attempt - 1, retryBackoff));
       while (isLocked.value);
     }
   }

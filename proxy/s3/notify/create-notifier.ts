@@ -1,6 +1,7 @@
 /** Sends notifications from one bounded queue per target. Requests never wait for delivery; an undeliverable notification is counted as lost. */
 import { setMaxListeners } from 'node:events';
 import {
+  backoffMs,
   type Clock,
   Counter,
   FairGate,
@@ -31,8 +32,7 @@ interface Waiting {
 
 const inFlightMax = 16;
 const attemptsMax = 8;
-const retryMs = 500;
-const retryMsMax = 300_000;
+const backoff = { firstMs: 1_000, maxMs: 300_000 };
 
 export function createNotifier(options: NotifierOptions): Notifier {
   const targets = parseTargets(options.settings.notificationTargets);
@@ -127,10 +127,10 @@ class Sender {
           this.options.log.warn({ reason: messageOf(error) }, 'dropped a bucket notification');
           return;
         }
-        const delayMs = Math.max(retryMs * 2 ** attempt, requestedDelayMs(error));
-        // Called off when the process ends: then this was the last attempt but one.
+        const delayMs = Math.max(backoffMs(attempt - 1, backoff), requestedDelayMs(error));
+        // Unlike `retry`, closing only cuts the delay short, and one last attempt follows.
         await this.options.clock
-          .sleep(Math.min(delayMs, retryMsMax), this.closing.signal)
+          .sleep(Math.min(delayMs, backoff.maxMs), this.closing.signal)
           .catch(() => undefined);
       }
     }

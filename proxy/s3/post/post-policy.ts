@@ -103,10 +103,10 @@ export function checkPostPolicy(
   const refuse = (message: string): S3Failure =>
     new S3Failure('AccessDenied', { message: `Invalid according to Policy: ${message}` });
   if (policy.expiresMs < nowMs) throw refuse('Policy expired.');
-  const valueOf = (field: string): string | undefined =>
+  const fieldValue = (field: string): string | undefined =>
     field === 'bucket' ? bucket : fields.get(field);
   for (const { kind, field, value } of policy.conditions) {
-    const actual = valueOf(field) ?? '';
+    const actual = fieldValue(field) ?? '';
     const words = kind === 'starts-with' && field === 'content-type' ? actual.split(',') : [actual];
     const holds =
       kind === 'eq' ? actual === value : words.every((word) => word.trimStart().startsWith(value));
