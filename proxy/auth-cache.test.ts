@@ -56,7 +56,7 @@ beforeEach(() => {
   cached = cacheAuthenticator(inner, clock, { authCacheMs: 1_000, authCacheMax: 2 });
 });
 
-test('identity is asked once per token and lifetime', async () => {
+test('a token is validated once per cache lifetime', async () => {
   for (let n = 0; n < 3; n++) expect(await cached.validateToken('good')).toBe(identity);
   expect(asked).toBe(1);
   await clock.advance(1_001);
@@ -67,7 +67,7 @@ test('identity is asked once per token and lifetime', async () => {
   expect(asked).toBe(3);
 });
 
-test('what is not good is not remembered, and a token of absurd length not even asked about', async () => {
+test('invalid tokens are not cached, and oversized ones are not even validated', async () => {
   expect(await cached.validateToken('bad')).toBeUndefined();
   expect(await cached.validateToken('bad')).toBeUndefined();
   expect(asked).toBe(2);
@@ -75,7 +75,7 @@ test('what is not good is not remembered, and a token of absurd length not even 
   expect(asked).toBe(2);
 });
 
-test('a revocation is in force at once, even for a validation under way', async () => {
+test('a revocation takes effect immediately, even for a validation in progress', async () => {
   await cached.validateToken('good');
   known.delete('good');
   revoke();
@@ -93,7 +93,7 @@ test('a revocation is in force at once, even for a validation under way', async 
   expect(await cached.validateToken('good')).toBeUndefined();
 });
 
-test('nothing is answered from memory while a revocation may be unheard of', async () => {
+test('the cache is bypassed while revocations may have been missed', async () => {
   const answers = async () => [
     await cached.validateToken('good'),
     await cached.s3Secret('good'),
@@ -106,14 +106,14 @@ test('nothing is answered from memory while a revocation may be unheard of', asy
   expect(await answers()).toEqual([undefined, undefined, undefined]);
 });
 
-test('an expired token is refused though it is remembered', async () => {
+test('an expired token is refused even if it is cached', async () => {
   known.set('short', { ...identity, expiresMs: clock.nowUs() / 1000 + 500 });
   expect(await cached.validateToken('short')).toBeDefined();
   await clock.advance(600);
   expect(await cached.validateToken('short')).toBeUndefined();
 });
 
-test('the oldest make room', async () => {
+test('the oldest entries are evicted', async () => {
   for (const name of ['a', 'b', 'c']) known.set(name, identity);
   for (const name of ['a', 'b', 'c', 'a']) await cached.validateToken(name);
   expect(asked).toBe(4);

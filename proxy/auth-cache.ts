@@ -1,4 +1,4 @@
-/** Remembers validated credentials for a moment; forgets them all as soon as anything is revoked. */
+/** A short-lived cache of validated credentials. Any revocation clears it. */
 import type { Clock } from '#common';
 import type { AccessKey, Authenticator, Identity, Owner, RequestLine } from './authenticator.ts';
 import type { ProxySettings } from './settings.ts';
@@ -36,7 +36,7 @@ class RecentValues<T> {
   }
 }
 
-/** Tokens longer than this are not tokens, and would only fill the cache. */
+/** No valid token is longer, and longer strings would only fill the cache. */
 const tokenBytesMax = 8_192;
 
 export function cacheAuthenticator(
@@ -47,7 +47,7 @@ export function cacheAuthenticator(
   const tokens = new RecentValues<Identity>(clock, settings.authCacheMs, settings.authCacheMax);
   const keys = new RecentValues<AccessKey>(clock, settings.authCacheMs, settings.authCacheMax);
   const owners = new RecentValues<Owner>(clock, settings.authCacheMs, settings.authCacheMax);
-  // A validation begun before a revocation must not be remembered after it.
+  // A validation that started before a revocation must not be cached after it.
   let generation = 0;
   const stop = inner.onRevoked(() => {
     generation += 1;

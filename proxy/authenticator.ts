@@ -3,31 +3,31 @@
 export interface Identity {
   readonly userId: string;
   readonly userName: string;
-  /** Of a user that is kept under a path, in S3's names for it; `/` without it. */
+  /** The IAM path of the user; `/` by default. */
   readonly userPath?: string;
   /** Undefined for a token without project scope. */
   readonly projectId: string | undefined;
   readonly projectName: string | undefined;
   readonly domainId: string | undefined;
   readonly domainName: string | undefined;
-  /** Of the user; the two above are the project's. */
+  /** The two fields above refer to the project's domain. */
   readonly userDomainId?: string;
-  /** Names that do not match in ACLs, because they meant someone else before this region joined others. */
+  /** Names that never match in ACLs, because they had another meaning before a region join. */
   readonly ambiguousNames?: readonly ('user' | 'project')[];
   /** The name before a region join changed it. S3 policies still match it. */
   readonly formerUserName?: string;
   readonly roles: readonly string[];
   /** May act on any account: an administrator of the whole cloud. */
   readonly reseller: boolean;
-  /** Of a token that is confined to some requests, whether this is one of them. */
+  /** For a token with access rules: whether they allow the request. */
   readonly permits?: (line: RequestLine) => boolean;
-  /** Milliseconds since 1970 after which the credential is no longer good; undefined for keys that do not expire. */
+  /** Milliseconds since 1970; undefined for keys that do not expire. */
   readonly expiresMs: number | undefined;
-  /** Policies that alone say what it may do; absent for those whose roles say it. JSON. */
+  /** IAM policies as JSON, which replace roles. Absent for Keystone users. */
   readonly policies?: readonly string[];
-  /** Of a session: a policy that everything it does must be within. JSON. */
+  /** The session policy as JSON, which limits all other permissions. */
   readonly sessionPolicy?: string;
-  /** Of a session that took on a role: the role's name in policies, and the session's. */
+  /** For an assumed role: the ARNs of the role and of the session. */
   readonly roleArn?: string;
   readonly sessionArn?: string;
 }
@@ -38,11 +38,11 @@ export type OwnerQuery = { readonly id: string };
 export interface Owner {
   readonly id: string;
   readonly displayName: string;
-  /** Absent where there is but one domain. */
+  /** Absent if there is only one domain. */
   readonly domainId?: string;
 }
 
-/** What a token may be confined to: the method, and the path without its query. */
+/** The input of access rules: the method, and the path without its query. */
 export interface RequestLine {
   readonly method: string;
   readonly path: string;
@@ -59,19 +59,19 @@ export interface AccessKey {
 }
 
 export interface Authenticator {
-  /** `projectUser` is TempAuth's `project:user`. Undefined when the pair is not good; never says which half. */
+  /** `projectUser` is TempAuth's `project:user`. Undefined if the user or the key is wrong. */
   authenticatePassword(projectUser: string, key: string): Promise<PasswordSession | undefined>;
-  /** Without a request, a token that is confined to some is good for nothing. */
+  /** Without `line`, a token with access rules is invalid. */
   validateToken(token: string, line?: RequestLine): Promise<Identity | undefined>;
-  /** The secret that belongs to an S3 access key; undefined when there is no such key. What is remembered is answered at once. */
+  /** Undefined for an unknown access key. A cached key is returned synchronously. */
   s3Secret(accessKey: string): AccessKey | undefined | Promise<AccessKey | undefined>;
-  /** The project of that id, or of a user with that address; absent where nobody can tell. */
+  /** Finds a project by its ID or a user's email address. Absent without a project directory. */
   findOwner?(query: OwnerQuery): Promise<Owner | undefined>;
   /** Whether the project and its ancestors exist and are enabled. IAM keys are valid only then. */
   isProjectOpen(id: string): Promise<boolean>;
-  /** False while there may be a revocation that the listeners have not heard of: no cached answer may be used then. */
+  /** False while a revocation may have been missed. Caches must be bypassed then. */
   isCurrent?(): boolean;
-  /** Calls `listener` when tokens or keys were revoked, so that caches of validations are dropped. Returns how to stop. */
+  /** Calls `listener` after each revocation. Returns a function that unsubscribes. */
   onRevoked(listener: () => void): () => void;
 }
 

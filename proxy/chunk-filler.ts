@@ -17,13 +17,13 @@ export class ChunkFiller {
     return this.memory.length - this.filledBytes;
   }
 
-  /** Lends the unfilled rest, for a socket to read into. What it reads there must go to `add`. */
+  /** Lends the unfilled space for a socket read. The bytes read must be passed to `add`. */
   lendRoom(bytesMax: number): Buffer {
     const { memory, filledBytes } = this;
     return shareLoan(memory, filledBytes, Math.min(memory.length, filledBytes + bytesMax));
   }
 
-  /** Returns how many bytes of the input it used. Throws what the framing throws. */
+  /** Returns the number of input bytes consumed. Framing errors propagate. */
   add(input: Buffer): number {
     const { framing } = this;
     let used = 0;
@@ -40,7 +40,7 @@ export class ChunkFiller {
     return used;
   }
 
-  /** Lends the bytes that were filled in, and never the old content behind them. */
+  /** Lends only the filled part, never the stale bytes after it. */
   finish(): Buffer {
     if (this.roomBytes === 0) return this.memory;
     const filled = shareLoan(this.memory, 0, this.filledBytes);
@@ -52,7 +52,7 @@ export class ChunkFiller {
     giveBack(this.memory);
   }
 
-  /** Data that was read into the room is in place already, or moves up over the framing before it. */
+  /** Data read into the lent space is already in place, or is moved over the framing before it. */
   private append(data: Buffer): void {
     const { memory, filledBytes } = this;
     const isInPlace =

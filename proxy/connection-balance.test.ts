@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { seededRandom, VirtualClock } from '#common';
 import { ConnectionBalance } from './connection-balance.ts';
 
-/** Clients send a request every 20 ms. One whose connection ends gets a random worker, as from the kernel. */
+/** Clients send a request every 20 ms, and reconnect to a random worker, as with the kernel. */
 async function connectionsAfter(seconds: number, { listening = 8, isBusy = true }) {
   const [clock, random, counts] = [new VirtualClock(), seededRandom(1), new Int32Array(8)];
   const workers = Array.from(
@@ -27,14 +27,14 @@ async function connectionsAfter(seconds: number, { listening = 8, isBusy = true 
   return { held, endedInLastSecond: ended };
 }
 
-test('connections of busy workers become even, and then stay', async () => {
+test('connections of busy workers become evenly distributed and then stay open', async () => {
   expect(await connectionsAfter(8, {})).toEqual({ held: Array(8).fill(4), endedInLastSecond: 0 });
 });
 
-test('a worker with time to spare ends no connection', async () => {
+test('an idle worker closes no connection', async () => {
   expect((await connectionsAfter(1, { isBusy: false })).held[0]).toBe(32);
 });
 
-test('nor does one that listens alone', async () => {
+test('the only listening worker closes no connection', async () => {
   expect(await connectionsAfter(1, { listening: 1 })).toEqual({ held: [32], endedInLastSecond: 0 });
 });

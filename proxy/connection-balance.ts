@@ -6,11 +6,11 @@
 import type { Clock } from '#common';
 
 export interface BalanceParts {
-  /** Shared, by worker: 0 while it does not listen, otherwise one more than its active connections. */
+  /** Shared, by worker: 0 if it is not listening, otherwise its active connections plus one. */
   readonly counts: Int32Array;
   readonly self: number;
   readonly clock: Clock;
-  /** Since it was last asked. A worker with time to spare keeps its connections. */
+  /** Since the previous call. A worker that is not busy keeps its connections. */
   wasBusy(): boolean;
 }
 
@@ -18,7 +18,7 @@ const checkMs = 100;
 
 export class ConnectionBalance {
   private readonly parts: BalanceParts;
-  /** Those with a request since the last look: true while it is in progress. */
+  /** Connections with a request since the last check; true while it is in progress. */
   private readonly active = new Map<object, boolean>();
   private isLooking = false;
   private isListening = true;
@@ -36,7 +36,7 @@ export class ConnectionBalance {
     this.parts.clock.after(checkMs, () => this.check());
   }
 
-  /** Whether the connection is to end with the response that is about to be sent. */
+  /** Whether to close the connection after the next response. */
   sheds(connection: object): boolean {
     if (this.excess === 0) return false;
     this.excess -= 1;
@@ -63,7 +63,7 @@ export class ConnectionBalance {
     this.publish();
     const listening = [...counts].filter((count) => count > 0);
     const total = listening.reduce((sum, count) => sum + count - 1, 0);
-    // A tenth more is tolerated, or many connections would never come to rest.
+    // Without a tolerance of 10 %, large numbers of connections would never settle.
     const share = Math.floor(1.1 * Math.ceil(total / Math.max(1, listening.length)));
     this.excess = wasBusy() ? Math.max(0, Math.ceil((this.active.size - share) / 2)) : 0;
     this.isLooking = this.active.size > 0;

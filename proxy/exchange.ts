@@ -1,46 +1,43 @@
-/** One request and its answer, as the pipeline hands them to its stages and dialects. */
+/** The request and response types of the pipeline. */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { BodySource } from '#objects';
 
-/** The body of a request, taken off the wire as it is wanted. */
+/** A request body, read from the socket on demand. */
 export interface ExchangeBody extends BodySource {
-  /** What `Content-Length` says; undefined for a chunked body. */
+  /** `Content-Length`; undefined for a chunked body. */
   readonly length: number | undefined;
-  /** Whether all of it was taken. */
   readonly isDone: boolean;
-  /** So many bytes of it were taken. */
   readonly takenBytes?: number;
   /** The whole body, when it is at most `maxBytes`; `body-too-large` otherwise. */
   whole(maxBytes: number): Promise<Buffer>;
-  /** Header lines after a chunked body, once it has ended: name, value, …; none when there were none. */
+  /** The trailers of a chunked body, once it has ended: name, value, … */
   readonly trailers?: readonly string[];
 }
 
 export interface Exchange {
   readonly method: string;
-  /** As it came over the wire: nothing decoded. */
+  /** Not decoded. */
   readonly url: string;
-  /** What stood before `url` in the request line, where one address serves several APIs: `/s3`. */
+  /** The path before `url` if one address serves several APIs, such as `/s3`. */
   readonly prefix?: string | undefined;
   /** Lower-case names; values as bytes (latin1). */
   readonly headers: IncomingHttpHeaders;
-  /** Name, value, name, value …, as they came. */
+  /** Name, value, name, value …, as received. */
   readonly rawHeaders: readonly string[];
   readonly body: ExchangeBody;
-  /** `tx…`, on every answer and in every log line. */
+  /** `tx…`, included in every response and log line. */
   readonly transactionId: string;
   readonly startedMs: number;
   /** The client: the other end of the connection, or the one that a trusted proxy names. */
   readonly peer?: { readonly remoteAddress?: string | undefined } | undefined;
-  /** The client used TLS. */
   readonly secure: boolean;
-  /** Counts the request against the share of the caller's account, or of the client's address without one. Fails `busy` past that share. */
+  /** Counts the request against its account's share, or its address's. Fails `busy` above it. */
   admit?(account: string | undefined): void;
-  /** For the log: who it was, once that is known. */
+  /** For the log; set after authentication. */
   account?: string;
-  /** What it is about, once that is known. */
+  /** The account and container, set once the path is parsed. */
   addressed?: { readonly account: string; readonly container?: string };
-  /** For the log: what went wrong. */
+  /** For the log. */
   failure?: unknown;
 }
 
@@ -48,14 +45,14 @@ export type ReplyHeaders = Readonly<Record<string, string | number>>;
 
 export interface Reply {
   readonly status: number;
-  /** Values hold bytes (latin1); `content-length` is set for strings and buffers when it is absent. */
+  /** Values are bytes (latin1). `content-length` is added for strings and buffers. */
   readonly headers: ReplyHeaders;
   /** A stream's length must be in `content-length`. */
   readonly body?: string | Buffer | AsyncIterable<Buffer>;
 }
 
-/** A dialect, or any part of the pipeline in front of one. Never throws once the failure stage is in front of it. */
+/** A dialect or a part of the pipeline. It never throws once the failure stage wraps it. */
 export type Handler = (exchange: Exchange) => Promise<Reply>;
 
-/** One step of the pipeline: does its part, or hands on to `next`. */
+/** A step of the pipeline, which responds or calls `next`. */
 export type Stage = (exchange: Exchange, next: Handler) => Promise<Reply>;

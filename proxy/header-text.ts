@@ -1,15 +1,12 @@
-/** Header values: Node gives their bytes as one character each (latin1); what they say is text. */
+/** Converts header values between UTF-8 text and Node's one character per byte (latin1). */
 import { Buffer, isUtf8 } from 'node:buffer';
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: bytes beyond ASCII and the rest.
 const ascii = /^[\x00-\x7f]*$/;
-/** Where lone surrogates for bytes begin. */
+/** The first lone surrogate that escapes a byte. */
 const escapes = 0xdc00;
 
-/**
- * The bytes of a header without the blanks at its ends. `trim()` is for letters: it takes the byte A0 for a space that does not break, and so
- * cuts an `à` (C3 A0) in half.
- */
+/** `trim()` would take byte A0 for a no-break space, and so cut `à` (C3 A0) in half. */
 export function trimBlanks(value: string): string {
   let start = 0;
   let end = value.length;
@@ -18,12 +15,12 @@ export function trimBlanks(value: string): string {
   return value.slice(start, end);
 }
 
-/** Space, tab, and the ends of lines and pages. */
+/** ASCII whitespace. */
 function isBlank(byte: number): boolean {
   return byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 }
 
-/** A header as text. Bytes that are no UTF-8 become lone surrogates, as in Python's `surrogateescape`, and so come back as they were. */
+/** Invalid UTF-8 becomes lone surrogates, as with Python's `surrogateescape`, and round-trips. */
 export function textOfHeader(value: string): string {
   if (ascii.test(value)) return value;
   const bytes = Buffer.from(value, 'latin1');
@@ -40,14 +37,13 @@ export function textOfHeader(value: string): string {
   return text;
 }
 
-/** How many bytes the letter has that begins there; 0 for none. */
+/** The length of the UTF-8 sequence at `at`; 0 if it is invalid. */
 function letterBytes(bytes: Buffer, at: number): number {
   for (let length = 1; length <= 4 && at + length <= bytes.length; length++)
     if (isUtf8(bytes.subarray(at, at + length))) return length;
   return 0;
 }
 
-/** The reverse. */
 export function headerOfText(text: string): string {
   if (ascii.test(text)) return text;
   if (!/[\udc80-\udcff]/.test(text)) return Buffer.from(text, 'utf8').toString('latin1');

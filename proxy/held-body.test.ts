@@ -1,4 +1,4 @@
-/** Bodies read into pooled memory, through both parsers: the chunks are aligned and exact, and only a body that arrives and is wanted takes any. */
+/** Request bodies in pooled memory, through both parsers: alignment, sizes and pool usage. */
 import { once } from 'node:events';
 import * as net from 'node:net';
 import * as tls from 'node:tls';
@@ -122,7 +122,7 @@ describe.each(ways)('%s', (way) => {
     }
   });
 
-  test.each(Object.entries(forms))('a request right behind %s', async (_form, [wire, ...lines]) => {
+  test.each(Object.entries(forms))('a request pipelined behind %s', async (_form, [wire, ...lines]) => {
     const { socket, received } = await connect(way);
     const request = Buffer.concat([Buffer.from(head('/a', ...lines)), wire]);
     socket.resume().end(Buffer.concat([request, request]));

@@ -1,10 +1,11 @@
 /**
- * A request body: what has arrived is held until it is wanted. It has two kinds of readers.
+ * Buffers a request body until it is read, in one of two ways:
  *
- * - `nextChunk` is for bodies that are stored. While it waits, arriving bytes go straight into its chunk.
- * - Iteration and `whole` return ordinary memory, which nobody has to give back.
+ * - `nextChunk` is for bodies that are stored. While it waits, bytes go straight into its chunk.
+ * - Iteration and `whole` return ordinary memory, which need not be released.
  *
- * Invariant: a body uses `alignedPool` only after the first `nextChunk`, which follows authorization, and after `provenBytesMin` have arrived.
+ * Invariant: a body uses `alignedPool` only after the first `nextChunk`, which follows
+ * authorization, and after `provenBytesMin` have arrived.
  */
 import { Buffer } from 'node:buffer';
 import { AlignedPool, alignedPool, giveBack, lendForeign, shareLoan, unlent } from '#common';
@@ -14,7 +15,7 @@ import { ChunkFiller } from './chunk-filler.ts';
 import type { ExchangeBody } from './exchange.ts';
 
 const provenBytesMin = 32_768;
-/** Up to this, ordinary memory is cheaper than a loan. */
+/** Up to this size, ordinary memory is cheaper than a pooled buffer. */
 const unpooledBytesMax = 16_384;
 
 /** For bytes that arrive before their request is authorized. */
@@ -27,7 +28,7 @@ export abstract class HeldBody implements ExchangeBody {
   protected heldBytes = 0;
   protected ended: boolean;
   protected failure: unknown;
-  /** Invariant: nothing is held while it has room. */
+  /** Invariant: no bytes are buffered while the filler has space. */
   protected filler: ChunkFiller | undefined;
   private pool = earlyPool;
   private held: Buffer[] = [];
@@ -38,7 +39,6 @@ export abstract class HeldBody implements ExchangeBody {
     this.ended = length === 0;
   }
 
-  /** Whether all of it has come. */
   get isDone(): boolean {
     return this.ended;
   }
@@ -60,7 +60,7 @@ export abstract class HeldBody implements ExchangeBody {
     return chunks.length === 1 && first !== undefined ? first : Buffer.concat(chunks, bytes);
   }
 
-  /** Each chunk is lent: whoever is the last to look at it may give it back. */
+  /** Each chunk is lent; its last user may release it. */
   async *[Symbol.asyncIterator](): AsyncIterator<Buffer> {
     if (this.length !== 0) this.begin();
     while (this.held.length > 0 || !this.ended) {
@@ -85,13 +85,13 @@ export abstract class HeldBody implements ExchangeBody {
     return await this.fill(new ChunkFiller(bytes, framing), framing);
   }
 
-  /** Called before each read: makes the body come. It may fail at once. */
+  /** Called before each read to start the body flowing. It may fail immediately. */
   protected abstract begin(): void;
 
-  /** Somebody begins to wait for more. */
+  /** Called when a reader starts to wait. */
   protected abstract watch(): void;
 
-  /** Fewer bytes are held than before. */
+  /** Called when buffered bytes were consumed. */
   protected abstract took(): void;
 
   /** `bytes` are valid only during the call. */
@@ -132,7 +132,7 @@ export abstract class HeldBody implements ExchangeBody {
     this.heldBytes = 0;
   }
 
-  /** Moves what is held to ordinary memory, since it may never be read. */
+  /** Moves buffered bytes to ordinary memory, since they may never be read. */
   protected leavePool(): void {
     if (this.held.length > 0) this.held = this.held.map(ownCopy);
   }

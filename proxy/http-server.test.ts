@@ -40,7 +40,7 @@ test('closing lets requests in flight finish', async () => {
   await expect(fetch(`http://127.0.0.1:${server.port}/`)).rejects.toThrow();
 });
 
-test('closing cuts off what does not finish', async () => {
+test('closing aborts requests that do not finish in time', async () => {
   const arrived = Promise.withResolvers<void>();
   const server = await listen(() => new Promise(() => arrived.resolve()), { closeMs: 100 });
   const answer = fetch(`http://127.0.0.1:${server.port}/`).then(
@@ -52,7 +52,7 @@ test('closing cuts off what does not finish', async () => {
   expect(await answer).toBe('cut');
 });
 
-test('an address in use is said so', async () => {
+test('an address in use is reported', async () => {
   const server = await listen(async () => ({ status: 200, headers: {} }));
   const settings = defaultsOf(proxySettings);
   const shared = { clock: systemClock, random: seededRandom(1), log: silentLogger, settings };
@@ -63,7 +63,7 @@ test('an address in use is said so', async () => {
   await server.close();
 });
 
-test('a body that breaks off on our side is cut, not ended', async () => {
+test('a response body that fails aborts the connection', async () => {
   const server = await listen(async () => ({
     status: 200,
     headers: { 'Content-Length': 10 },
@@ -77,7 +77,7 @@ test('a body that breaks off on our side is cut, not ended', async () => {
   await server.close();
 });
 
-test('a client that leaves or takes nothing ends the reading of its object', async () => {
+test('a client that disconnects or stalls cancels the read of its object', async () => {
   let ended = 0;
   const server = await listen(
     async () => ({
@@ -97,13 +97,13 @@ test('a client that leaves or takes nothing ends the reading of its object', asy
   await fetch(`http://127.0.0.1:${server.port}/`, { signal: controller.signal });
   controller.abort();
   await until(() => expect(ended).toBe(1));
-  // Reads the first bytes, then no more.
+  // Reads only the first bytes.
   await fetch(`http://127.0.0.1:${server.port}/`);
   await until(() => expect(ended).toBe(2));
   await server.close();
 });
 
-test('a client that left before its body was wanted has left', async () => {
+test('a disconnect before the body is read is detected', async () => {
   const { promise: outcome, resolve: tell } = Promise.withResolvers<unknown>();
   const server = await listen(async ({ body, peer }) => {
     const hasLeft = () => peer !== undefined && Reflect.get(peer, 'destroyed');
@@ -134,7 +134,7 @@ test.each([
   ['a length', 'Content-Length: 3\r\n\r\nnew'],
   ['chunks', 'Transfer-Encoding: chunked\r\n\r\n3\r\nnew\r\n0\r\n\r\n'],
   ['Expect', 'Expect: 100-continue\r\nContent-Length: 3\r\n\r\nnew'],
-])('pipelined requests see what those before them wrote: PUT with %s', async (_, rest) => {
+])('pipelined requests see the writes of earlier ones: PUT with %s', async (_, rest) => {
   let stored = 'old';
   const seen: string[] = [];
   const server = await listen(async ({ method, body }) => {
@@ -154,7 +154,7 @@ test.each([
   await server.close();
 });
 
-test('stages run in the order they stand in', async () => {
+test('stages run in their listed order', async () => {
   const order: string[] = [];
   const stage = (name: string) => async (exchange: Parameters<Handler>[0], next: Handler) => {
     order.push(name);

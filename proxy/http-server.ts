@@ -1,6 +1,6 @@
 /**
- * The HTTP server under a dialect. fastify carries the connection's life; routing, decoding and bodies are the dialect's,
- * because object names may hold what a router would tidy away (`//`, `..`, `%2F`).
+ * The HTTP server of a dialect. fastify manages connections only: a router would normalize parts of
+ * object names (`//`, `..`, `%2F`), so the dialect does its own routing and decoding.
  */
 import * as http from 'node:http';
 import { Socket } from 'node:net';
@@ -38,25 +38,23 @@ export interface HttpServerOptions {
   readonly log: RequestLog;
   readonly settings: ProxySettings;
   readonly handler: Handler;
-  /** Plain HTTP without it. */
   readonly tls?: ServerTls;
   readonly proxies?: TrustedProxies | undefined;
-  /** How the dialect says no to what is no HTTP; without it, a status and nothing else. */
+  /** Renders the response to malformed HTTP. The default is a bare status. */
   readonly refuse?: (status: number, reason: string) => Promise<Reply>;
-  /** Where other workers listen at this address too. */
+  /** Set if other workers listen on the same address. */
   readonly balance?: ConnectionBalance | undefined;
-  /** All requests are read by Node's parser, ordinary ones too. */
+  /** Disables the fast path, so that Node's parser reads all requests. */
   readonly isNodeOnly?: boolean;
 }
 
 export interface ListeningServer {
-  /** The port it listens on (the chosen one, when 0 was asked for); 0 for a unix socket. */
+  /** The bound port; 0 for a Unix socket. */
   readonly port: number;
-  /** Open connections. */
   connections(): Promise<number>;
-  /** Answers a request that came to another listener, under `prefix` (`/s3`) of its address. */
+  /** Serves a request that another listener received under `prefix`, such as `/s3`. */
   serve(request: http.IncomingMessage, response: http.ServerResponse, prefix: string): void;
-  /** Stops listening, lets requests in flight finish for a while, then cuts them off. */
+  /** Stops listening, gives requests in flight a grace period, then aborts them. */
   close(): Promise<void>;
 }
 
@@ -79,7 +77,7 @@ export async function listenHttp(
     const parameters = {
       maxHeaderSize: settings.headerBytesMax,
       headersTimeout: settings.headersTimeoutMs,
-      // Bodies may take as long as they keep coming; RequestBody watches that.
+      // A body may take any time while it makes progress. `RequestBody` enforces an idle timeout.
       requestTimeout: 0,
       keepAliveTimeout: settings.keepAliveMs,
       connectionsCheckingInterval: Math.min(30_000, settings.headersTimeoutMs),
@@ -104,7 +102,7 @@ export async function listenHttp(
     serverFactory,
     logger: false,
     exposeHeadRoutes: false,
-    // Routing sees one path; the request's own stays in `originalUrl`.
+    // The router sees a single path. The real one stays in `originalUrl`.
     rewriteUrl: () => '/',
     genReqId: () => '',
     forceCloseConnections: false,
@@ -120,7 +118,7 @@ export async function listenHttp(
     },
   });
   app.addHook('onRequest', (request, reply, _done) => {
-    // From here on the answer is ours: fastify parses and serialises nothing.
+    // Bypasses fastify's parsing and serialization.
     reply.hijack();
     void serve(request.raw, reply.raw, request.originalUrl);
   });
@@ -146,7 +144,7 @@ export async function listenHttp(
         server?.closeAllConnections();
         for (const connection of plain) connection.destroy();
       });
-      // fastify closes only what it listened on itself; so the listener goes first, and fastify after it.
+      // fastify closes only listeners that it opened, so ours is closed first.
       await new Promise<void>((resolve) => {
         server?.close(() => resolve());
         server?.closeIdleConnections();
@@ -165,11 +163,10 @@ type Answer = (incoming: Asked, channel: Way) => Promise<void>;
 
 interface Plain {
   readonly answer: Answer;
-  /** Those that are open. */
   readonly plain: Set<PlainConnection>;
 }
 
-/** Connections begin with a reader of ours, which leaves to Node's whatever is not ordinary. */
+/** Starts each connection on the fast path, which hands unusual requests to Node's parser. */
 function takePlain(server: http.Server, options: HttpServerOptions, { answer, plain }: Plain) {
   const { clock, settings, tls, proxies } = options;
   const event = tls === undefined ? 'connection' : 'secureConnection';
@@ -199,7 +196,7 @@ function takePlain(server: http.Server, options: HttpServerOptions, { answer, pl
   });
 }
 
-/** Does for ordinary requests what `checkRequests` does for those of Node's parser. */
+/** The fast path's equivalent of `checkRequests`. */
 function behindProxies(answer: Answer, proxies: TrustedProxies): Answer {
   return (incoming, channel) => {
     const direct = { remoteAddress: incoming.peer?.remoteAddress ?? '', secure: incoming.secure };
@@ -286,8 +283,8 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
 }
 
 /**
- * Pages among the objects are written by users. On the address of the cloud's own APIs and pages they run as pages of nobody, who sees
- * nothing of what a browser keeps for that address.
+ * Objects can be user-written pages. On the address of the cloud's own APIs they run in an opaque
+ * origin, so that they cannot read its cookies or storage.
  */
 function sandboxed(reply: Reply): Reply {
   const type = String(reply.headers['Content-Type'] ?? reply.headers['content-type'] ?? '');
@@ -296,20 +293,20 @@ function sandboxed(reply: Reply): Reply {
   return { ...reply, headers: { ...reply.headers, 'Content-Security-Policy': policy } };
 }
 
-/** The form of Swift's: `tx`, 21 random hex digits, `-`, 10 of the time. */
+/** Swift's format: `tx`, 21 random hex digits, `-`, and 10 hex digits of the time. */
 function transactionId(
   { random, clock }: HttpServerOptions,
   extra: string | string[] | undefined,
 ): string {
   const seconds = Math.floor(clock.nowUs() / 1_000_000);
   const id = `tx${randomHex(random, 11).slice(1)}-${seconds.toString(16).padStart(10, '0')}`;
-  // What a client adds, so that it finds its own again: bounded, and in characters that headers and logs take.
+  // The client's suffix is truncated and limited to characters safe for headers and logs.
   return typeof extra === 'string' && extra !== ''
     ? `${id}-${encodeURIComponent(extra.slice(0, 32))}`
     : id;
 }
 
-/** The response to the last request that each connection has brought. */
+/** The response to the latest request of each connection. */
 const answering = new WeakMap<Socket, http.ServerResponse>();
 
 function isAnswering(socket: Socket): boolean {
@@ -317,7 +314,7 @@ function isAnswering(socket: Socket): boolean {
   return current !== undefined && !current.writableFinished;
 }
 
-/** What Node's parser reads there first came behind a request that had no answer yet. */
+/** Sockets handed to Node's parser with a request pipelined behind an unanswered one. */
 const behind = new WeakSet<Socket>();
 
 const refused = new WeakSet<Socket>();
@@ -331,17 +328,17 @@ function refuseGarbage(
     socket.destroy();
     return;
   }
-  // Node says it of every packet behind the first that was refused.
+  // Node reports the error again for every later packet.
   if (refused.has(socket)) return;
   refused.add(socket);
   const current = answering.get(socket);
   if (current?.req.complete === true && isAnswering(socket)) {
-    // The request before the garbage was whole: it gets its answer, and then this connection is over.
+    // The request before the malformed bytes was complete, so it is answered before closing.
     current.once('close', () => socket.destroySoon());
     return;
   }
   if (current === undefined && behind.has(socket)) {
-    // The same, where that request was read here.
+    // Likewise if the fast path read that request.
     socket.destroySoon();
     return;
   }
@@ -358,13 +355,13 @@ function refuseGarbage(
     });
 }
 
-/** What is garbage to the parser may be sense in a transfer coding that is not served (RFC 9112 §6.1). */
+/** The bytes may be valid in an unsupported transfer coding (RFC 9112 §6.1). */
 function hasUnknownCoding(current: http.ServerResponse | undefined): boolean {
   const coding = current?.req.headers['transfer-encoding'];
   return coding !== undefined && coding.toLowerCase() !== 'chunked';
 }
 
-/** An answer without a request, as bytes: the connection ends with it. */
+/** A serialized response that closes the connection. */
 function plainAnswer(status: number, { headers, body }: Reply): string {
   const content = typeof body === 'string' ? body : '';
   const lines = Object.entries({
@@ -375,7 +372,7 @@ function plainAnswer(status: number, { headers, body }: Reply): string {
   return `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}\r\n${lines.join('')}\r\n${content}`;
 }
 
-// The name of a method, and what looks like its target.
+// A method name followed by the start of a target.
 const methodLine = /^[!#$%&'*+.^_`|~0-9A-Za-z-]{1,40} \//;
 
 function statusOf({ code, rawPacket }: NodeJS.ErrnoException & ParserFailure): number {

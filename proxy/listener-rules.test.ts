@@ -27,7 +27,7 @@ const authority = await createAuthority({ cluster: 'c', ...parts });
 const pair = await issueCertificate({ authority, name: 'x', hosts: [host], ...parts });
 const largeBytes = 8 << 20;
 
-/** Late, so that a half-close arrives first. */
+/** Delayed, so that a half-close arrives first. */
 async function echo(url: string | undefined, ...facts: unknown[]): Promise<string> {
   await systemClock.sleep(5);
   return url === '/large' ? `${'x'.repeat(largeBytes)}<end>` : `<${[url, ...facts].join(' ')}>`;

@@ -1,4 +1,4 @@
-/** What happens to a request before a dialect sees it: the order of the stages is the one line below. */
+/** The stages that every request passes before it reaches a dialect. */
 import type { Clock, Logger, Metrics } from '#common';
 import type { Handler, Stage } from './exchange.ts';
 import type { ProxySettings } from './settings.ts';
@@ -14,11 +14,10 @@ export interface PipelineOptions {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly settings: ProxySettings;
-  /** How this dialect says that the request was refused before it was looked at. */
+  /** Renders a stage's refusal in the dialect's error format. */
   readonly refuse: (status: number, reason: string) => ReturnType<Handler>;
 }
 
-/** Puts the stages in front of a dialect. */
 export function createPipeline(options: PipelineOptions, dialect: Handler): Handler {
   const stages = [createRequestMetrics, createAccessLog, createAdmission, createHeaderBounds];
   return compose(

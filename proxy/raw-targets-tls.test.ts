@@ -5,7 +5,7 @@ import { createAuthority, issueCertificate } from '#wire';
 import { listenHttp } from './http-server.ts';
 import { proxySettings } from './settings.ts';
 
-test('targets with bytes beyond ASCII are taken over TLS, and a connection goes on after one', async () => {
+test('non-ASCII targets are accepted over TLS, and the connection stays usable', async () => {
   const parts = { clock: systemClock, random: seededRandom(1) };
   const authority = await createAuthority({ ...parts, cluster: 'test' });
   const issued = await issueCertificate({
@@ -41,7 +41,7 @@ test('targets with bytes beyond ASCII are taken over TLS, and a connection goes 
     ];
     let answers = 0;
     socket.write(lines[0] ?? '');
-    // Each after the answer to the one before: answers without a body come whole.
+    // Each request follows the previous response, which has no body and so arrives whole.
     for await (const chunk of socket) {
       answers += String(chunk).split('HTTP/1.1 200').length - 1;
       const next = lines[answers];

@@ -38,14 +38,14 @@ function line(method: string, target: string, ...headers: readonly string[]): st
 const send = (...steps: readonly Step[]) => exchangeRaw(server.port, steps, { pauseMs: 1 });
 const answers = (text: string): number => text.split('HTTP/1.1 200').length - 1;
 
-test('bytes beyond ASCII in a target are what they stand for', async () => {
+test('non-ASCII bytes in a target are treated as percent-encoded', async () => {
   const answer = await send(line('GET', '/v1/a/c/caf\u00e9?prefix=\u2603', 'Connection: close'));
   expect(statusOf(answer)).toBe(200);
   expect(answer).toContain('127.0.0.1');
   expect(seen).toEqual(['GET /v1/a/c/caf%C3%A9?prefix=%E2%98%83']);
 });
 
-test('a connection goes on after one, with more of them and with bodies', async () => {
+test('the connection then serves further non-ASCII targets and bodies', async () => {
   const big = Buffer.alloc(300_000, 'b');
   const requests = [
     line('GET', '/\u00e9'),
@@ -69,7 +69,7 @@ test('a connection goes on after one, with more of them and with bodies', async 
   expect(answers(answer)).toBe(7);
 });
 
-test('waiting between two of them is no waiting for headers', async () => {
+test('idle time between two requests does not count toward the header timeout', async () => {
   const first = line('GET', '/\u00e9');
   await server.close();
   server = await listen(200);
@@ -78,7 +78,7 @@ test('waiting between two of them is no waiting for headers', async () => {
   expect(answers(answer)).toBe(2);
 });
 
-test('a body that reads like a line stays a body', async () => {
+test('a body that looks like a request line is not altered', async () => {
   const inner = line('DELETE', '/\u00e9');
   const length = Buffer.byteLength(inner);
   await send(
@@ -101,7 +101,7 @@ test('a body that reads like a line stays a body', async () => {
   ]);
 });
 
-test('the rest of a line may come later, within the bound of headers', async () => {
+test('a request line may span packets, up to the header limit', async () => {
   expect(
     answers(await send('GET /\u00e9', 'a\u00e9 HT', line('', '').slice(4), responses(1))),
   ).toBe(1);
@@ -109,7 +109,7 @@ test('the rest of a line may come later, within the bound of headers', async () 
   expect(statusOf(await send('GET /\u00e9', 'a'.repeat(9000)))).toBe(431);
 });
 
-test('what is no target stays refused', async () => {
+test('invalid targets are still rejected', async () => {
   for (const text of [
     line('GET', '\u00e9'),
     line('GET', 'http://h\u00e9/'),
@@ -123,7 +123,7 @@ test('what is no target stays refused', async () => {
   expect(seen).toEqual([]);
 });
 
-test('one behind an answer that is still under way is not taken', async () => {
+test('a non-ASCII target pipelined behind a pending response is rejected', async () => {
   const answer = await send(line('GET', '/a') + line('GET', '/\u00e9'));
   expect(answers(answer)).toBe(1);
   expect(seen).toEqual(['GET /a']);

@@ -1,21 +1,21 @@
 /**
- * Request targets with bytes beyond ASCII, sent as they are, as old clients and scripts do. Swift's server takes them; Node's parser does not,
- * in any of its modes. So its refusal is where they are repaired:
+ * Accepts unencoded non-ASCII bytes in request targets, as Swift does for old clients. Node's
+ * parser rejects them in every mode, so the repair starts from its error:
  *
- * 1. The parser stops at such a byte: it says where in the packet it is, and that this is within a request's target. Every request
- *    and body before it has been framed by the parser itself; nothing here guesses where a message begins.
- * 2. In that one line the bytes beyond ASCII become `%XX`: the same target, as RFC 3986 writes it. No other byte changes, so whoever
- *    else reads this connection sees the same messages.
- * 3. The line and all that follows go to a parser of their own, over a `ReencodedSocket` of the socket; the old parser gets nothing more.
+ * 1. The parser reports the offset of the byte within a target. It has framed all earlier messages
+ *    itself, so nothing here guesses where a message begins.
+ * 2. In that line only, non-ASCII bytes become `%XX` (RFC 3986). No other byte changes, so an
+ *    intermediary sees the same messages.
+ * 3. The line and all later bytes go to a new parser through a `ReencodedSocket`.
  *
- * Refused as before: a target that does not begin with `/`, control characters, a line that began in an earlier packet, one that
- * comes while an answer is still under way, and one longer than headers may be.
+ * Still rejected: a target without a leading `/`, control characters, and a line that began in an
+ * earlier packet, arrives while a response is pending, or exceeds the header limit.
  */
 import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 
-/** What Node's parser says of bytes that it refuses. */
+/** The fields of an error from Node's parser. */
 export interface ParserFailure {
   readonly code?: string | undefined;
   readonly bytesParsed?: number | undefined;
@@ -23,10 +23,10 @@ export interface ParserFailure {
 }
 
 const lineEnd = 0x0a;
-// Methods that no other method ends with: a packet that begins in the middle of one is not taken for a line.
+// None of these methods is the suffix of another, so a partial method never matches.
 const lineStart = /^(?:GET|HEAD|PUT|POST|DELETE|COPY|OPTIONS) \/[\x21-\x7e]*$/;
 
-/** The packet from the beginning of the line in whose target the parser stopped; undefined when that is not what stopped it. */
+/** The packet from the start of the request line; undefined if the error has another cause. */
 export function brokenLine({ code, bytesParsed, rawPacket }: ParserFailure): Buffer | undefined {
   if (code !== 'HPE_INVALID_URL' || bytesParsed === undefined || !Buffer.isBuffer(rawPacket))
     return undefined;
@@ -36,7 +36,7 @@ export function brokenLine({ code, bytesParsed, rawPacket }: ParserFailure): Buf
   return rawPacket.subarray(start);
 }
 
-/** The same with `%XX` for the bytes beyond ASCII of its first line. */
+/** Percent-encodes the non-ASCII bytes of the first line. */
 export function encodeLine(bytes: Buffer): Buffer {
   const end = bytes.indexOf(lineEnd);
   const line = bytes.toString('latin1', 0, end < 0 ? undefined : end);
@@ -50,11 +50,11 @@ function percent(byte: string): string {
   return `%${byte.charCodeAt(0).toString(16).toUpperCase()}`;
 }
 
-/** Wraps a socket for a new parser: yields the percent-encoded request line, then the socket's further bytes. */
+/** Feeds a new parser the percent-encoded request line, then the socket's further bytes. */
 export class ReencodedSocket extends Duplex {
   private readonly socket: Socket;
   private readonly lineBytesMax: number;
-  /** The line, as long as its end has not come. */
+  /** The request line, while it is incomplete. */
   private line: Buffer | undefined;
   private isReleased = false;
 
@@ -79,7 +79,7 @@ export class ReencodedSocket extends Duplex {
     let bytes = chunk;
     if (this.line !== undefined) {
       const all = Buffer.concat([this.line, chunk]);
-      // One that is too long goes on as it is: the parser has its own bound for it, and its own answer.
+      // An oversized line is passed on unchanged, for the parser to reject.
       const isWhole = all.includes(lineEnd) || all.length > this.lineBytesMax;
       this.line = isWhole ? undefined : all;
       if (!isWhole) return;
@@ -105,7 +105,7 @@ export class ReencodedSocket extends Duplex {
     done(error);
   }
 
-  /** Ends without the socket; what it had not handed out yet comes with it. */
+  /** Detaches the socket, and returns it with the unread bytes. */
   release(): { readonly socket: Socket; readonly rest: readonly Buffer[] } {
     const rest: Buffer[] = [];
     for (let chunk: unknown = this.read(); chunk !== null; chunk = this.read())
@@ -115,7 +115,7 @@ export class ReencodedSocket extends Duplex {
     return { socket: this.socket, rest };
   }
 
-  // What Node's server and our own stages ask a socket for besides.
+  // The other socket members that Node's server and the stages use.
 
   readonly setTimeout = (ms: number): this => {
     this.socket.setTimeout(ms);
@@ -142,16 +142,16 @@ export function reencode(
   return new ReencodedSocket(bare, Buffer.concat([line, ...rest]), lineBytesMax);
 }
 
-/** Sockets whose first parser has nothing more to say, not even that it waited too long. */
+/** Sockets whose first parser is abandoned. Its errors, including timeouts, are ignored. */
 const takenOver = new WeakSet<object>();
 
 export function isReencoded(socket: object): boolean {
   return takenOver.has(socket);
 }
 
-/** Nothing of what was listening before hears the socket any more, but for what it does at its end. */
+/** Removes the socket's listeners, except those that clean up after it. */
 function takeOver(socket: Socket): void {
-  // A listener for data first: with it Node's parser gives back the handle that it reads by itself.
+  // Adding a data listener makes Node's parser release the handle that it reads directly.
   socket.on('data', () => undefined);
   for (const event of ['data', 'end', 'error', 'drain', 'timeout', 'pause', 'resume'])
     socket.removeAllListeners(event);

@@ -3,7 +3,7 @@ import { giveBack, systemClock } from '#common';
 import { renderListing } from './render-listing.ts';
 
 test.each([0, 1, 65, 3_000])(
-  '%i entries of any length come out whole and in order',
+  '%i entries of any length are rendered completely and in order',
   async (count) => {
     for (const name of ['a', '€😀'.repeat(300)]) {
       const entries = Array.from({ length: count }, (_, at) => `${name}${at}`);

@@ -9,7 +9,7 @@ export interface ListingFrame {
 }
 
 const buffers = new LentBuffers(8 * 1024 * 1024);
-/** Of an S3 entry with a short key. */
+/** The size of an S3 entry with a short key. */
 const usualEntryBytes = 320;
 
 /** The result may be lent. */

@@ -1,6 +1,6 @@
-/** `JSON.parse` keeps the last of two members with one name, and drops the first without a word. Pure. */
+/** Detects duplicate keys in JSON, of which `JSON.parse` silently keeps the last. */
 
-/** The first name that one object has twice, in a text that is valid JSON. */
+/** `json` must be valid. */
 export function repeatedKey(json: string): string | undefined {
   const open: Set<string>[] = [];
   let start = 0;

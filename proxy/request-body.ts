@@ -1,4 +1,4 @@
-/** The body of a request that Node's parser read, taken off the wire as it is wanted: a few chunks are held, then the socket is paused. */
+/** A request body from Node's parser. The socket pauses once a few chunks are buffered. */
 import type { Buffer } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from '#common';
@@ -25,7 +25,7 @@ export class RequestBody extends WireBody {
     this.options = options;
   }
 
-  /** Header lines that came behind a chunked body; complete once it has ended. */
+  /** Complete once the body has ended. */
   get trailers(): readonly string[] {
     return this.options.request.rawTrailers;
   }
@@ -52,7 +52,7 @@ export class RequestBody extends WireBody {
     request.on('end', () => this.end());
     request.on('error', (cause) => this.gone(cause));
     request.on('close', () => this.gone());
-    // Before the first read the client may have left already, and 'close' will not be said again.
+    // The client may have disconnected already, and 'close' is not emitted again.
     if (request.destroyed && !request.readableEnded) this.gone();
   }
 
@@ -68,14 +68,14 @@ export class RequestBody extends WireBody {
     for (const event of ['end', 'close', 'error']) request.once(event, onEnd);
   }
 
-  /** The rest of a body that somebody began to read would hold up the next request. */
+  /** The rest of a partly read body would block the next request. */
   override close(): void {
     super.close();
     if (this.started && !this.ended) this.abandon();
   }
 }
 
-/** What `Content-Length` says; undefined for a chunked body. A request without either has 0. */
+/** `Content-Length`; undefined for a chunked body, and 0 for a request with neither. */
 function lengthOf({ headers }: IncomingMessage): number | undefined {
   const declared = headers['content-length'];
   if (declared !== undefined) return lengthForm.test(declared) ? Number(declared) : 0;

@@ -1,4 +1,6 @@
-/** Lent memory under slow and leaving clients: what the system has not taken yet is never lent again. */
+/**
+ * With slow and disconnecting clients, a buffer is not reused before the kernel has accepted it.
+ */
 import * as net from 'node:net';
 import { expect, test } from 'vitest';
 import { defaultsOf, LentBuffers, seededRandom, silentLogger, systemClock } from '#common';
@@ -9,7 +11,7 @@ import { proxySettings } from './settings.ts';
 const pieceBytes = 256 * 1024;
 const pieces = 24;
 
-/** Piece after piece of one letter each, read into lent memory as a device does. */
+/** Streams pieces of one repeated letter each, in lent memory as from a device. */
 function lending(buffers: LentBuffers, seen: Set<ArrayBufferLike>): Handler {
   return async ({ url }) => ({
     status: 200,
@@ -35,7 +37,7 @@ async function serve(buffers: LentBuffers, seen: Set<ArrayBufferLike>) {
   return listenHttp({ ...shared, handler: lending(buffers, seen) }, { host: '127.0.0.1', port: 0 });
 }
 
-/** Reads in small bites with rests, so that the server's socket is full most of the time. */
+/** Reads slowly, so that the server's socket is full most of the time. */
 function download(port: number, url: string, leaveAfterBytes = Number.POSITIVE_INFINITY) {
   return new Promise<Buffer>((resolve, reject) => {
     const socket = net.connect(port, '127.0.0.1', () => {
@@ -55,7 +57,7 @@ function download(port: number, url: string, leaveAfterBytes = Number.POSITIVE_I
   });
 }
 
-test('slow clients get their own bytes while memory goes round', async () => {
+test('slow clients receive the right bytes while buffers are reused', async () => {
   const buffers = new LentBuffers(64 * pieceBytes);
   const seen = new Set<ArrayBufferLike>();
   const server = await serve(buffers, seen);

@@ -1,4 +1,4 @@
-/** Sends a reply: headers and body in one write where the body is at hand; a stream as fast as the client takes it. */
+/** Sends a response: a buffered body in one write, and a stream with backpressure. */
 import { Buffer } from 'node:buffer';
 import type { ServerResponse } from 'node:http';
 import type { Clock } from '#common';
@@ -7,12 +7,11 @@ import { sendStream, writeLent } from './send-stream.ts';
 import type { WireBody } from './wire-body.ts';
 
 export interface SendOptions {
-  /** Of the request. */
   readonly method: string | undefined;
-  /** What it said of the connection. */
+  /** The request's `Connection` header. */
   readonly connection: string | undefined;
   readonly response: ServerResponse;
-  /** The request's. */
+  /** The request's body. */
   readonly body: WireBody;
   readonly clock: Clock;
   readonly idleMs: number;
@@ -20,20 +19,20 @@ export interface SendOptions {
   readonly keepAliveMs: number;
 }
 
-/** What is left of a body that is this small is read and dropped; beyond it the connection ends. */
+/** An unread rest of the body up to this size is drained. A larger one closes the connection. */
 const drainBytesMax = 262_144;
-/** How long a client that is still sending is listened to: at most so long without a byte, and so long at all. */
+/** The idle and total time limits for draining a client that is still sending. */
 const lingerIdleMs = 2_000;
 const lingerMs = 10_000;
 
-/** Returns how many body bytes were sent. Throws when the client left or paused for too long, or the stream broke. */
+/** Returns the body bytes sent. Throws if the client disconnects or stalls, or the stream fails. */
 export async function sendReply(options: SendOptions, reply: Reply): Promise<number> {
   const { response, method, body } = options;
   if (response.destroyed) return 0;
   const isLong = (body.length ?? drainBytesMax + 1) > drainBytesMax;
   const unread = !body.isDone && (isLong || body.isAwaited);
-  // Nobody could tell a body that comes after all from the next request. Node ends the connection then, but tells only whom it is let tell.
-  // After a half-close Node marks the last response, and would forget the mark without the header.
+  // A late body would be mistaken for the next request, so the connection must close. The header
+  // must be explicit: without it, Node forgets that a half-close made this the last response.
   const ends = unread || body.isAwaited || Reflect.get(response, '_last') === true;
   if (ends) response.setHeader('connection', 'close');
   const headers = { ...reply.headers, ...(ends ? {} : isImplicitKeepAlive(options)) };
@@ -64,10 +63,7 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
   return sent;
 }
 
-/**
- * A connection stays unless somebody says otherwise (RFC 9112 §9.3), so who did not speak of it is not told that it does; but for how long, since
- * clients go by that.
- */
+/** Persistence is the default (RFC 9112 §9.3), so only its timeout has to be advertised. */
 function isImplicitKeepAlive({
   connection,
   response,
@@ -87,8 +83,8 @@ function isBodiless(status: number): boolean {
 }
 
 /**
- * Answers while the client is still sending: closing at once would reset the connection and lose the answer with it. So the answer goes
- * out, what still arrives is dropped for a moment, and then the connection ends.
+ * Responds while the client is still sending. Closing immediately would reset the connection and
+ * lose the response, so further input is briefly drained first.
  */
 async function linger(options: SendOptions, content: string | Buffer): Promise<void> {
   const { response, clock, body } = options;

@@ -1,19 +1,16 @@
-/** Sends a body that comes in pieces as fast as the client takes it. */
+/** Streams a response body with backpressure. */
 import type { Buffer } from 'node:buffer';
 import type { Writable } from 'node:stream';
 import { type Clock, Failure, giveBack } from '#common';
 
 export interface StreamOptions {
-  /** An answer of Node's server, or the connection itself. */
+  /** A response of Node's server, or the socket itself. */
   readonly to: Writable;
   readonly clock: Clock;
   readonly idleMs: number;
 }
 
-/**
- * `head` goes in one write with the first piece. Returns how many bytes of the body were sent. Throws when the client left or paused for too long, or the
- * stream broke.
- */
+/** Returns the body bytes sent. Throws if the client disconnects or stalls, or the stream fails. */
 export async function sendStream(
   options: StreamOptions,
   content: AsyncIterable<Buffer>,
@@ -31,7 +28,7 @@ export async function sendStream(
       if (!canWrite) await drained(options);
     }
   } catch (error) {
-    // The head may be out: the only way left to say that the body is not whole is to cut it short.
+    // The head may have been sent, so only an abort can signal an incomplete body.
     to.destroy();
     throw error;
   }
@@ -39,9 +36,9 @@ export async function sendStream(
   return sent;
 }
 
-/** Returns whether the stream has room for more. */
+/** Returns false if the stream must drain first. */
 export function writeLent(to: Writable, head: string | undefined, chunk: Buffer): boolean {
-  // Only when the system has taken all of it; after an error somebody may still be reading.
+  // Released only on success. After an error the buffer may still be in use.
   const done = (error?: Error | null) => {
     if (error === undefined || error === null) giveBack(chunk);
   };
@@ -61,7 +58,6 @@ function clientGone(): Failure {
   );
 }
 
-/** Waits until the client has taken what was written. */
 function drained({ to, clock, idleMs }: StreamOptions): Promise<void> {
   return new Promise((resolve, reject) => {
     const settle = (failure?: Failure) => {

@@ -41,19 +41,16 @@ export interface ObjectListenerOptions {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly settings: ProxySettings;
-  /** Hears of each account in which something was written or deleted. */
+  /** Called for each account with a write or a deletion. */
   readonly stored?: (account: string) => void;
-  /** Where requests and their bytes are counted, if anywhere. */
   readonly traffic?: TrafficCounts;
-  /** Plain HTTP without it. */
   readonly tls?: ServerTls;
   readonly proxies?: TrustedProxies | undefined;
   readonly workers?: ListenerWorkers | undefined;
-  /** See `HttpServerOptions`. */
   readonly isNodeOnly?: boolean;
 }
 
-/** Where several workers of a process listen at one address. Only the main thread does background work. The arrays are shared by all. */
+/** Shared state of the workers on one address. Only the main thread does background work. */
 export interface ListenerWorkers extends Pick<BalanceParts, 'counts' | 'wasBusy'> {
   readonly threads: ThreadCalls;
   /** One counter of the changes to IAM users. */
@@ -68,7 +65,7 @@ export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly foreignStores?: ForeignStores | undefined;
   /** While true, another API node applies lifecycle rules and writes inventories. */
   readonly isPaused?: () => boolean;
-  /** The cluster's secret: seals session tokens and users' keys. Without it there are no sessions and no users. */
+  /** The cluster secret, which encrypts session tokens and IAM keys. IAM and STS require it. */
   readonly secret?: Buffer;
 }
 
@@ -105,7 +102,7 @@ export interface S3Server extends ListeningServer {
   flushLogs(): Promise<void>;
 }
 
-/** The S3 listener and its background work: lifecycle rules, inventories, notifications, access logs. */
+/** Also starts lifecycle rules, inventories, notifications and access logs. */
 export async function createS3Server(input: S3ListenerOptions): Promise<S3Server> {
   const options = { ...input, objects: withDeletionNotes(input) };
   const { s3: settings, objects, clock, log, random } = options;

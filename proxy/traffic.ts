@@ -1,7 +1,4 @@
-/**
- * What is counted of each container: requests that were granted, and the bytes of their bodies. Whoever writes it down takes it from time to time; a request
- * costs two look-ups.
- */
+/** Counts successful requests and their bytes per container. Metering collects the counts. */
 import { Buffer } from 'node:buffer';
 import type { Handler } from './exchange.ts';
 
@@ -14,7 +11,7 @@ export interface Traffic {
 
 type Counting = { -readonly [Name in keyof Traffic]: Traffic[Name] };
 
-/** Account → container → traffic; what was about no container in particular is under the empty name. */
+/** By account and container. Account-level requests are under the empty container name. */
 export type TrafficByContainer = ReadonlyMap<string, ReadonlyMap<string, Traffic>>;
 
 export class TrafficCounts {
@@ -22,7 +19,7 @@ export class TrafficCounts {
   readonly total = { incomingBytes: 0, outgoingBytes: 0 };
   private accounts = new Map<string, Map<string, Counting>>();
 
-  /** Only for a moment: `take` puts others in their place. */
+  /** Do not retain the result: `take` replaces the counters. */
   of(account: string, container: string): Counting {
     let containers = this.accounts.get(account);
     if (containers === undefined) {
@@ -37,7 +34,7 @@ export class TrafficCounts {
     return counting;
   }
 
-  /** All since the last time. */
+  /** Returns and resets the counts. */
   take(): TrafficByContainer {
     const taken = this.accounts;
     this.accounts = new Map();
@@ -55,9 +52,7 @@ export class TrafficCounts {
   }
 }
 
-/**
- * Refusals and faults count for nothing: whoever asks for what is not his costs its owner nothing, and names that nobody has take no memory here.
- */
+/** Errors are not counted, so that others' requests cost an owner nothing and use no memory. */
 export function counted(counts: TrafficCounts, handler: Handler): Handler {
   return async (exchange) => {
     const reply = await handler(exchange);
@@ -85,7 +80,7 @@ export function counted(counts: TrafficCounts, handler: Handler): Handler {
   };
 }
 
-/** As it is taken: a client that leaves has not had the rest. */
+/** Counted as it is sent, because a client may disconnect early. */
 function countedStream(
   content: AsyncIterable<Buffer>,
   sent: (bytes: number) => void,

@@ -1,9 +1,9 @@
-/** A body that comes off a client's connection. A client that pauses for longer than `idleMs`, while somebody waits for more, ends it with a failure. */
+/** A request body from a socket. It fails if a reader waits longer than `idleMs` for data. */
 import type { Clock, Timer } from '#common';
 import { objectFailure } from '#objects/failures';
 import { HeldBody } from './held-body.ts';
 
-/** Bytes held before the socket is paused; with the socket's own buffer this bounds what an unread body takes. */
+/** Bytes buffered before the socket is paused, which bounds the memory of an unread body. */
 export const heldBytesMax = 65_536;
 
 export abstract class WireBody extends HeldBody {
@@ -18,16 +18,15 @@ export abstract class WireBody extends HeldBody {
     this.idleMs = idleMs;
   }
 
-  /** Whether the client waits to be asked for it, and may never send it. */
+  /** Whether the client is waiting for `100 Continue`, and so may never send the body. */
   abstract readonly isAwaited: boolean;
 
-  /** Nobody reads on: what still comes is dropped, and holds nothing up. */
+  /** Discards the rest of the body as it arrives. */
   abstract abandon(): void;
 
-  /** `heard` is called whenever something comes from now on, `over` when nothing will. */
+  /** Calls `onData` whenever bytes arrive, and `onEnd` when no more will. */
   abstract listen(onData: () => void, onEnd: () => void): void;
 
-  /** The exchange is over. */
   close(): void {
     this.timer?.cancel();
     this.timer = undefined;
@@ -39,7 +38,7 @@ export abstract class WireBody extends HeldBody {
     super.fail(failure);
   }
 
-  /** Before the end the client is gone. */
+  /** The client disconnected before the end of the body. */
   protected gone(cause?: unknown): void {
     if (this.ended) return;
     this.fail(
@@ -51,7 +50,7 @@ export abstract class WireBody extends HeldBody {
     );
   }
 
-  // One timer per idle period, not per chunk: it looks whether anything came since it was set.
+  // One timer per idle period instead of per chunk. It checks for progress when it fires.
   protected watch(): void {
     this.activeMs = this.clock.monotonicMs();
     if (this.timer === undefined) this.arm(this.idleMs);

@@ -1,18 +1,12 @@
-/**
- * The state of a rebalance: who holds what, what each domain still needs, and the one question everything
- * asks: "where may this replica go?"
- *
- * Invariant: a replica is only put where every domain on the way holds fewer of the partition's replicas
- * than its ceiling, and only taken from a domain that keeps its floor.
- */
+/** The state of a rebalance: assignments, each domain's deficit, and the search for a device. */
 import assert from 'node:assert/strict';
 import type { Random } from '#common';
 import { noDevice } from './limits.ts';
 import { depthMax, type Tree } from './tree.ts';
 
-/** What happened to a partition in this build. */
+/** The state of a partition in this build. */
 export const untouched = 0;
-/** Moved too recently: may not be moved again. */
+/** Moved less than `min_part_hours` ago. */
 export const locked = 1;
 /** One of its replicas has moved; the others stay. */
 export const moved = 2;
@@ -32,16 +26,16 @@ export class Board {
   readonly random: Random;
   /** Per partition: untouched, locked or moved. */
   readonly state: Uint8Array;
-  /** Per row and partition: 1 when the replica was placed by this build, so that placing it elsewhere costs nothing. */
+  /** By row and partition: 1 if this build placed the replica, so moving it again is free. */
   readonly floating: readonly Uint8Array[];
   readonly quotas: Int32Array;
-  /** Replicas on each device, by spot (leaves only). */
+  /** Replicas on each device, indexed by leaf. */
   readonly held: Int32Array;
-  /** Replicas still wanted below each spot: the sum of its devices' shortfalls. */
+  /** By domain: the sum of its devices' deficits. */
   readonly need: Int32Array;
   private readonly least: Int32Array;
   private readonly most: Int32Array;
-  /** Replicas of the partition on the table, by spot. */
+  /** By domain: the replicas of the selected partition. */
   private readonly here: Int32Array;
 
   constructor(input: BoardInput) {
@@ -63,12 +57,12 @@ export class Board {
     }
   }
 
-  /** How far a device is above its quota (below: negative). */
+  /** Negative for a device below its quota. */
   overBy(leaf: number): number {
     return (this.held[leaf] as number) - (this.quotas[leaf] as number);
   }
 
-  /** The same in proportion to the quota; a drained device with anything on it is fuller than any other. */
+  /** `overBy` relative to the quota. A drained device that holds anything ranks highest. */
   fullness(leaf: number): number {
     return this.overBy(leaf) / Math.max(1e-6, this.quotas[leaf] as number);
   }
@@ -90,7 +84,7 @@ export class Board {
     return (this.floating[row] as Uint8Array)[partition] === 1;
   }
 
-  /** Puts a partition on the table: the questions below are about it until `clear`. */
+  /** Selects the partition that the methods below refer to, until `clear`. */
   lay(partition: number): void {
     this.tally(partition, 1);
   }
@@ -118,8 +112,8 @@ export class Board {
   }
 
   /**
-   * How many domains above this device hold more replicas of the laid partition than they may. A device that is to be emptied is more crowded than any other: only
-   * one replica of a partition moves at a time, and this one must.
+   * Counts the device's domains that exceed their ceiling for the selected partition. A drained
+   * device ranks highest, because only one replica can move and it must be this one.
    */
   crowding(device: number): number {
     let crowded = this.tree.weight[this.leafOf(device)] === 0 ? depthMax : 0;
@@ -130,22 +124,21 @@ export class Board {
     return crowded;
   }
 
-  /** True when a device holds the laid partition twice. */
+  /** Whether the device holds two replicas of the selected partition. */
   doubled(device: number): boolean {
     return (this.here[this.leafOf(device)] as number) > 1;
   }
 
-  /** Takes a replica of the laid partition off a device, until `place`. The slot keeps the old name. */
+  /** Stops counting a replica of the selected partition. Its slot is unchanged until `place`. */
   lift(device: number): void {
     this.countHere(device, -1);
   }
 
-  /** Undoes `lift`. */
   unlift(device: number): void {
     this.countHere(device, 1);
   }
 
-  /** Settles where the replica in a slot of the laid partition goes; the old device must have been lifted. */
+  /** Assigns a slot of the selected partition. The caller must `lift` its old device first. */
   place(row: number, partition: number, leaf: number): void {
     const line = this.rows[row] as Uint16Array;
     const before = line[partition] as number;
@@ -173,17 +166,17 @@ export class Board {
   }
 
   /**
-   * A device for a lifted replica, among those with a positive appeal, by lot in proportion to it; -1 when
-   * none may take it. `appeal` holds a number per device leaf and, in each spot above, the sum.
-   * `from` is the device the replica was lifted from (noDevice: from nowhere).
+   * Picks a leaf for a lifted replica at random, weighted by `demand`; -1 if none is eligible.
+   * `demand` has a value per leaf, and the sum in each domain above. `from` is the replica's old
+   * device, or `noDevice`.
    */
   seek(demand: Int32Array, from: number): number {
     return (demand[0] as number) > 0 ? this.seekBelow(0, demand, from, false) : -1;
   }
 
   /**
-   * The same among devices below their quota; at every step down the domain goes first that lacks most for its
-   * size, so that all fill up at one pace and are equally far if moves run out.
+   * Like `seek`, among devices below their quota. The domain with the largest relative deficit goes
+   * first, so that all fill at the same rate and stay balanced if the moves run out.
    */
   seekNeediest(from: number): number {
     return (this.need[0] as number) > 0 ? this.seekBelow(0, this.need, from, true) : -1;
@@ -199,7 +192,7 @@ export class Board {
     }
     let child = greedy ? this.neediest(start, end) : this.draw(start, end, demand);
     if (child < 0) return -1;
-    // The branch chosen may turn out to be closed further down: then its siblings are tried in turn.
+    // The chosen subtree may have no eligible leaf, so its siblings are tried in turn.
     for (let tries = start; tries < end; tries++) {
       if (this.openDemand(child, demand) > 0) {
         const leaf = this.seekBelow(child, demand, from, greedy);
@@ -243,7 +236,7 @@ export class Board {
       : 0;
   }
 
-  /** The child that must get the replica because it would be below its floor without; -1 if none. */
+  /** The child that would fall below its floor without the replica; -1 if there is none. */
   private boundTo(domain: number, start: number, end: number, from: number): number {
     const { here, least } = this;
     if (from === noDevice) {
@@ -257,7 +250,7 @@ export class Board {
     return (here[child] as number) < (least[child] as number) ? child : -1;
   }
 
-  /** A device that may take the replica whether it needs one or not: the least filled; -1 if there is none. */
+  /** The least filled eligible leaf, even if it is above its quota; -1 if there is none. */
   seekAnywhere(exceptDevice: number): number {
     return this.leastFilled(0, exceptDevice);
   }
@@ -281,7 +274,7 @@ export class Board {
   }
 }
 
-/** Adds to a leaf and to all spots above it. */
+/** Adds to a leaf and to all domains above it. */
 export function addAlong(tree: Tree, sums: Int32Array, leaf: number, change: number): void {
   for (let at = leaf; at >= 0; at = tree.parent[at] as number)
     sums[at] = (sums[at] as number) + change;

@@ -9,7 +9,7 @@ import { buildTree } from './tree.ts';
 
 const runs = { numRuns: casesOf({ usual: 60, all: 150 }) };
 
-/** A spec, and what becomes of it: a device goes, comes, or changes weight. */
+/** A spec and one change to it: a device is removed, added or reweighted. */
 const anyChange = fc
   .tuple(
     anySpec,
@@ -47,7 +47,7 @@ describe('a new ring', () => {
     );
   });
 
-  test('keeps every device within two partitions of what its weight asks for, without overload', () => {
+  test('keeps every device within two partitions of its weighted share, without overload', () => {
     fc.assert(
       fc.property(anySpec, (spec) => {
         const { ring } = buildRing({ ...spec, overload: 0 });
@@ -65,7 +65,7 @@ describe('a new ring', () => {
     );
   });
 
-  test('gives more to more weight', () => {
+  test('assigns more partitions to heavier devices', () => {
     fc.assert(
       fc.property(anySpec, (spec) => {
         const { held } = measureRing(buildRing({ ...spec, overload: 0 }).ring);
@@ -73,7 +73,7 @@ describe('a new ring', () => {
         for (const [index, heavier] of rising.entries()) {
           const lighter = rising[index - 1];
           if (lighter === undefined) continue;
-          // Each may be just under two partitions off.
+          // Each device may deviate by almost two partitions.
           expect(held[heavier.id] ?? 0).toBeGreaterThan((held[lighter.id] ?? 0) - 4);
         }
       }),
@@ -81,7 +81,7 @@ describe('a new ring', () => {
     );
   });
 
-  test('holds in every domain between the floor and the ceiling of its average', () => {
+  test('gives every domain the floor or the ceiling of its average per partition', () => {
     fc.assert(
       fc.property(anySpec, (spec) => {
         const { ring } = buildRing(spec);
@@ -103,7 +103,7 @@ describe('a new ring', () => {
     );
   });
 
-  test('depends on the seed and nothing else', () => {
+  test('is determined by the seed', () => {
     fc.assert(
       fc.property(anySpec, (spec) => {
         expect(buildRing(spec).ring.rows).toEqual(buildRing(spec).ring.rows);
@@ -141,20 +141,20 @@ function plain(count: number) {
   }));
 }
 
-describe('a changed ring', () => {
-  test('moves at most one replica of a partition, unless a device went away', () => {
+describe('a rebalance', () => {
+  test('moves at most one replica of a partition, unless a device was removed', () => {
     fc.assert(
       fc.property(anyChange, ({ before, after, kind }) => {
         const old = buildRing(before).ring;
         const plan = planMoves(old, buildRing(after, old).ring);
-        // The one that held the removed device is refilled, and no other of the same partition moves.
+        // Only the replica on the removed device moves.
         expect(plan.worstPartitionMoves, kind).toBeLessThanOrEqual(1);
       }),
       runs,
     );
   });
 
-  test('with an added replica keeps all old ones of a partition but one', () => {
+  test('moves at most one existing replica of a partition that gains a replica', () => {
     fc.assert(
       fc.property(anySpec, (spec) => {
         const old = buildRing(spec).ring;
@@ -183,7 +183,7 @@ describe('a changed ring', () => {
     );
   });
 
-  test('stays as it is when nothing changes', () => {
+  test('moves nothing if the spec is unchanged', () => {
     fc.assert(
       fc.property(anySpec, (spec) => {
         const old = buildRing(spec).ring;
@@ -230,7 +230,7 @@ describe('a changed ring', () => {
     for (const row of ring.rows) expect(row.includes(11)).toBe(false);
   });
 
-  test('comes to rest at the balance of a ring built again, give or take two partitions', () => {
+  test('converges to within two partitions of the balance of a new ring', () => {
     fc.assert(
       fc.property(anyChange, ({ before, after }) => {
         let ring = buildRing(before).ring;
@@ -245,7 +245,7 @@ describe('a changed ring', () => {
     );
   });
 
-  test('moves nothing to a device that should lose, and nothing from one that should gain', () => {
+  test('moves replicas only from devices above their quota to devices below it', () => {
     fc.assert(
       fc.property(anySpec, fc.nat(), (spec, pick) => {
         const chosen = pick % spec.devices.length;
@@ -275,7 +275,7 @@ describe('min-part-hours', () => {
     devices: parseRingSpec({ part_power: 8, replicas: 3, devices: plain(20) }).devices,
   };
 
-  test('partitions moved lately are left alone, the others move, and the times tell it', () => {
+  test('leaves recently moved partitions in place, and records the time of new moves', () => {
     const nowHour = 1000;
     const first = buildRing(spec, undefined, { lastMoved: new Uint32Array(256), nowHour: 900 });
     expect(first.lastMoved).toEqual(new Uint32Array(256).fill(900));
@@ -291,7 +291,7 @@ describe('min-part-hours', () => {
     expect(second.lastMoved).toEqual(expected);
   });
 
-  test('a removed device is replaced however lately its partitions moved', () => {
+  test('replaces a removed device even if its partitions moved recently', () => {
     const nowHour = 900;
     const first = buildRing(spec, undefined, { lastMoved: new Uint32Array(256), nowHour });
     const fewer = { ...spec, devices: spec.devices.slice(1) };
@@ -301,7 +301,7 @@ describe('min-part-hours', () => {
   });
 });
 
-describe('what is refused', () => {
+describe('the builder rejects', () => {
   const spec = parseRingSpec({ part_power: 4, replicas: 3, devices: plain(4) });
   const codeOf = (work: () => unknown): string => {
     try {
@@ -320,12 +320,12 @@ describe('what is refused', () => {
     expect(codeOf(() => buildRing({ ...spec, devices: [] }))).toBe('too-few-devices');
   });
 
-  test('another part power than the old ring has', () => {
+  test('a change of the part power', () => {
     const { ring } = buildRing(spec);
     expect(codeOf(() => buildRing({ ...spec, partPower: 5 }, ring))).toBe('part-power-differs');
   });
 
-  test('times for another number of partitions', () => {
+  test('last-moved times of the wrong length', () => {
     const times = { lastMoved: new Uint32Array(3), nowHour: 1 };
     expect(codeOf(() => buildRing(spec, undefined, times))).toBe('bad-last-moved');
   });

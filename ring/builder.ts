@@ -1,10 +1,10 @@
 /**
- * Builds a ring from a spec and, given the ring in force, changes as little of it as the spec allows.
+ * Builds a ring from a spec, changing as little of the previous ring as possible.
  *
- * 1. Targets per failure domain from weights, spread and overload; quotas in whole partitions from those.
- * 2. Without an old ring: the exact draw.
- * 3. With one: rows cut or grown to the replica count; replicas of removed devices become holes;
- *    holes are filled; crowded domains give away; full devices give to devices in need; chains do the rest.
+ * 1. Compute targets per failure domain, and round them to quotas in whole partitions.
+ * 2. Without a previous ring, assign all replicas at random within the quotas.
+ * 3. Otherwise resize the rows, place unassigned replicas, relieve crowded domains, move replicas
+ *    to devices below their quota, and resolve the rest by chains of moves.
  *
  * Pure: the same spec, ring, seed and times give the same ring.
  */
@@ -24,7 +24,6 @@ import { buildTree, type Tree } from './tree.ts';
 export interface BuildTimes {
   /** Per partition: the hour (since 1970) when one of its replicas last moved. */
   readonly lastMoved: Uint32Array;
-  /** The hour it is now. */
   readonly nowHour: number;
 }
 
@@ -38,7 +37,7 @@ export interface BuiltRing {
   readonly lastMoved: Uint32Array | undefined;
 }
 
-/** `old` keeps its assignments where it can; `times` brings `minPartHours` to bear. */
+/** `minPartHours` takes effect only if `times` is passed. */
 export function buildRing(spec: RingSpec, old?: Ring, times?: BuildTimes): BuiltRing {
   checkInputs(spec, old, times);
   const partitions = 2 ** spec.partPower;
@@ -109,7 +108,7 @@ function assertRebalance(old: Ring, ring: Ring): void {
   }
 }
 
-/** The old rows at their new lengths, with holes where a device is gone or a replica is new. */
+/** Resizes the old rows. Slots of removed devices and of new replicas are `noDevice`. */
 function growRows(spec: RingSpec, old: Ring | undefined, tree: Tree): Uint16Array[] {
   const partitions = 2 ** spec.partPower;
   const wholeRows = Math.trunc(spec.replicas);
@@ -137,7 +136,7 @@ function lockRecent(spec: RingSpec, partitions: number, times?: BuildTimes): Uin
   );
 }
 
-/** Devices that have gone leave their places, the last ones too: nobody is given their ids again. */
+/** Removed devices leave holes, also at the end, so that their IDs are never reused. */
 function byId(spec: RingSpec, old?: Ring): (RingSpec['devices'][number] | undefined)[] {
   const idMax = spec.devices.reduce((most, device) => Math.max(most, device.id), -1);
   const devices = Array.from<RingSpec['devices'][number] | undefined>({

@@ -1,11 +1,11 @@
 /**
- * Settles what direct moves could not: a device above its quota hands a replica to a third one, which hands
- * one of its own on, until a device below its quota is reached.
+ * Balances what direct moves could not: replicas move along a chain of devices, from one above its
+ * quota to one below. This is Dinic's maximum flow algorithm. Each round:
  *
- * This is Dinic's maximum flow over devices: (1) breadth first from the devices with too much to the nearest
- * with too little; (2) depth first along shortest chains, each slot of the ring looked at once per round;
- * (3) again, until no chain is left or the rounds are used up. Replicas that this build has placed already
- * are tried first, alone: sending them elsewhere moves no more data.
+ * 1. searches breadth first from the overfull devices to the nearest underfull ones;
+ * 2. searches depth first along the shortest chains, visiting each slot once.
+ *
+ * Replicas that this build has placed are tried first, because moving them again is free.
  */
 import { addAlong, type Board, locked, untouched } from './board.ts';
 import { noDevice } from './limits.ts';
@@ -30,7 +30,7 @@ export function settleByChains(board: Board, paidMax: number): void {
   }
 }
 
-/** A link of a chain: this slot's replica goes to that device. */
+/** Moves the replica in one slot to the leaf `to`. */
 interface ChainStep {
   readonly row: number;
   readonly partition: number;
@@ -40,12 +40,12 @@ interface ChainStep {
 class Round {
   private readonly board: Board;
   private readonly paid: number;
-  /** Links from a device with too much; -1 where not reached. By spot. */
+  /** By leaf: the distance from an overfull device, or -1 if it was not reached. */
   private readonly distance: Int32Array;
-  /** Per distance: 1 for each device at it that may still be passed through, and sums above. */
+  /** By distance: 1 for each leaf that is still usable, and the sums in the domains above. */
   private levels: Int32Array[] = [];
   private readonly slots: SlotIndex;
-  /** Next slot of each device to look at. */
+  /** By leaf: the next slot to try. */
   private readonly next: Int32Array;
   private readonly onChain = new Set<number>();
 
@@ -57,7 +57,7 @@ class Round {
     this.next = this.slots.start.slice();
   }
 
-  /** Answers how many chains were carried out. */
+  /** Returns the number of chains applied. */
   run(): number {
     const nearest = this.measure();
     if (nearest < 0) return 0;
@@ -76,7 +76,7 @@ class Round {
     return carried;
   }
 
-  /** Breadth first; answers the distance of the nearest device in need, -1 when none can be reached. */
+  /** Returns the distance to the nearest underfull device, or -1 if none is reachable. */
   private measure(): number {
     const { board, distance } = this;
     const unseen = new Int32Array(board.tree.spots);
@@ -135,7 +135,7 @@ class Round {
     }
   }
 
-  /** Depth first from a device to one in need, `links` levels away at most; fills `chain` from the end. */
+  /** Searches depth first for an underfull device, and fills `chain` from its end. */
   private extend(leaf: number, nearest: number, chain: ChainStep[]): boolean {
     const { board, slots, next } = this;
     const links = (this.distance[leaf] as number) + 1;
@@ -158,7 +158,7 @@ class Round {
           return true;
         }
         this.onChain.delete(partition);
-        // A dead end, or no longer in need: nobody asks there again in this round.
+        // A dead end, or no longer underfull: skip it for the rest of this round.
         addAlong(board.tree, level, to, -1);
       }
     }
@@ -190,7 +190,7 @@ class Round {
   }
 }
 
-/** The slots of every device that are not locked: those of leaf s are numbered start[s] up to end[s]. */
+/** The unlocked slots, grouped by device: leaf s has those from start[s] to end[s]. */
 interface SlotIndex {
   readonly start: Int32Array;
   readonly end: Int32Array;

@@ -75,7 +75,7 @@ test('a spare holds one replica of every partition, however large it is', () => 
     expect(ring.primaries(partition).map(machineOf).sort()).toEqual(['host:0', 'host:0', 'host:1']);
 });
 
-test('one machine gets the ring that its weights give', () => {
+test('the ring of a single machine follows the weights', () => {
   const spec = specOf([{ region: 1, weights: [1, 2, 3, 4] }]);
   expect(buildClusterRing(spec).rows).toEqual(buildRing(spec).ring.rows);
 });

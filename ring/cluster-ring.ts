@@ -1,9 +1,10 @@
 /**
- * Builds the ring of a live cluster, where surviving a machine or a region takes precedence over the weights.
+ * Builds the ring of a live cluster, where failure domains take precedence over weights.
  *
- * 1. Split the replicas evenly over the regions, and within each by weight over its machines, up to a limit per machine.
- * 2. Give those shares to the builder as weights, with each machine as one node in one zone.
- * 3. Rebalance until nothing moves. The result may differ from `old` in several replicas of a partition; `waves.ts` moves them one at a time.
+ * 1. Split the replicas evenly over the regions, then by weight over machines, up to a limit.
+ * 2. Pass those shares to the builder as weights, with each machine as one node in one zone.
+ * 3. Rebalance until nothing moves. Several replicas of a partition may then differ from `old`;
+ *    `waves.ts` moves them one at a time.
  */
 import { buildRing } from './builder.ts';
 import type { RingDevice } from './device.ts';
@@ -13,11 +14,11 @@ import type { RingSpec } from './spec.ts';
 import { shareOut } from './targets.ts';
 
 export interface ClusterRingOptions {
-  /** With exactly two machines: the one (`machineOf`) that holds a majority of every partition. The other is its spare. */
+  /** With exactly two machines: the one (`machineOf`) with a majority of every partition. */
   readonly majorityOn?: string | undefined;
 }
 
-/** Its devices that have a weight. */
+/** A machine's devices of positive weight. */
 type Machine = readonly RingDevice[];
 
 export function buildClusterRing(

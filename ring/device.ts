@@ -1,4 +1,4 @@
-/** A device as the ring knows it, and how one is read from outside data. */
+/** Ring devices, and their parsing from specs and ring files. */
 import { Failure } from '#common';
 import { deviceIdMax, metaMax, portMax, regionMax, textMax, weightMax, zoneMax } from './limits.ts';
 

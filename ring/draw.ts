@@ -1,13 +1,13 @@
 /**
- * Fills an empty ring so that every device and every domain meets its quota exactly.
+ * Fills a new ring so that every device and domain meets its quota exactly.
  *
- * Partitions are dealt with one by one, from the root down. A spot that must hold `c` more replicas over the
- * `m` partitions left gives this one floor(c / m) or ceil(c / m).
+ * Partitions are assigned one by one, from the root down. A domain that needs `c` more replicas
+ * from the `m` remaining partitions gets n = floor(c / m) or ceil(c / m) of this one.
  *
- * Whichever of the two is chosen, (c - n) / (m - 1) stays between the floor and the ceiling of
- * c / m. So any choice can be completed, chance is free to decide, no device gets two replicas of a partition
- * (its c / m is at most 1), and when no partition is left nothing is owed. Chance matters: it pairs every
- * device with many others, so that many share the work of replacing one that fails.
+ * Either way, (c - n) / (m - 1) stays between the floor and the ceiling of c / m, so every choice
+ * can be completed and may be random. No device gets two replicas of a partition, because its c / m
+ * is at most 1. Randomness pairs each device with many others, which then share the work of
+ * replacing it.
  */
 import assert from 'node:assert/strict';
 import type { Random } from '#common';
@@ -30,7 +30,7 @@ export function drawAll(input: DrawInput): void {
   for (let partition = 0; partition < partitions; partition++) {
     const replicas = partition < shortest ? rows.length : rows.length - 1;
     assigner.deal(replicas, partitions - partition, ids);
-    // Shuffled, so that no row of the ring favours a region: readers try the rows in order.
+    // Readers try the rows in order, so shuffling keeps them from favoring one region.
     for (let replica = replicas - 1; replica >= 0; replica--) {
       const other = random.below(replica + 1);
       (rows[replica] as Uint16Array)[partition] = ids[other] as number;
@@ -46,7 +46,7 @@ class Assigner {
   private readonly partitions: number;
   private readonly owed: Int32Array;
   private readonly random: Random;
-  /** How many replicas of the current partition each spot of the current path was given. */
+  /** By domain: its replicas of the current partition. */
   private readonly given: Int32Array;
   private readonly extra: Int32Array;
   private ids: Int32Array = new Int32Array(0);
@@ -100,7 +100,7 @@ class Assigner {
     }
   }
 
-  /** Floors first; the rest by lot, each child's chance in proportion to its remainder. */
+  /** Assigns the floors, then the rest at random, weighted by each child's remainder. */
   private split(start: number, end: number, replicas: number, left: number): void {
     const { owed, given, extra } = this;
     let rest = replicas;

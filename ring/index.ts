@@ -1,4 +1,4 @@
-/** Placement: which devices hold a partition, how that is decided, and the file that tells it. */
+/** The ring: assigns partitions to devices, and reads and writes ring files. */
 export { type BuildTimes, type BuiltRing, buildRing } from './builder.ts';
 export { buildClusterRing } from './cluster-ring.ts';
 export { parseDevice, type RingDevice } from './device.ts';

@@ -7,7 +7,7 @@ import type { RingDevice } from './device.ts';
 import { planMoves } from './moves.ts';
 import type { Handoff, Ring } from './placement.ts';
 
-/** What a `Ring` and a `JointRing` have in common: all that is asked by those who store and find. */
+/** The lookups that `Ring` and `JointRing` share. */
 export type RingView = Pick<
   Ring,
   'partPower' | 'partitionCount' | 'devices' | 'partitionOf' | 'primaries' | 'handoffs'
@@ -18,7 +18,7 @@ export class JointRing implements RingView {
   readonly after: Ring;
   readonly devices: readonly (RingDevice | undefined)[];
 
-  /** Invariant: no partition has more than one replica in motion. */
+  /** Invariant: at most one replica of a partition moves. Rings may come from another process. */
   constructor(before: Ring, after: Ring) {
     if (planMoves(before, after).worstPartitionMoves > 1 || leavesTogether(before, after) > 1) {
       const message = 'More than one replica of a partition would move. Report this as a bug';

@@ -1,4 +1,4 @@
-/** Every bound of the ring, in one place. */
+/** The limits of rings and specs. */
 
 /** Device id 65535 means "no device" in Swift's builder, so the last usable id is one less. */
 export const noDevice = 0xffff;

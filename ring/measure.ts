@@ -1,4 +1,4 @@
-/** How good a ring is: how near devices are to their weight, and how widely replicas are spread. */
+/** Measures a ring's balance and dispersion, as Swift defines them. */
 import type { RingDevice } from './device.ts';
 import type { Ring } from './placement.ts';
 import { evenSplit } from './targets.ts';
@@ -10,7 +10,7 @@ export const worstBalance = 999.99;
 export interface RingMeasures {
   /** The worst device's deviation from its weight, in percent. */
   readonly balance: number;
-  /** Replicas that share a failure domain more than an even spread would need, in percent of all replicas. */
+  /** Replicas in excess of an even split over failure domains, in percent of all replicas. */
   readonly dispersion: number;
   /** Partitions per device id. */
   readonly held: Uint32Array;

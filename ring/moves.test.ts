@@ -20,7 +20,7 @@ function ringOf(...rows: number[][]): Ring {
   return new Ring({ partPower: 1, devices, rows: rows.map((row) => Uint16Array.from(row)) });
 }
 
-test('a plan names each replica in motion, and what devices win and lose', () => {
+test("a plan lists each moving replica, and each device's gains and losses", () => {
   const plan = planMoves(ringOf([0, 1], [1, 2]), ringOf([0, 1], [3, 2]));
   expect([...plan.partitions]).toEqual([0]);
   expect([...plan.from]).toEqual([1]);
@@ -55,12 +55,12 @@ test('a new replica has no source', () => {
   expect([...plan.to]).toEqual([2, 3]);
 });
 
-test('rings of different part powers do not compare', () => {
+test('rings of different part powers cannot be compared', () => {
   const other = new Ring({ partPower: 0, devices, rows: [Uint16Array.of(0)] });
   expect(() => planMoves(ringOf([0, 1]), other)).toThrow('same part power');
 });
 
-test('carrying a plan out turns any ring into the next', () => {
+test('applying a plan turns any ring into the next', () => {
   fc.assert(
     fc.property(anySpec, anyDevice(40), (spec, device) => {
       const before = buildRing(spec).ring;

@@ -9,28 +9,28 @@ export interface DeviceMoves {
   /** Replicas that arrive at and leave this device. */
   readonly arriving: number;
   readonly leaving: number;
-  /** What it holds before and after, as a share of all replicas of the ring (0 to 1). */
+  /** The device's share of all replicas, from 0 to 1. */
   readonly shareBefore: number;
   readonly shareAfter: number;
 }
 
 export interface MovePlan {
-  /** One entry per replica in motion, side by side. `from` is `noSource` for a replica that is new. */
+  /** Parallel arrays, with one entry per moving replica. */
   readonly partitions: Uint32Array;
   readonly from: Int32Array;
   readonly to: Int32Array;
-  /** Devices whose holding changes. */
+  /** Only devices that gain or lose replicas. */
   readonly devices: readonly DeviceMoves[];
   readonly partitionsTouched: number;
-  /** The most replicas of any one partition that are in motion together. */
+  /** The most replicas of one partition that move together. */
   readonly worstPartitionMoves: number;
-  /** Partitions of which not one device stays: their data has no settled copy until a move is done. */
+  /** Partitions that keep none of their devices. */
   readonly partitionsWithoutStayer: number;
-  /** Replicas in motion as a share of all replicas of the new ring (0 to 1). */
+  /** Moving replicas as a share of all replicas of the new ring, from 0 to 1. */
   readonly shareMoved: number;
 }
 
-/** In `MovePlan.from`: no device gives this replica up, it is copied from those that stay. */
+/** In `MovePlan.from`: an added replica, which is copied from those that stay. */
 export const noSource = -1;
 
 export function planMoves(before: Ring, after: Ring): MovePlan {

@@ -1,6 +1,6 @@
 /**
- * The three sweeps of a rebalance, in the order of urgency. Each moves at most one replica of a partition
- * (only replicas without a device are placed regardless), so that the others keep serving.
+ * The three passes of a rebalance, most urgent first. Apart from unassigned replicas, they move at
+ * most one replica of a partition, so that the others keep serving.
  */
 import assert from 'node:assert/strict';
 import type { Board } from './board.ts';
@@ -8,8 +8,8 @@ import { locked, untouched } from './board.ts';
 import { noDevice } from './limits.ts';
 
 /**
- * Places the replicas that have no device: of removed devices, and added ones. A partition that only gains a
- * replica keeps all its old ones, so it is not counted as moved and may still give one away.
+ * Places added replicas and those of removed devices. A partition that only gains a replica does
+ * not count as moved, so one of its old replicas may still move.
  */
 export function fillHoles(board: Board, isNew: (row: number, partition: number) => boolean): void {
   forEachPartition(board, (partition) => {
@@ -35,7 +35,7 @@ function hasHole(board: Board, partition: number): boolean {
   return false;
 }
 
-/** Moves replicas out of domains that hold more of a partition than they should, drained devices among them. */
+/** Moves replicas off drained devices and out of domains above their ceiling. */
 export function disperse(board: Board): void {
   forEachPartition(board, (partition) => {
     board.lay(partition);
@@ -45,7 +45,7 @@ export function disperse(board: Board): void {
   });
 }
 
-/** The row to move: in the most crowded domains and, among those, on the device with the most to give. */
+/** The row to move: the most crowded one, and among those the one on the fullest device. */
 function mostCrowded(board: Board, partition: number): number {
   let best = -1;
   let bestCrowding = 0;
@@ -54,7 +54,7 @@ function mostCrowded(board: Board, partition: number): number {
     const device = board.deviceIn(row, partition);
     const crowding = board.crowding(device);
     if (crowding === 0 || crowding < bestCrowding) continue;
-    // Two replicas on one device are one replica: that is put right whatever moved when.
+    // Two replicas on one device are separated even within `min_part_hours`.
     const doubled = board.doubled(device);
     if (board.state[partition] !== untouched && !(doubled && board.state[partition] === locked))
       continue;
@@ -92,7 +92,7 @@ function hasFull(board: Board, partition: number): boolean {
   return false;
 }
 
-/** The replica on the device that is fullest for its quota moves; if it has nowhere to go, another one. */
+/** Moves the replica on the relatively fullest device that has a possible destination. */
 function moveOneDown(board: Board, partition: number): void {
   const tried = new Set<number>();
   for (;;) {

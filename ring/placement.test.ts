@@ -31,7 +31,7 @@ describe('the partition of a key', () => {
 });
 
 describe('handoffs', () => {
-  test('are as unlike the primary as possible: another region, then zones, then nodes, then devices', () => {
+  test('prefer another region, then another zone, node and device', () => {
     for (const partition of partitionsOf(ring)) {
       const [primary] = ring.primaries(partition);
       if (primary === undefined) throw new Error('a partition has a primary');
@@ -43,7 +43,7 @@ describe('handoffs', () => {
     }
   });
 
-  test('of any ring are all its devices with partitions but the primaries, once each, numbered', () => {
+  test('list every assigned device but the primaries once, with consecutive indexes', () => {
     fc.assert(
       fc.property(anyRing, fc.nat(), (one, pick) => {
         const partition = pick % one.partitionCount;
@@ -52,15 +52,14 @@ describe('handoffs', () => {
         const all = [...primaries, ...handoffs.map((handoff) => handoff.device)];
         expect(distinct(all, (device) => device.id)).toBe(all.length);
         expect(handoffs.map((handoff) => handoff.handoffIndex)).toEqual([...handoffs.keys()]);
-        // With steps through at most 65,536 partitions, every device with a share is met; Swift's second lap
-        // passes over partition 0, so a device that holds that one only may be left out.
+        // Swift's second lap skips partition 0, so a device that holds only that may be missing.
         expect(all.length).toBeGreaterThanOrEqual(one.assignedDeviceCount - one.rows.length);
       }),
       { numRuns: 60 },
     );
   });
 
-  test('come one by one, as they are asked for', () => {
+  test('are computed lazily', () => {
     const handoffs = ring.handoffs(3);
     expect(handoffs.next().value).toMatchObject({ handoffIndex: 0 });
     expect(handoffs.next().value).toMatchObject({ handoffIndex: 1 });
@@ -69,7 +68,7 @@ describe('handoffs', () => {
   });
 });
 
-describe('what is refused', () => {
+describe('a ring rejects', () => {
   const rows = ring.rows;
   const codeOf = (work: () => unknown): string => {
     try {

@@ -1,4 +1,4 @@
-/** An immutable ring: the primaries and handoffs of each partition. Handoffs are in the same order as in Swift. */
+/** An immutable ring: the primaries and handoffs of each partition. */
 import { createHash } from 'node:crypto';
 import { Failure } from '#common';
 import type { RingDevice } from './device.ts';
@@ -8,7 +8,7 @@ export interface RingParts {
   readonly partPower: number;
   /** Indexed by device id; a removed device leaves a hole. */
   readonly devices: readonly (RingDevice | undefined)[];
-  /** One row per replica: partition → device id. With fractional replicas the last row is shorter. */
+  /** One row per replica, from partition to device ID. A fractional replica has a short row. */
   readonly rows: readonly Uint16Array[];
   readonly version?: number | undefined;
   readonly nextPartPower?: number | undefined;
@@ -24,7 +24,7 @@ export class Ring {
   readonly partitionCount: number;
   readonly devices: readonly (RingDevice | undefined)[];
   readonly rows: readonly Uint16Array[];
-  /** Rises by one with every build: the ring's epoch. */
+  /** The ring's epoch, which each build increments. */
   readonly version: number | undefined;
   readonly nextPartPower: number | undefined;
   private readonly shift: number;
@@ -56,7 +56,7 @@ export class Ring {
 
   /** The partition of a key, from the first 32 bits of its hash as a number. */
   partitionOf(hashTop32: number): number {
-    // JavaScript takes shift counts modulo 32, so a ring of one partition needs its own answer.
+    // JavaScript takes shift counts modulo 32, so a ring of one partition is a special case.
     return this.shift === 32 ? 0 : hashTop32 >>> this.shift;
   }
 
@@ -83,9 +83,8 @@ export class Ring {
   }
 
   /**
-   * Devices to use when primaries are away: first from regions that hold no replica, then from other
-   * zones, then other nodes, then any device left. The sequence starts at a place that depends on the
-   * partition's number alone, so it mostly survives ring changes.
+   * Substitutes for unreachable primaries, in Swift's order: from unused regions first, then zones,
+   * nodes and devices. The start depends only on the partition, so it survives most ring changes.
    */
   *handoffs(partition: number): Generator<Handoff, void, undefined> {
     const primaries = this.primaries(partition);
@@ -112,7 +111,7 @@ export class Ring {
     const start = this.partitionOf(digest.readUInt32BE(0));
     const step = Math.max(1, Math.trunc(count / 65536));
     for (let at = start; at < count; at += step) yield* this.slotsOf(at);
-    // The second lap keeps Swift's own phase (with step 1 it skips partition 0), so that both agree.
+    // The second lap uses Swift's offset, which skips partition 0 if the step is 1.
     for (let at = step - ((count - start) % step); at < start; at += step) yield* this.slotsOf(at);
   }
 
@@ -132,7 +131,7 @@ export class Ring {
   }
 }
 
-/** How many regions, zones, nodes and devices hold partitions: when a search for handoffs may stop. */
+/** How many domains of each tier hold partitions. The search for handoffs stops there. */
 interface Spread {
   readonly regions: number;
   readonly zones: number;

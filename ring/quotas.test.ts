@@ -6,7 +6,7 @@ import { evenSplit, planTargets } from './targets.ts';
 import { anySpec, anyWeight } from './testing.ts';
 import { buildTree } from './tree.ts';
 
-/** What each device is to hold, by spot, when it holds so much now. */
+/** The quotas by domain, given the current assignment. */
 function plan({ devices, partPower, replicas, overload }: RingSpec, held?: Int32Array): Int32Array {
   const tree = buildTree(devices);
   const partitions = 2 ** partPower;
@@ -24,7 +24,7 @@ function plan({ devices, partPower, replicas, overload }: RingSpec, held?: Int32
   return planQuotas(of).map((quota, domain) => (tree.deviceAt[domain] === -1 ? 0 : quota));
 }
 
-test('what was planned is planned again when nothing changes, whatever was held before', () => {
+test('quotas are stable if nothing changes, whatever the previous assignment was', () => {
   fc.assert(
     fc.property(anySpec, anyWeight, (spec, weight) => {
       const first = plan(spec);

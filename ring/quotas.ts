@@ -1,9 +1,9 @@
 /**
- * Turns targets (fractions) into partitions per device and per failure domain (whole numbers).
+ * Rounds fractional targets to whole partitions per device and failure domain.
  *
- * Every device gets the floor or the ceiling of its target, and so does every domain above it; that is what
- * lets a ring meet its quotas exactly. Among the roundings that do so and keep the worst deviation from the
- * weights tolerable, the one nearest to what devices hold already is chosen, so that rounding moves nothing.
+ * Every device and domain gets the floor or the ceiling of its target, so that a ring can meet its
+ * quotas exactly. Among the roundings with a tolerable deviation from the weights, the one nearest
+ * to the current assignment is chosen, so that rounding alone moves nothing.
  */
 import assert from 'node:assert/strict';
 import { weightedChildren } from './targets.ts';
@@ -17,11 +17,11 @@ export interface QuotaInput {
   /** Average replicas per domain. */
   readonly targets: Float64Array;
   readonly partitions: number;
-  /** Replicas of one partition that a well spread ring would put in each domain at most. */
+  /** By domain: the most replicas of one partition under an even split. */
   readonly allowed: Float64Array;
   /** All replicas of all partitions. */
   readonly slots: number;
-  /** What each device holds now, by domain. */
+  /** The current replicas of each device, indexed by leaf. */
   readonly held: Int32Array;
 }
 
@@ -40,8 +40,8 @@ interface Plan {
 }
 
 /**
- * What is held stays as it is, unless it breaks a bound or another plan spreads wider. A plan is judged as if it were held already, so that building again
- * without a change moves nothing.
+ * Keeps the current assignment unless it breaks a bound or another plan disperses better. Each plan
+ * is evaluated as if it were current, so that a second build moves nothing.
  */
 export function planQuotas(input: QuotaInput): Int32Array {
   const plan = planFrom(input);
@@ -63,7 +63,7 @@ export function planQuotas(input: QuotaInput): Int32Array {
   return best;
 }
 
-/** Whether planning could have led to this. */
+/** Whether the quotas meet the bounds of a plan. */
 function isPlan(input: QuotaInput, quotas: Int32Array, tolerated: number): boolean {
   const { tree, targets, partitions, slots } = input;
   if (quotas[0] !== slots) return false;
@@ -77,7 +77,7 @@ function isPlan(input: QuotaInput, quotas: Int32Array, tolerated: number): boole
   });
 }
 
-/** Replicas in domains that must hold more of a partition than is well spread. */
+/** Replicas in domains whose target exceeds an even split. */
 function crowding({ targets, allowed }: QuotaInput, quotas: Int32Array): number {
   return quotas.reduce(
     (sum, quota, domain) =>
@@ -118,9 +118,9 @@ function planFrom(input: QuotaInput): Plan {
 }
 
 /**
- * The bounds to keep, and the deviation from its weight that any device may have. The latter is what plain
- * rounding would reach anyway; within it, fewer moves and wider spread are worth more than balance.
- * Rounding crowded domains down leaves fewer partitions at risk, so that is done where it is tolerable.
+ * Chooses the domains' bounds, and the deviation from its weight that a device may have. That is
+ * the deviation of plain rounding; within it, fewer moves and better dispersion outrank balance.
+ * Crowded domains are rounded down if that is tolerable, since fewer partitions are then at risk.
  */
 function chooseBounds(
   input: QuotaInput,
@@ -142,7 +142,7 @@ function chooseBounds(
   return tight !== undefined && tight.tolerated <= loose.tolerated ? tight : loose;
 }
 
-/** The worst deviation if every domain split its partitions by floors, the rest going to the smallest first. */
+/** The worst deviation of plain rounding: floors first, then the rest to the smallest targets. */
 function plainWorst(input: QuotaInput): number {
   const { tree, targets, partitions } = input;
   const shares = new Int32Array(tree.spots);
@@ -182,7 +182,7 @@ function weigh(input: QuotaInput, domain: number, exact: number): Choice {
   };
 }
 
-/** Devices that suffer most from being rounded down come first; those that suffer from being rounded up, last. */
+/** Devices that deviate most if rounded down come first; if rounded up, last. */
 function byWorstFirst(a: Choice, b: Choice): number {
   const aCeil = a.floorError > a.ceilError;
   const bCeil = b.floorError > b.ceilError;
@@ -191,9 +191,8 @@ function byWorstFirst(a: Choice, b: Choice): number {
 }
 
 /**
- * Hands out the roundings up. Each domain must get between the floor and the ceiling of its own target; such
- * families of sets form a laminar matroid, so taking choices in order of preference, whenever the rest can
- * still be completed, is optimal for any order.
+ * Chooses the devices to round up. Each domain must stay between the floor and the ceiling of its
+ * target. Such sets form a laminar matroid, so a greedy choice in order of preference is optimal.
  */
 class Extras {
   private readonly tree: Tree;
@@ -241,7 +240,7 @@ class Extras {
     return isComplete ? chosen : undefined;
   }
 
-  /** Roundings up that a domain must still get, when `below` of them are owed to its children. */
+  /** How many more devices the domain must round up, if its children need `below`. */
   private remaining(domain: number, taken: number, below: number): number {
     return Math.max(0, below, (this.least[domain] as number) - taken);
   }

@@ -20,7 +20,7 @@ function failureOf(work: () => unknown): { kind: string; code: string } {
   return { kind: 'none', code: 'none' };
 }
 
-/** A file with these pieces, whether they fit together or not. */
+/** Assembles a file without validation. */
 function forge(header: unknown, rows: Buffer, version = 1): Buffer {
   const text = Buffer.from(JSON.stringify(header));
   const preamble = Buffer.alloc(10);
@@ -31,7 +31,7 @@ function forge(header: unknown, rows: Buffer, version = 1): Buffer {
 }
 
 describe.each<ByteOrder>(['little', 'big'])(
-  'the golden file of the real Swift, %s-endian',
+  "Swift's golden file, %s-endian",
   (order) => {
     test('opens with its devices, holes and assignments', () => {
       const ring = decodeRingFile(goldenFile(order));
@@ -65,15 +65,15 @@ describe.each<ByteOrder>(['little', 'big'])(
   },
 );
 
-/** Written by Swift 2.38 of the little-endian one above. */
+/** Swift 2.38 converted the little-endian file above into this one. */
 const sections = readFileSync(new URL('golden/swift-sections.ring.gz', import.meta.url));
 
-test('a ring of version 2 is the same ring', () => {
+test('format 2 decodes to the same ring', () => {
   const { rows, devices, version, partPower } = decodeRingFile(goldenFile('little'));
   expect(decodeRingFile(sections)).toMatchObject({ rows, devices, version, partPower });
 });
 
-test('a flipped byte in a section of version 2 is seen', () => {
+test('a flipped byte in a section of format 2 is detected', () => {
   const raw = gunzipSync(sections);
   const at = raw.indexOf('swift/ring/') - 20;
   raw.writeUInt8(raw.readUInt8(at) ^ 1, at);
@@ -100,12 +100,12 @@ test('the next part power is kept', () => {
   expect(decodeRingFile(encodeRingFile(growing)).nextPartPower).toBe(5);
 });
 
-describe('what is refused', () => {
+describe('invalid files', () => {
   const device = { id: 0, region: 1, zone: 1, ip: 'a', port: 1, device: 'd', weight: 1 };
   const header = { devs: [device], part_shift: 31, replica_count: 1, byteorder: 'little' };
   const rows = Buffer.alloc(4);
 
-  test('the forged file is good to begin with, without region, version and replication address', () => {
+  test('the unmodified test file is valid without region, version and replication address', () => {
     const { region: _, ...older } = device;
     const ring = decodeRingFile(forge({ ...header, devs: [older] }, rows));
     expect(ring.primaries(1)).toEqual([
@@ -157,7 +157,7 @@ describe('what is refused', () => {
     });
   });
 
-  test('any flipped byte: an error of ours or another ring, never something else', () => {
+  test('any flipped byte yields a Failure or a valid ring', () => {
     const raw = gunzipSync(forge(header, rows));
     fc.assert(
       fc.property(fc.nat(raw.length - 1), fc.integer({ min: 1, max: 255 }), (at, flip) => {

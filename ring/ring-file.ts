@@ -1,7 +1,4 @@
-/**
- * The ring file: Swift's `.ring.gz`, version 1 both ways, version 2 read. Bytes in, ring out; `docs/formats/ring-file.md` has
- * the byte table.
- */
+/** Swift's `.ring.gz`: writes format 1, and reads 1 and 2 (`docs/formats/ring-file.md`). */
 import { endianness } from 'node:os';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { Failure } from '#common';
@@ -17,7 +14,7 @@ const preambleBytes = 10;
 
 export type ByteOrder = 'little' | 'big';
 
-/** The file's bytes. The same ring gives the same bytes; `byteOrder` is that of the machine unless told. */
+/** Deterministic: the same ring and byte order give the same bytes. */
 export function encodeRingFile(ring: Ring, byteOrder: ByteOrder = machineOrder): Buffer {
   const header = Buffer.from(pythonJson(headerOf(ring, byteOrder)), 'ascii');
   const preamble = Buffer.alloc(preambleBytes);
@@ -31,7 +28,7 @@ export function encodeRingFile(ring: Ring, byteOrder: ByteOrder = machineOrder):
   return gzipSync(Buffer.concat([preamble, header, ...rows]), { level: 6 });
 }
 
-/** Reads what `encodeRingFile`, or Swift, wrote. Anything else is a `corrupt` failure. */
+/** Malformed input is a `corrupt` failure. */
 export function decodeRingFile(file: Uint8Array): Ring {
   const raw = unpack(file);
   if (raw.length < preambleBytes || raw.toString('latin1', 0, 4) !== magic) {
@@ -132,7 +129,7 @@ function readRows(header: Header, bytes: Buffer): Ring {
     });
   }
   const rows = Array.from({ length: header.rowCount }, (_, index) => {
-    // A copy: rows are shared as 16-bit arrays, which must begin at an even address.
+    // Copied, because a 16-bit array must start at an even address.
     const row = Buffer.from(bytes.subarray(index * rowBytes, (index + 1) * rowBytes));
     if (header.byteOrder !== machineOrder) row.swap16();
     const copy = new Uint16Array(row.length / 2);
@@ -179,7 +176,7 @@ class Float {
 
 type Json = null | string | number | Float | readonly Json[] | { readonly [name: string]: Json };
 
-/** JSON the way Swift writes it (keys sorted, ASCII only, a space after comma and colon), so that files compare. */
+/** JSON as Swift writes it (sorted keys, ASCII, spaced separators), for identical files. */
 function pythonJson(value: Json): string {
   if (value === null || typeof value === 'number') return String(value);
   if (typeof value === 'string') return asciiString(value);

@@ -1,6 +1,6 @@
 /**
- * Version 2 of Swift's ring file inside its gzip: named sections, each with its length before it, and behind the last one an index that tells where they
- * begin. The file ends in the index's place, first in these bytes, then in those of the gzip.
+ * Format 2 of Swift's ring file: named, length-prefixed sections, followed by an index of their
+ * offsets. The file ends with the index's uncompressed and compressed offsets.
  */
 import { hash } from 'node:crypto';
 import { Failure } from '#common';
@@ -9,7 +9,7 @@ import { asRecord } from './device.ts';
 const lengthBytes = 8;
 const digests = ['md5', 'sha1', 'sha256', 'sha512'];
 
-/** Returns what gives a section's bytes by its name. */
+/** Returns a lookup of sections by name. */
 export function readSections(raw: Buffer): (name: string) => Buffer {
   const offset = lengthAt(raw, raw.length - 2 * lengthBytes);
   const index = asRecord(parseJson(dataAt(raw, offset)), 'index');
@@ -19,7 +19,7 @@ export function readSections(raw: Buffer): (name: string) => Buffer {
     const [, start, , , method, digest]: readonly unknown[] = entry;
     const data = dataAt(raw, Number(start));
     const whole = raw.subarray(Number(start), Number(start) + lengthBytes + data.length);
-    // Others are left to readers that know them, as Swift says.
+    // Unknown checksum methods are skipped, as in Swift.
     const isKnown = typeof method === 'string' && digests.includes(method);
     if (isKnown && hash(method, whole) !== digest)
       throw badRingFile(`The section ${name} of the ring file is damaged`);
@@ -40,7 +40,7 @@ function lengthAt(raw: Buffer, offset: number): number {
   return Number(raw.readBigUInt64BE(offset));
 }
 
-/** Device numbers of 2, 4 or 8 bytes as those of 2 bytes, which are all that a ring has here. */
+/** Narrows device IDs of 2, 4 or 8 bytes to 2 bytes. */
 export function shortNumbers(numbers: Buffer, width: number): Buffer {
   if (width === 2) return numbers;
   if ((width !== 4 && width !== 8) || numbers.length % width !== 0)

@@ -21,7 +21,7 @@ test('devices are put in the order of their ids', () => {
   expect(read.devices.map((one) => one.id)).toEqual([1, 3]);
 });
 
-describe('what is refused, and the sentence that says so', () => {
+describe('an invalid spec is rejected with its cause', () => {
   test.each<[unknown, string]>([
     [7, 'must be an object field=spec'],
     [{ ...spec, partpower: 3 }, 'unknown field: partpower'],
@@ -53,7 +53,7 @@ describe('what is refused, and the sentence that says so', () => {
   });
 });
 
-test('a summary tells what a ring is and how good', () => {
+test("a summary has the ring's shape, balance and dispersion", () => {
   const two = { ...spec, devices: [device, { ...device, id: 0, zone: 2, weight: 30 }] };
   const { ring } = buildRing(parseRingSpec(two));
   const summary = summarizeRing(ring);

@@ -14,9 +14,9 @@ export interface RingSpec {
   readonly partPower: number;
   /** May be fractional: 3.25 gives a quarter of the partitions a fourth replica. */
   readonly replicas: number;
-  /** How far beyond its weight a device may be filled for the sake of spreading; 0.1 is ten percent. */
+  /** How far a device may exceed its weight to improve dispersion; 0.1 is 10 %. */
   readonly overload: number;
-  /** A partition moved less than this long ago is left alone, unless a device under it goes away. */
+  /** A partition does not move again within this time, unless one of its devices is removed. */
   readonly minPartHours: number;
   readonly seed: number;
   readonly devices: readonly RingDevice[];
@@ -24,7 +24,7 @@ export interface RingSpec {
 
 const known = ['part_power', 'replicas', 'overload', 'min_part_hours', 'seed', 'devices'];
 
-/** Reads a parsed JSON document; unknown names are refused, since a misspelt one would be ignored silently. */
+/** Unknown fields are rejected, since a misspelled one would otherwise be ignored. */
 export function parseRingSpec(document: unknown): RingSpec {
   const row = asRecord(document, 'spec');
   const unknownField = Object.keys(row).find((name) => !known.includes(name));

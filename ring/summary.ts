@@ -1,4 +1,4 @@
-/** A ring in words and figures, for `ring show`: plain JSON values, names as in the spec. */
+/** The JSON summary of a ring for `ring show`, with the spec's field names. */
 import { measureRing } from './measure.ts';
 import type { Ring } from './placement.ts';
 
@@ -28,7 +28,7 @@ export interface DeviceSummary {
   readonly weight: number;
   readonly meta: string;
   readonly parts: number;
-  /** Percent above (or below) what the weight asks for. */
+  /** The deviation from the weighted share, in percent. */
   readonly balance: number;
 }
 

@@ -1,49 +1,47 @@
-/** Who is calling, and what is the caller's own: by the rules of Swift's auth systems a project's operators own its accounts. */
+/** The caller and the accounts it owns. As in Swift, a project's operators own its accounts. */
 import { defaultsOf } from '#common';
 import type { Identity } from '../authenticator.ts';
 import type { Exchange } from '../exchange.ts';
 import { type SwiftSettings, swiftSettings } from '../swift/settings.ts';
 
-/** A right that no token gives but something in the request itself, such as a signature; it replaces all others. */
+/** Access granted by the request itself, such as by a signature. It replaces all other rights. */
 export interface Grant {
   readonly account: string;
   /** Absent: all of the account's containers. */
   readonly container?: string;
-  /** Of a signature for all names that begin so: folders of a static site are shown below it. */
+  /** For a prefix-based temporary URL. Static web listings are limited to this prefix. */
   readonly prefix?: string;
 }
 
-/** What conditions of policies may ask about a request. */
+/** The request attributes that policy conditions can test. */
 export interface Origin {
   readonly exchange: Pick<Exchange, 'headers' | 'peer' | 'secure'>;
   readonly query: ReadonlyMap<string, string>;
   readonly nowMs: number;
 }
 
-/** Who is calling. */
 export interface Caller {
-  /** Undefined for an anonymous request, and for a token that is not good. */
+  /** Undefined for an anonymous request or an invalid token. */
   readonly identity: Identity | undefined;
-  /** Whose token came as `X-Service-Token`: a service that acts for the caller. */
+  /** The identity of `X-Service-Token`: a service that acts for the caller. */
   readonly service?: Identity | undefined;
   readonly referer: string | undefined;
   readonly grant?: Grant;
-  /** The key with which another cluster's container sync proved itself. */
+  /** The key that authenticated another cluster's container sync. */
   readonly syncKey?: string;
-  /** The request's origin, for bucket policies; absent when another service asks about the caller. */
+  /** For bucket policies. Absent when another service checks the caller's access. */
   readonly origin?: Origin;
-  /** Absent: the rules that hold unless settings say otherwise. */
+  /** Absent: the default rules. */
   readonly rules?: AccessRules;
-  /** What account ACLs give the caller, by account, as far as it was asked for. */
+  /** The caller's rights from the account ACLs loaded so far. */
   readonly rights?: Map<string, AccountRight | undefined>;
-  /** Accounts, of those asked for, that belong to projects of other domains: names in their ACLs mean nobody. */
+  /** Loaded accounts outside the default domain. Names in their ACLs never match. */
   readonly namelessAccounts?: Set<string>;
 }
 
-/** The settings of auth, parsed. */
 export interface AccessRules {
   readonly prefixes: readonly string[];
-  /** Of a prefix: roles of which a service token must bring one. */
+  /** By reseller prefix: the service token must have one of these roles. */
   readonly serviceRoles: ReadonlyMap<string, ReadonlySet<string>>;
   readonly operators: ReadonlySet<string>;
   readonly readers: ReadonlySet<string>;
@@ -105,7 +103,7 @@ export function ownPrefix(caller: Caller, account: string): string | undefined {
   return rulesOf(caller).prefixes.find((prefix) => account === prefix + projectId);
 }
 
-/** The project that the account would be of, by its name. */
+/** The project ID in the account's name. */
 export function projectOf(caller: Caller, account: string): string | undefined {
   const prefix = rulesOf(caller).prefixes.find((each) => account.startsWith(each));
   return prefix === undefined ? undefined : account.slice(prefix.length);
@@ -115,7 +113,7 @@ export function isOwnAccount(caller: Caller, account: string): boolean {
   return ownPrefix(caller, account) !== undefined;
 }
 
-/** May do everything with the account but delete it, and sees its secrets. */
+/** An owner can do everything but delete the account, and can read its privileged headers. */
 export function isOwner(caller: Caller, account: string): boolean {
   if (caller.identity === undefined || caller.grant !== undefined) return false;
   if (isReseller(caller)) return true;

@@ -1,10 +1,10 @@
-/** What the entries of a container's lists (`X-Container-Read`, `X-Container-Write`) say of a caller. */
+/** Matches a caller against the entries of `X-Container-Read` and `X-Container-Write`. */
 import { decodePercent, toHeader } from '../swift/text.ts';
 import { type Caller, isOwnAccount, isOwner, rulesOf } from './caller.ts';
 
 /**
- * `project:user` (ids; or names of the default domain; `*` for any), a role's name, an account for those who own it, or (as TempAuth
- * has it) the name of a project for all its users.
+ * An entry is `project:user` (IDs, names in the default domain, or `*`), a role, an account (for
+ * its owners), or a project name (for all its users, as in TempAuth).
  */
 export function namesCaller(caller: Caller, entry: string, account: string): boolean {
   const { identity } = caller;
@@ -18,7 +18,7 @@ export function namesCaller(caller: Caller, entry: string, account: string): boo
     return identity.roles.some((held) => held.toLowerCase() === role);
   }
   const [project, user] = [grant.slice(0, cut), grant.slice(cut + 1)];
-  // Tenants choose the names of IAM users and role sessions, so those count only with the project's ID.
+  // Tenants choose IAM user and session names, so those match only with the project's ID.
   const isUnique = identity.policies === undefined || project === identity.projectId;
   const named = isUnique && rulesOf(caller).namesInAcls && namesCount(caller, account);
   const projects = ['*', identity.projectId, ...(named ? [aclName(caller, 'project')] : [])];
@@ -32,20 +32,19 @@ export function aclName({ identity }: Caller, kind: 'user' | 'project'): string 
   return kind === 'user' ? identity?.userName : identity?.projectName;
 }
 
-/** Whether names say who the caller is: all of user, project and account are of the default domain. */
+/** Names match only if user, project and account are all in the default domain. */
 function namesCount(caller: Caller, account: string): boolean {
   return namesAreDefault(caller) && caller.namelessAccounts?.has(account) !== true;
 }
 
 const defaultDomain = 'default';
 
-/** Whether the caller's own names are of the default domain. */
 export function namesAreDefault({ identity }: Caller): boolean {
   const { domainId = defaultDomain, userDomainId = defaultDomain } = identity ?? {};
   return domainId === defaultDomain && userDomainId === defaultDomain;
 }
 
-/** A project's name, which must not be that of a role that ACLs are likely to mean. */
+/** Matches a project name, unless the entry more likely means a role of that name. */
 function isOwnProject(caller: Caller, entry: string): boolean {
   const rules = rulesOf(caller);
   if (!rules.projectsInAcls || aclName(caller, 'project') !== entry) return false;
@@ -53,7 +52,7 @@ function isOwnProject(caller: Caller, entry: string): boolean {
   return ![rules.operators, rules.readers, rules.resellers].some((roles) => roles.has(role));
 }
 
-/** Lets in whoever comes: by a web page's address, which anybody may claim, or everybody who has a token. */
+/** Whether the entry admits anyone: by `Referer`, which can be forged, or with any token. */
 export function isPublicEntry(entry: string): boolean {
   return entry === '*:*' || (entry.startsWith('.r:') && !entry.startsWith('.r:-'));
 }

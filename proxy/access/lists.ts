@@ -1,14 +1,14 @@
 /**
- * Who may do what by roles and lists, whichever dialect asks: a project's operators own its accounts, its readers may look, an administrator of the cloud may act on
- * any; everyone else needs a grant in the account's or the container's list.
+ * Authorization by roles and Swift ACLs, for both APIs. A project's operators own its accounts, its
+ * readers can read them, and reseller admins can access all. Other callers need an ACL entry.
  */
 import type { Container } from '#objects';
 import { type Caller, hasRole, isOwner, ownPrefix, rulesOf } from './caller.ts';
 import { isPublicEntry, isReferrerAllowed, namesCaller } from './entries.ts';
 
 /**
- * `object`: read an object; `listing`: see a container; `write`: change objects; `container`: make, change and delete containers;
- * `look`: see the account; `owner`: change it.
+ * `object`: read an object; `listing`: list a container; `write`: change objects; `container`:
+ * create, change or delete containers; `look`: read the account; `owner`: change it.
  */
 export type Need = 'object' | 'listing' | 'write' | 'container' | 'look' | 'owner';
 
@@ -19,7 +19,7 @@ export interface Asked {
   readonly account: string;
   readonly container: Container | undefined;
   readonly need: Need;
-  /** The container's settings of S3 may say that lists open it to nobody who just comes. */
+  /** True if S3's Block Public Access disables the container's public ACL entries. */
   readonly ignoresPublicEntries: () => boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The limits of an account, as `swift/accounts/quota-headers.ts` keeps them. */
+/** Account quotas, as `swift/accounts/quota-headers.ts` stores them. */
 import type { Account, AccountUsage } from '#objects';
 
 export interface Quota {
@@ -8,7 +8,6 @@ export interface Quota {
   readonly limit: number;
 }
 
-/** The names under which they are kept. */
 export const quotaField = /^quota-(bytes|count)(?:-policy-(.+))?$/;
 
 export function quotasOf({ metadata, system }: Account): readonly Quota[] {

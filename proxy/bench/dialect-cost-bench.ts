@@ -1,5 +1,5 @@
 /**
- * CPU of the two dialects alone, beside each other: the same requests handed to each handler over objects in memory, in turns, without HTTP.
+ * Compares the CPU time of the S3 and Swift handlers over in-memory objects, without HTTP.
  *
  *     node proxy/bench/dialect-cost-bench.ts [rounds]
  */

@@ -1,6 +1,6 @@
 /**
- * Fills a folder for `shards-bench.ts`: a container of so many objects on three disk devices. They are given to one device, as a disk that is refilled gets
- * them, and the others are copies of it: they would have been told the same.
+ * Prepares three disk devices with a large container for `shards-bench.ts`. One device is loaded in
+ * bulk and then copied, which gives the same result as replication.
  *
  *     node proxy/bench/fill-container.ts OBJECTS FOLDER
  */

@@ -1,6 +1,6 @@
 /**
- * What a write and a page of a listing cost in containers of different sizes, with one shard: neither may cost more than a deeper tree explains. The folders are
- * those that `fill-container.ts` filled.
+ * Measures writes and listings in unsharded containers of different sizes. The cost should grow
+ * only with the depth of the tree. `fill-container.ts` prepares the folders.
  *
  *     node proxy/bench/growth-bench.ts FOLDER …
  */
@@ -53,7 +53,7 @@ async function measureContainer(front: ApiNode): Promise<void> {
   await measure('page of 50 prefixes, as deep', pages, 1, () =>
     page({ marker: nameOf(anywhere()), delimiter: '5', limit: 50 }),
   );
-  // It stays as it was.
+  // Restores the container for the next run.
   const deleting = names.values();
   await measure('delete', written, lanes, () =>
     front.objects.delete({ container, name: deleting.next().value ?? '' }),

@@ -1,4 +1,4 @@
-/** What benches of large containers share: three devices, API nodes over them, and objects that are there from the start. */
+/** The fixture of the large-container benchmarks: three devices, API nodes, preloaded objects. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as giveWay } from 'node:timers/promises';
@@ -55,7 +55,7 @@ export async function openStore(folder: string | undefined, count = 3): Promise<
   return { salt: await saltOf(folder), devices, close };
 }
 
-/** As every other device does: who asks one that answers at once without end leaves nobody else a turn. */
+/** Responds asynchronously like a real device, so that one caller cannot starve the others. */
 function answeringLater(device: DeviceService): DeviceService {
   return new Proxy(device, {
     get(target, name, receiver) {
@@ -97,7 +97,7 @@ export function nameOf(index: number): string {
   return String(index).padStart(9, '0');
 }
 
-/** Of ten names in a row nine are there from the start, and one is left to be written. */
+/** Nine of every ten names are preloaded; the benchmark writes the tenth. */
 export function isLoaded(index: number): boolean {
   return index % 10 < 9;
 }
@@ -110,10 +110,7 @@ export function* loadedNames(objects: number): Generator<string, void, undefined
   }
 }
 
-/**
- * Gives the devices the rows of empty objects as a disk that is refilled gets them: each by itself, many at a time. How such a row looks is taken from
- * one that was put.
- */
+/** Loads rows of empty objects in bulk, as a refill does. One real PUT supplies the template. */
 export async function loadObjects(
   store: Store,
   front: ApiNode,

@@ -1,5 +1,5 @@
 /**
- * What a page of 10,000 rows costs the proxy beyond the cluster: decoding rows and rendering JSON.
+ * Measures decoding a listing page of 10,000 rows and rendering it as JSON.
  *
  *     node proxy/bench/listing-bench.ts
  */

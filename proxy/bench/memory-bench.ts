@@ -1,5 +1,5 @@
 /**
- * Resident memory with many large uploads under way: each client sends as fast as it is taken, storage throws the bytes away.
+ * Measures resident memory during many large uploads, over storage that discards the data.
  *
  *     node proxy/bench/memory-bench.ts [uploads] [MiB each]
  */

@@ -1,5 +1,5 @@
 /**
- * What one request costs the proxy in CPU: real HTTP, three memory devices, the load from a process of its own.
+ * Measures CPU time per request over HTTP and three memory devices. Another process sends them.
  *
  *     node proxy/bench/proxy-bench.ts [seconds per row] [row name …]
  */
@@ -35,7 +35,7 @@ function answer<T>(child: ChildProcess, question: string): Promise<T> {
   });
 }
 
-/** wrk takes its bodies from a script; PUTs go round 64 names. */
+/** wrk takes its bodies from a script. PUTs cycle through 64 names. */
 function scriptFor(row: Row): string {
   const path = join(folder, `${row.name}.lua`);
   const body = row.method === 'PUT' ? `wrk.body = string.rep("x", ${row.bytes})` : '';

@@ -1,4 +1,4 @@
-/** CPU of the S3 dialect alone: signed requests handed to the handler over objects in memory, and of verifying a signature. */
+/** Measures the CPU time of the S3 handler over in-memory objects, and of verifying signatures. */
 import aws4 from 'aws4';
 import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { createObjectService } from '#objects';

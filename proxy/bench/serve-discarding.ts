@@ -1,4 +1,4 @@
-/** The proxy over storage that takes its time and keeps nothing: what is resident then is the proxy's own. */
+/** A proxy over slow storage that discards data, so that resident memory is the proxy's own. */
 
 import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
 import { createObjectService } from '#objects';
@@ -26,7 +26,7 @@ const objects = createObjectService({
         id,
         append: async (chunks) => {
           for (const chunk of chunks) length += chunk.length;
-          // Replicas answer after a while, so that bodies pile up if anything lets them.
+          // The delay makes bodies accumulate if backpressure is broken.
           await systemClock.sleep(20);
         },
         commit: async () => ({ id, length }),

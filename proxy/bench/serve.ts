@@ -1,4 +1,4 @@
-/** The proxy over three memory devices as a process of its own, for measuring what it costs by itself: prints its port as JSON. */
+/** A proxy process over three memory devices, for benchmarks. It prints its port as JSON. */
 
 import { clusterSettings, createCluster, fixedPlacement } from '#cluster';
 import {

@@ -1,12 +1,13 @@
 /**
- * A container is filled by two processes' worth of writers while it spreads itself over more and more shards, is listed all the time, is emptied again for
- * the most part, and draws together. Says how long writes took at which step, what was wrong in listings (nothing must be), and what a page costs.
+ * Fills a container while it is sharded and listed, then deletes most of it so that shards merge.
+ * Reports write latency by stage, listing errors (there must be none) and the cost of a page.
  *
- *     node proxy/bench/shards-bench.ts [written] [share of them that is deleted again] [folder for disk devices; in memory without]
+ *     node proxy/bench/shards-bench.ts [written] [share deleted] [folder; in memory without]
  *
- * `--loaded N`: so many objects are there from the start (in a folder: by `fill-container.ts`). `--shard-rows N`: a shard is full with so many; otherwise a quarter of all,
- * or what is usual where some are there from the start. `--seconds N`: writes go on for so long, over and over the same names, and that is all; the next run in the same folder
- * goes on from there. `--to N`: so many shards are asked for at the start.
+ * - `--loaded N`: preloaded objects (in a folder: by `fill-container.ts`).
+ * - `--shard-rows N`: rows per shard; by default a quarter of all, or as usual with `--loaded`.
+ * - `--seconds N`: only overwrite the same names for this long. The next run continues from there.
+ * - `--to N`: the number of shards to request at the start.
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -37,7 +38,7 @@ const { positionals, values } = parseArgs({
 const [writtenText = '1000000', deletedText = '0.9', folder] = positionals;
 const loaded = Number(values.loaded ?? 0);
 const written = Number(writtenText);
-/** How many names there are: those that are loaded leave every tenth free. */
+/** Preloaded objects leave every tenth name free. */
 const rows = loaded === 0 ? written : Math.ceil(loaded / 9) * 10;
 const lanes = 16;
 const usualRows = loaded === 0 ? Math.ceil(written / 4) : defaultsOf(proxySettings).shardRowsMax;
@@ -61,7 +62,7 @@ const { container: filled } = await first.containers.create(place);
 if (loaded > 0 && folder === undefined)
   await loadObjects(store, first, filled, loadedNames(loaded));
 
-// When each object was there for certain, and when its deletion began.
+// When each object's write was acknowledged, and when its deletion began.
 const thereMs = new Float64Array(rows).fill(Infinity);
 const goingMs = new Float64Array(rows).fill(Infinity);
 const goneMs = new Float64Array(rows).fill(Infinity);
@@ -72,12 +73,12 @@ if (loaded > 0)
       thereMs[index] = begunMs[index] = 0;
       left -= 1;
     }
-// Those that were written by the last run.
+// The objects that the previous run wrote.
 const writtenFile = folder === undefined ? undefined : join(folder, 'written');
 const writtenBefore =
   writtenFile === undefined ? 0 : Number(await readFile(writtenFile, 'utf8').catch(() => 0));
 for (let count = 0; count < writtenBefore; count++) thereMs[mix(count)] = begunMs[mix(count)] = 0;
-/** Visits all indexes that are to be written in an order far from theirs. */
+/** A stride that visits all indexes in a scattered order. */
 function mix(count: number): number {
   const step = count * 7_368_787;
   return loaded === 0 ? step % rows : (step % namesFree) * 10 + 9;
@@ -87,7 +88,7 @@ let stage = '1 still';
 let isOver = false;
 let answered = 0;
 const took = new Map<string, number[]>();
-/** How long this process did nothing else at a time, at most: on a busy machine that is in the figures. */
+/** The longest event loop delay by stage, which inflates the figures on a busy machine. */
 const stalls = new Map<string, number>();
 const loop = monitorEventLoopDelay({ resolution: 5 });
 loop.enable();
@@ -131,7 +132,7 @@ function open(at: number) {
 const startMs = performance.now();
 const elapsed = () => `${((performance.now() - startMs) / 1000).toFixed(0).padStart(5)} s`;
 
-/** Runs `work` for each index, some at a time, and notes how long each took at which stage. */
+/** Runs `work` concurrently for each index, and records its latency by stage. */
 async function each(what: string, count: number, work: (at: number, index: number) => unknown) {
   let next = 0;
   const lane = async (at: number) => {
@@ -153,7 +154,7 @@ async function each(what: string, count: number, work: (at: number, index: numbe
 let pages = 0;
 let wrong = 0;
 
-/** Every object that was there all the time must be on its page, and none that was not. */
+/** A page must have every object that existed throughout, and none that never existed. */
 async function listPage(at: number, marker: string | undefined): Promise<string | undefined> {
   const beforeMs = performance.now();
   const after = marker === undefined ? {} : { marker };
@@ -209,10 +210,10 @@ function tell(): void {
   }
 }
 
-/** Rows that were counted twice as they were on their way. */
+/** Rows that were counted twice while they moved between shards. */
 let surplus = 0;
 
-/** Waits until no rows move any more; nothing is written meanwhile, so their number is known. */
+/** Waits until resharding ends. No writes run meanwhile, so the row count is known. */
 async function settled(objects: number): Promise<void> {
   while ((await show()).moving !== undefined) {
     const counted = await first?.containers.usage(await open(0));

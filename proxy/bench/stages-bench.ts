@@ -1,6 +1,5 @@
 /**
- * What each stage of the Swift pipeline costs a request: the chain with that stage less the chain with none, over a core that answers
- * at once. A PUT and a GET of an object by its owner, nothing special about either.
+ * Measures each Swift stage against an empty pipeline, for an owner's plain PUT and GET.
  *
  *     node proxy/bench/stages-bench.ts
  */

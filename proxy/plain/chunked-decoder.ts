@@ -14,7 +14,7 @@ const sizeLine = new RegExp(
 );
 const trailerLine = /^([^:]+):([\t\x20-\x7e]*)$/;
 const framingNames = new Set(['content-length', 'transfer-encoding']);
-/** Of one chunk header, and of all trailers together. */
+/** Applies to one chunk header, and to all trailers together. */
 const lineBytesMax = 4096;
 const newline = 0x0a;
 

@@ -1,4 +1,4 @@
-/** The body of a request whose head was read here. The connection is paused while enough of it waits. */
+/** A request body on the fast path. The connection pauses while its buffer is full. */
 import type { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import type { Clock } from '#common';
@@ -41,7 +41,6 @@ export class PlainBody extends WireBody {
     return this.chunked?.isMalformed === true;
   }
 
-  /** Enough is held that the connection should pause. */
   get isFull(): boolean {
     return !this.ended && this.heldBytes >= heldBytesMax;
   }
@@ -53,7 +52,7 @@ export class PlainBody extends WireBody {
     return this.isAbandoned ? undefined : filler.lendRoom(this.unreadBytes);
   }
 
-  /** Takes what belongs to it; returns how many bytes that were. `bytes` are valid only during the call. */
+  /** Returns the number of bytes consumed. `bytes` are valid only during the call. */
   arrived(bytes: Buffer): number {
     if (this.ended) return 0;
     this.onData?.();
@@ -65,7 +64,6 @@ export class PlainBody extends WireBody {
     return used;
   }
 
-  /** Nothing more will arrive. */
   closed(): void {
     this.gone();
     this.onEnd?.();

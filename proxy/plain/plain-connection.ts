@@ -1,12 +1,13 @@
 /**
- * A connection whose requests are read here rather than by Node's HTTP server, as long as they are ordinary: that spares the objects which Node makes for
- * each request and answer, about a fifth of what a small one costs.
+ * The HTTP fast path. It avoids the objects that Node's server allocates for each request, about a
+ * fifth of the cost of a small one.
  *
- * 1. What comes is a request's head, or belongs to the body of the one before.
- * 2. A head that is not ordinary (`read-head.ts`) ends this: Node's server takes the connection over, with those bytes, for good.
- * 3. One request is answered at a time. What comes behind it waits, and the connection is paused.
- *    The socket reads into memory that all connections share, or straight into the chunk that a body is filling.
- * 4. An answer that is whole goes in one write, a stream of known length piece by piece; any other by Node's writer, as does one to a client that is still sending.
+ * 1. Incoming bytes are a request head or part of the previous request's body.
+ * 2. An unusual head (`read-head.ts`) hands the connection to Node's server permanently.
+ * 3. One request is served at a time, and the connection pauses while later ones wait. The socket
+ *    reads into a buffer that all connections share, or straight into a body's chunk.
+ * 4. A buffered response is sent in one write, and a stream of known length piece by piece. Node's
+ *    writer sends all others, and any response to a client that is still sending.
  */
 import { Buffer } from 'node:buffer';
 import { IncomingMessage, ServerResponse } from 'node:http';
@@ -22,32 +23,32 @@ import { type PlainHead, readPlainHead } from './read-head.ts';
 import { startTogether } from './start-together.ts';
 import { streamHead, wholeReply, writeWhole } from './whole-reply.ts';
 
-/** A request as it is read, whoever read it. */
+/** A parsed request, from either parser. */
 export interface Asked extends Omit<Exchange, 'transactionId' | 'startedMs'> {
   readonly body: WireBody;
 }
 
-/** Where its answer goes. */
+/** The destination of its response. */
 export interface Way {
   readonly socket: Socket;
-  /** `isLast`: the connection ends with it. */
+  /** `isLast` closes the connection afterwards. */
   send(reply: Reply, isLast: boolean): Promise<unknown> | undefined;
-  /** There is no answer, or no end to it. */
+  /** Aborts the connection. */
   cut(): void;
 }
 
 export interface PlainParts {
   readonly clock: Clock;
   readonly settings: ProxySettings;
-  /** Never fails. */
+  /** Never rejects. */
   readonly answer: (incoming: Asked, channel: Way) => Promise<void>;
-  /** Node's server: bytes that were read are in the socket again. `isBehind`: they came before the last request was answered. */
+  /** Passes the socket to Node's server. `isBehind`: its unread bytes were pipelined. */
   readonly handOver: (socket: Socket, isBehind: boolean) => void;
-  /** Says no to what ended too early, or did not begin in time. */
+  /** Rejects a request that was truncated or timed out. */
   readonly refuse: (error: NodeJS.ErrnoException, socket: Socket) => void;
 }
 
-/** Node waits so much longer than it tells clients, so that none sends a request into a closing connection. */
+/** Node waits this much longer than it advertises, so that no request races with the close. */
 const keepAliveSpareMs = 1_000;
 
 export class PlainConnection implements Way {
@@ -55,7 +56,7 @@ export class PlainConnection implements Way {
   readonly socket: Socket;
   private readonly secure: boolean;
   private readonly stopReading: () => void;
-  /** The part of a body's chunk that the socket reads into next. It stays lent until then, even if the request has ended. */
+  /** The buffer of the socket's next read. It stays lent until then, even if the request ends. */
   private target: Buffer | undefined;
   private head: PlainHead | undefined;
   private body: PlainBody | undefined;
@@ -127,7 +128,7 @@ export class PlainConnection implements Way {
     this.goPast(bytes, own);
   }
 
-  /** Handles what follows the bytes of the present request. */
+  /** Handles the bytes after the current request. */
   private goPast(bytes: Buffer, used: number): void {
     const { body, socket } = this;
     if (body?.isMalformed === true) {
@@ -138,7 +139,7 @@ export class PlainConnection implements Way {
     if (used === bytes.length) return;
     const more = used === 0 ? bytes : bytes.subarray(used);
     if (this.isAnswering) {
-      // Back into the socket, which then reports a half-close only after these bytes.
+      // Returned to the socket, which then reports a half-close only after these bytes.
       this.isBehind = true;
       socket.pause().unshift(Buffer.from(more));
     } else this.next(more);
@@ -163,7 +164,7 @@ export class PlainConnection implements Way {
     this.body = body;
     this.isAnswering = true;
     this.isBehind = false;
-    // Without a pause: most bodies find their reader before the next read.
+    // No pause is needed: most bodies have a reader before the next read.
     if (rest.length > head.bytes)
       this.goPast(rest, head.bytes + body.arrived(rest.subarray(head.bytes)));
     const { secure } = this;
@@ -266,12 +267,12 @@ export class PlainConnection implements Way {
   ] as const;
 }
 
-/** As Node's parser and server name it. */
+/** An error with the code that Node's server would use. */
 function faultOf(code: string): NodeJS.ErrnoException {
   return Object.assign(new Error(code), { code });
 }
 
-/** A connection stays unless somebody says otherwise; who spoke of it is told that it does, and all for how long. */
+/** The keep-alive headers. `Connection` is sent only if the request had that header. */
 function connectionLines(
   hasConnectionHeader: boolean,
   isLast: boolean,
@@ -289,7 +290,7 @@ function keepAliveOf(keepAliveMs: number): string {
 let dateSecond = 0;
 let dateText = '';
 
-/** The second does not change often. */
+/** Cached for one second. */
 function dateOf(clock: Clock): string {
   const second = Math.floor(clock.nowUs() / 1_000_000);
   if (second !== dateSecond) {

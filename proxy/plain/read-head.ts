@@ -1,10 +1,11 @@
 /**
- * Reads the head of a request that holds nothing out of the ordinary. Whatever does, be it allowed, doubtful or wrong, is left to Node's parser, which
- * then sees the very same bytes: nothing is refused or repaired here.
+ * Parses ordinary request heads. Any other head, valid or not, goes to Node's parser unchanged;
+ * nothing is rejected or repaired here.
  *
- * Ordinary is: all of the head is there; one of five methods and a path, in printable ASCII; HTTP/1.1; lines that end with CR LF, each with another
- * name; a host; no body, one whose length is said in digits, or an `aws-chunked` one in the chunked transfer coding without a length;
- * no expectation but `100-continue`. So there is one way to read it, for whoever stands before this server as well.
+ * An ordinary head is complete and has: one of five methods and a path in printable ASCII;
+ * HTTP/1.1; CR LF line ends; distinct header names; a host; no `Expect` but `100-continue`; and no
+ * body, a `Content-Length` in digits, or an `aws-chunked` body in the chunked transfer coding
+ * without a length. Such a head is unambiguous, also for a proxy in front of this server.
  */
 import type { Buffer } from 'node:buffer';
 import type { IncomingHttpHeaders } from 'node:http';
@@ -16,26 +17,26 @@ export interface PlainHead {
   readonly headers: IncomingHttpHeaders;
   /** Name, value, name, value … */
   readonly rawHeaders: readonly string[];
-  /** Of the body; undefined for a chunked one. */
+  /** The body's length; undefined for a chunked body. */
   readonly length: number | undefined;
   readonly expectsContinue: boolean;
-  /** How many bytes the head has. */
+  /** The head's length. */
   readonly bytes: number;
 }
 
-// Without `#`, which has no business in a request.
+// Excludes `#`, which is invalid in a request target.
 const requestLine = /^(GET|HEAD|PUT|POST|DELETE) (\/[!"$-~]*) HTTP\/1\.1\r\n/;
 const ordinaryValue = /^[\t\x20-\x7e]*$/;
 const lengthForm = /^\d{1,15}$/;
 const carriageReturn = 0x0d;
 
-/** Header lines that say something of the connection or the framing. */
+/** Headers that affect the connection or the framing. */
 const unusual = new Set([
   ...['upgrade', 'te', 'trailer'],
   ...['proxy-connection', 'http2-settings', 'set-cookie'],
 ]);
 
-/** Undefined when it is to be read by Node's parser. */
+/** Undefined if Node's parser must read it. */
 export function readPlainHead(bytes: Buffer, bytesMax: number): PlainHead | undefined {
   const end = bytes.indexOf('\r\n\r\n', 0, 'latin1');
   if (end < 0 || end + 4 > bytesMax) return undefined;

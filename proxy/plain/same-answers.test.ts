@@ -1,4 +1,4 @@
-/** Requests of all kinds, hostile ones among them, to a server that reads ordinary requests itself and to one that leaves all to Node: both see and answer the same. */
+/** A differential test: the fast path and Node's parser must treat every request alike. */
 import * as net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
@@ -50,10 +50,10 @@ const request = (line: string, headers: readonly string[] = ['Host: x'], body = 
 const get = (...headers: readonly string[]) => request('GET /a HTTP/1.1', ['Host: x', ...headers]);
 const put = (body: string, ...headers: readonly string[]) =>
   request('PUT /a HTTP/1.1', ['Host: x', ...headers], body);
-/** If the connection is still there, this ends it. */
+/** Closes the connection if it is still open. */
 const last = request('GET /last HTTP/1.1', ['Host: x', 'Connection: close']);
 
-/** What the answer to an ordinary request ends with. */
+/** The end of the response to an ordinary request. */
 const endOfAnswer = ',0,false]';
 const ordinary = get('X-Amz-Date: now', 'Connection: keep-alive');
 const inner = request('GET /smuggled HTTP/1.1');
@@ -71,7 +71,7 @@ const cases: Readonly<Record<string, string>> = {
   'a body that nobody reads': put('x'.repeat(9), 'Content-Length: 9').replace('/a', '/unread'),
   'a large body that nobody reads': request(
     'PUT /unread HTTP/1.1',
-    // What ends the connection belongs to it.
+    // The closing request is part of this body.
     ['Host: x', `Content-Length: ${300_000 + last.length}`],
     'x'.repeat(300_000),
   ),
@@ -159,7 +159,7 @@ const cases: Readonly<Record<string, string>> = {
   'many lines': get(...Array.from({ length: 300 }, (_, at) => `X-${at}: b`)),
 };
 
-/** Lines without order, and without the time. */
+/** The sorted lines, without the date. */
 function said(answer: string): readonly string[] {
   return answer
     .split('\r\n')
@@ -168,7 +168,7 @@ function said(answer: string): readonly string[] {
     .sort();
 }
 
-/** Each of the texts once the one before is answered; returns all that came until the connection ended. */
+/** Sends each text after the previous response, and returns all bytes received. */
 function ask({ server }: Listening, texts: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     const left = [...texts];
@@ -189,19 +189,19 @@ function askInPieces({ server }: Listening, pieces: readonly string[]): Promise<
   return exchangeRaw(server.port, pieces, { pauseMs: 5 });
 }
 
-describe('both ways', () => {
+describe("the fast path and Node's parser agree", () => {
   test.each(Object.entries(cases))('%s', async (_, text) => {
     for (const before of ['', ordinary]) {
       for (const { seen } of both) seen.length = 0;
       const texts = [before, text + last].filter((one) => one !== '');
       const [ours = '', nodes = ''] = await Promise.all(both.map((one) => ask(one, texts)));
       expect(said(ours)).toEqual(said(nodes));
-      // Node's server looks at the next request while one is being answered.
+      // Node's server starts the next request while it answers the previous one.
       expect(both[0]?.seen.sort()).toEqual(both[1]?.seen.sort());
     }
   });
 
-  test('in pieces, wherever they are cut', async () => {
+  test('on requests that are split at any byte', async () => {
     const text = ordinary + put('hello', 'Content-Length: 5') + last;
     const [one] = both;
     const answers = await Promise.all(

@@ -3,7 +3,7 @@
  * stage runs many times in a row from warm caches, and their responses leave back to back. That halves the cost of a small read (decision 87).
  */
 
-/** Requests that need no I/O end before the next batch starts, so a burst does not run into `requestsInFlightMax`. */
+/** Requests without I/O finish within their batch, so bursts stay below `requestsInFlightMax`. */
 const batchMax = 64;
 
 let open: (() => void)[] | undefined;

@@ -1,4 +1,4 @@
-/** Ordinary answers as the bytes that go over the wire: all of one whose body is at hand, the head of one whose body comes in pieces. */
+/** Serializes ordinary responses: whole if the body is buffered, otherwise only the head. */
 import { Buffer } from 'node:buffer';
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
@@ -9,9 +9,8 @@ import { lowerName } from './header-names.ts';
 
 export interface ReplyFrame {
   readonly method: string;
-  /** Header lines about the connection, each with its end. */
+  /** The connection headers, with their line ends. */
   readonly connection: string;
-  /** The value of `Date`. */
   readonly date: string;
 }
 
@@ -20,18 +19,18 @@ export interface WholeReply {
   readonly body: string | Buffer;
 }
 
-/** Larger ones go through Node's writer. */
+/** Larger bodies go through Node's writer. */
 const bodyBytesMax = 65_536;
-/** Up to this, one string of head and body costs less than a vectored write, and needs no buffer. */
+/** Up to this size, one string of head and body is cheaper than a vectored write. */
 const copiedBytesMax = 8_192;
-/** What may stand in a value, as Node has it: no control characters, so nobody ends a line. */
+/** Node's rule for header values. Excluding control characters prevents header injection. */
 const value = /^[\t\x20-\x7e\x80-\xff]*$/;
-/** Node has something to say on these itself. */
+/** Headers that Node's writer handles specially. */
 const unusual = new Set([
   ...['connection', 'keep-alive', 'transfer-encoding', 'trailer', 'upgrade', 'date'],
 ]);
 
-/** Undefined when Node's own writer is to send it, or to refuse it. */
+/** Undefined if Node's writer must send or reject it. */
 export function wholeReply(reply: Reply, frame: ReplyFrame): WholeReply | undefined {
   const { status, body = '' } = reply;
   if (!(typeof body === 'string' || Buffer.isBuffer(body))) return undefined;
@@ -41,7 +40,7 @@ export function wholeReply(reply: Reply, frame: ReplyFrame): WholeReply | undefi
   return { head, body: frame.method === 'HEAD' || isBodiless(status) ? '' : body };
 }
 
-/** A lent body is given back when the system has taken it. */
+/** A lent body is released once the kernel has accepted it. */
 export function writeWhole(socket: Socket, { head, body }: WholeReply): void {
   if (body.length === 0) {
     socket.write(head, 'latin1');
@@ -56,12 +55,12 @@ export function writeWhole(socket: Socket, { head, body }: WholeReply): void {
   giveBack(bytes);
 }
 
-/** The head of an answer whose body is a stream; undefined as for `wholeReply`. */
+/** The head of a streamed response; undefined as for `wholeReply`. */
 export function streamHead(reply: Reply, frame: ReplyFrame): string | undefined {
   return frame.method === 'HEAD' || isBodiless(reply.status) ? undefined : headOf(reply, frame);
 }
 
-/** `bytes`: the body's length, where it is known apart from the headers. */
+/** `bytes` is the body's length, if it is known without the headers. */
 function headOf({ status, headers }: Reply, frame: ReplyFrame, bytes?: number): string | undefined {
   if (status < 200) return undefined;
   let hasLength = isBodiless(status);

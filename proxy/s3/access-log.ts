@@ -1,6 +1,6 @@
 /**
- * Accesses to buckets that ask for it, written into their target buckets: lines are gathered and put as one object each minute, or when
- * there are many. As with S3 itself, a line may come late, and what is gathered when a process dies is lost.
+ * Server access logging. Lines are buffered and written to the target bucket every minute or when
+ * the buffer is full. As at Amazon, delivery is best effort: a crash loses the buffer.
  */
 import {
   type Clock,
@@ -34,7 +34,7 @@ export interface AccessLine {
 
 interface Gathered extends LogTarget {
   readonly account: string;
-  /** Whose lines they are, where they are kept apart. */
+  /** The source bucket, if log keys are partitioned. */
   readonly source: string;
   readonly day: string;
   lines: string[];
@@ -43,7 +43,7 @@ interface Gathered extends LogTarget {
 
 const flushMs = 60_000;
 const objectBytesMax = 1_048_576;
-/** Log objects being gathered; accounts share them. */
+/** The limit on buffered log objects, shared by all accounts. */
 const targetsMax = 1_400;
 
 export interface AccessLogOptions {
@@ -51,7 +51,6 @@ export interface AccessLogOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly random: Random;
-  /** As in the settings. */
   readonly region: string;
 }
 
@@ -91,7 +90,7 @@ export class AccessLog {
     this.timer ??= this.options.clock.after(flushMs, () => void this.flush());
   }
 
-  /** Puts what is gathered. Never rejects. */
+  /** Never rejects. */
   async flush(): Promise<void> {
     this.timer?.cancel();
     this.timer = undefined;
@@ -145,16 +144,16 @@ function logTime(us: number): string {
 
 function quoted(text: string | undefined): string {
   if (text === undefined) return '"-"';
-  // One line a request, whatever a client sends.
+  // Prevents a client from injecting lines or fields.
   return `"${text.replace(/[\r\n"]/g, '?')}"`;
 }
 
-/** A field without quotes: no blank and no line end may come into it. */
+/** An unquoted field, which must contain no whitespace. */
 function plain(text: string | undefined): string {
   return text === undefined || text === '' ? '-' : text.replace(/[^\x21-\x7e]/g, '?');
 }
 
-/** `REST.GET.OBJECT`, `REST.PUT.VERSIONING`: what S3's own logs call operations. */
+/** The operation's name in Amazon's logs, such as `REST.GET.OBJECT`. */
 function operationLabel({ request, operation }: AccessLine): string {
   const { head, query, key } = request;
   if (operation === 'DeleteObjects') return 'REST.POST.MULTI_OBJECT_DELETE';

@@ -1,4 +1,4 @@
-/** Requests as s5cmd, mc, minio-go and Terraform send them. `test/conformance/applications/` runs the programs themselves. */
+/** Requests as s5cmd, mc, minio-go and Terraform send them. */
 
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

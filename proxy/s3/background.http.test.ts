@@ -1,4 +1,4 @@
-/** What buckets have done for them: lifecycle rules (a day lasts a second here), inventories, notifications, logs, web sites. */
+/** Lifecycle rules (with one-second days), inventories, notifications, logs and websites. */
 import * as http from 'node:http';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -72,7 +72,7 @@ describe('lifecycle', () => {
     );
   });
 
-  test('older versions go, the newest of them kept; then markers that hide nothing', async () => {
+  test('expires noncurrent versions except the newest, then expired delete markers', async () => {
     await put('/older');
     await put(
       '/older?versioning',
@@ -95,7 +95,7 @@ describe('lifecycle', () => {
     await until(async () => expect(await names('/older?versions')).toEqual(['o']));
   });
 
-  test('where versions are kept an expired object gets a marker; unfinished uploads are aborted; classes change', async () => {
+  test('adds delete markers in versioned buckets, aborts incomplete uploads and transitions objects', async () => {
     await put('/marked');
     await put(
       '/marked?versioning',
@@ -121,13 +121,13 @@ describe('lifecycle', () => {
       const large = await call('HEAD', '/marked/small/large');
       expect(large.headers['x-amz-storage-class']).toBe('STANDARD_IA');
     });
-    // Names are gone through in order, so it was looked at: below 128 KiB nothing moves unless a rule speaks of sizes.
+    // Keys are processed in order, so this one was skipped for being under 128 KiB.
     const small = await call('HEAD', '/marked/small/a');
     expect(small.headers['x-amz-storage-class']).toBeUndefined();
   });
 });
 
-test('an inventory is written when it is put, and says what is there', async () => {
+test('an inventory report is written when it is configured, and lists the objects', async () => {
   await put('/stock');
   await put('/reports');
   await put('/stock/a%20b', 'hello');
@@ -155,7 +155,7 @@ test('an inventory is written when it is put, and says what is there', async () 
   expect(texts(listed, 'Id')).toEqual(['all']);
 });
 
-test('notifications reach their webhook, those that were asked for', async () => {
+test('only the configured events reach the webhook', async () => {
   await put('/events');
   const about = (target: string) =>
     `<NotificationConfiguration><TopicConfiguration><Id>n</Id><Topic>${target}</Topic><Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:Delete</Event><Filter><S3Key><FilterRule><Name>suffix</Name><Value>.jpg</Value></FilterRule></S3Key></Filter></TopicConfiguration></NotificationConfiguration>`;
@@ -191,7 +191,7 @@ test('notifications of a project do not wait behind those of another', async () 
   });
 });
 
-describe('a bucket as a web site', () => {
+describe('static website hosting', () => {
   const visit = (path: string, method = 'GET') =>
     sendRaw(world, { method, path, headers: { host: 'site.web.test' } });
 
@@ -226,7 +226,7 @@ describe('a bucket as a web site', () => {
     expect([answer.status, answer.text, answer.headers.location]).toEqual([status, text, location]);
   });
 
-  test('nothing is written there, and other names are nobody', async () => {
+  test('rejects writes and unknown host names', async () => {
     expect((await visit('/new', 'PUT')).status).toBe(405);
     const other = await sendRaw(world, {
       method: 'GET',
@@ -240,7 +240,7 @@ describe('a bucket as a web site', () => {
   });
 });
 
-test('accesses are written into the target bucket, hostile headers on one line', async () => {
+test('access logs go to the target bucket, and headers cannot inject lines', async () => {
   const own = await startS3World();
   try {
     await send(own, { method: 'PUT', path: '/logged' });
@@ -253,14 +253,14 @@ test('accesses are written into the target bucket, hostile headers on one line',
     await send(own, { path: '/logged/missing' });
     await send(own, { path: '/logged/a?versionId=%0Aforged%20line' });
     await send(own, { path: '/logged?versioning' });
-    // A caller who reads the log must not be able to send this again.
+    // A reader of the log must not be able to replay this request.
     const signed =
       signCall(own, { method: 'PUT', path: '/logged/signed', presign: true }).path ?? '';
     const renamed = signed.replace('X-Amz-Signature', 'X-Amz-%53ignature');
     for (const path of [signed, renamed])
       await sendRaw(own, { method: 'PUT', path, headers: { referer: `http://x${signed}` } });
     await own.flushLogs();
-    // On a slow machine some were written before, into a log of their own.
+    // On a slow machine, some lines are already in an earlier log object.
     const logs = texts(await send(own, { path: '/logs' }), 'Key').map((key) =>
       send(own, { path: `/logs/${key}` }),
     );

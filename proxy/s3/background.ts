@@ -1,4 +1,4 @@
-/** What the S3 dialect does by itself: lifecycle rules, inventories and replication. */
+/** S3's background work: lifecycle rules, inventories and replication. */
 import { type RunningWorker, startWorker, type WorkerOptions } from '#common';
 import type { ReportContext } from './inventory/report.ts';
 import { inventoryWork } from './inventory/worker.ts';
@@ -7,11 +7,11 @@ import { lifecycleWork } from './lifecycle/worker.ts';
 import { replicationConsumer } from './replication/consumer.ts';
 import type { ReplicationParts } from './replication/replica-source.ts';
 
-// Requests come first: at most a quarter of the time is spent here while there is work.
+// Background work runs at most a quarter of the time, so that requests come first.
 const restRatio = 3;
 const inventoryIdleMs = 60_000;
 
-/** Returns how to stop. */
+/** Returns a function that stops the work. */
 export function startS3Work(
   context: LifecycleParts &
     ReportContext &
@@ -19,7 +19,7 @@ export function startS3Work(
     Pick<WorkerOptions, 'isPaused'>,
 ): () => Promise<void> {
   const { clock, log, settings } = context;
-  // Shortened days are for trying rules, and nobody tries for an hour.
+  // Shortened days are for testing rules, so the pause between rounds shrinks too.
   const restS = Math.min(settings.lifecycleRestS, Math.max(1, settings.lifecycleDayS / 2));
   const pace = { clock, log, restRatio, isPaused: context.isPaused };
   const workers: readonly RunningWorker[] = [

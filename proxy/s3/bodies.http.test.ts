@@ -23,7 +23,7 @@ const crcOf = (body: Buffer): string => {
 
 const status = async (name: string) => (await send(world, { path: `/bodies/${name}` })).status;
 
-/** Signs the head of a put and sends any wire under it. */
+/** Signs the head of a PUT, and sends arbitrary bytes as its body. */
 async function putWire(
   name: string,
   headers: Readonly<Record<string, string>>,
@@ -72,12 +72,12 @@ describe('unsigned chunks with a trailer, as SDKs send them today', () => {
     ['a wrong checksum', good.replace(/:./, ':z'), 'BadDigest'],
     ['no checksum', '', 'MalformedTrailerError'],
     ['another checksum', 'x-amz-checksum-sha1:AAAA\r\n', 'MalformedTrailerError'],
-  ])('%s leaves nothing behind', async (_, trailer, code) => {
+  ])('%s stores nothing', async (_, trailer, code) => {
     expect((await putWire('nothing', headers, frame(trailer))).code).toBe(code);
     expect(await status('nothing')).toBe(404);
   });
 
-  test('cut short anywhere they leave nothing behind', async () => {
+  test('store nothing if truncated at any byte', async () => {
     const whole = frame(good);
     for (const length of [0, 3, 50_000, 100_007, 150_010, whole.length - 2]) {
       const answer = await putWire('nothing', headers, whole.subarray(0, length));
@@ -86,7 +86,7 @@ describe('unsigned chunks with a trailer, as SDKs send them today', () => {
     expect(await status('nothing')).toBe(404);
   });
 
-  test('need their length said', async () => {
+  test('require the decoded content length', async () => {
     const { 'x-amz-decoded-content-length': _, ...rest } = headers;
     const answer = await putWire('nothing', rest, frame(good));
     expect([answer.status, answer.code]).toEqual([411, 'MissingContentLength']);
@@ -126,7 +126,7 @@ describe('signed chunks', () => {
     'x-amz-decoded-content-length': String(data.length),
   };
 
-  test('are stored when every signature holds, and not at all otherwise', async () => {
+  test('are stored only if every signature is valid', async () => {
     const right = await putWire('signed', headers, (seed, date) => frame(seed, date, false));
     expect(right.status).toBe(200);
     expect((await send(world, { path: '/bodies/signed' })).body.equals(data)).toBe(true);
@@ -136,7 +136,7 @@ describe('signed chunks', () => {
   });
 });
 
-/** Writes pieces to a socket of its own, then cuts the connection or waits for an answer. */
+/** Writes to a new socket, then aborts the connection or waits for the response. */
 async function speak(pieces: readonly (string | Buffer)[], cut: boolean): Promise<string> {
   const socket = net.connect(world.port, '127.0.0.1');
   await new Promise<void>((resolve) => socket.once('connect', resolve));
@@ -165,8 +165,8 @@ function rawHead(name: string, extra: Readonly<Record<string, string>>): string 
   return `PUT ${path} HTTP/1.1\r\n${lines.join('\r\n')}\r\nConnection: close\r\n\r\n`;
 }
 
-describe('on the wire', () => {
-  test('a client that leaves in the middle leaves nothing behind', async () => {
+describe('over a raw connection', () => {
+  test('a disconnect during an upload stores nothing', async () => {
     const head = rawHead('left', { 'content-length': '1000000' });
     await speak([head, Buffer.alloc(300_000), Buffer.alloc(100_000)], true);
     await systemClock.sleep(100);
@@ -174,14 +174,14 @@ describe('on the wire', () => {
     expect([...world.cluster.rows].flatMap(([, rows]) => [...rows.keys()])).not.toContain('left');
   });
 
-  test('a body whose length nobody said is taken as it comes', async () => {
+  test('a body without Content-Length is accepted', async () => {
     const head = rawHead('unsaid', { 'transfer-encoding': 'chunked' });
     const heard = await speak([head, '5\r\nhello\r\n', '0\r\n\r\n'], false);
     expect(heard).toContain('HTTP/1.1 200');
     expect((await send(world, { path: '/bodies/unsaid' })).text).toBe('hello');
   });
 
-  test('100 Continue comes only to those whose body is wanted', async () => {
+  test('100 Continue is sent only if the body will be read', async () => {
     const wanted = rawHead('continued', { 'content-length': '2', expect: '100-continue' });
     expect(await speak([wanted, 'ok'], false)).toMatch(
       /^HTTP\/1.1 100 Continue\r\n\r\nHTTP\/1.1 200/,
@@ -189,14 +189,14 @@ describe('on the wire', () => {
     const forged = wanted.replace(/Signature=.{8}/, 'Signature=00000000');
     const refused = await speak([forged.replace('Connection: close\r\n', '')], false);
     expect(refused).toMatch(/^HTTP\/1.1 403/);
-    // The body was not asked for and may not come: the connection is good for nothing more, and the client must know.
+    // The body may or may not follow, so the connection cannot be reused.
     expect(refused).toMatch(/^connection: close\r$/im);
     expect(refused).not.toMatch(/^keep-alive/im);
     expect(refused).toMatch(/<\/Error>$/);
   });
 });
 
-test('what a presigner moved into the query counts as sent', async () => {
+test('headers that a presigner moved into the query take effect', async () => {
   const path = '/bodies/hoisted?x-amz-meta-color=blue&x-amz-checksum-crc32=AAAAAA%3D%3D';
   const put = await send(world, { method: 'PUT', path, presign: true, body: 'hoisted' });
   expect(put.status).toBe(200);

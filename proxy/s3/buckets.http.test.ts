@@ -13,8 +13,8 @@ afterAll(() => world.close());
 const call = (method: string, path: string, rest: Partial<Call> = {}) =>
   send(world, { method, path, ...rest });
 
-describe('making and removing buckets', () => {
-  test('create, head, list, locate, remove', async () => {
+describe('creating and deleting buckets', () => {
+  test('create, head, list, get the location and delete', async () => {
     const created = await call('PUT', '/first-bucket');
     expect([created.status, created.headers.location]).toEqual([200, '/first-bucket']);
     expect((await call('HEAD', '/first-bucket')).status).toBe(200);
@@ -31,7 +31,7 @@ describe('making and removing buckets', () => {
     expect((await call('DELETE', '/first-bucket')).code).toBe('NoSuchBucket');
   });
 
-  test('a name is taken once, by whomever', async () => {
+  test('bucket names are unique across projects', async () => {
     await call('PUT', '/taken-bucket');
     const lock = { 'x-amz-bucket-object-lock-enabled': 'true' };
     const locked = await call('PUT', '/taken-bucket', { headers: lock });
@@ -40,7 +40,7 @@ describe('making and removing buckets', () => {
     expect([other.status, other.code]).toEqual([409, 'BucketAlreadyExists']);
   });
 
-  test('made again by its owner, a bucket keeps all but its access list', async () => {
+  test('a bucket that its owner creates again keeps everything but its ACL', async () => {
     const open = { headers: { 'x-amz-acl': 'public-read' } };
     await call('PUT', '/again', open);
     await call('PUT', '/again/kept', { body: 'x' });
@@ -64,7 +64,7 @@ describe('making and removing buckets', () => {
     expect(await read()).toBe(403);
   });
 
-  test('a location may be named, and must be XML of the right kind', async () => {
+  test('a location constraint is optional, and must be valid XML', async () => {
     const body = (inner: string) =>
       `<CreateBucketConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${inner}</CreateBucketConfiguration>`;
     const located = body('<LocationConstraint>eu-west-1</LocationConstraint>');
@@ -81,13 +81,13 @@ describe('making and removing buckets', () => {
     },
   );
 
-  test('a bucket with an object in it stays', async () => {
+  test('a bucket that is not empty cannot be deleted', async () => {
     await call('PUT', '/full-bucket');
     await call('PUT', '/full-bucket/object', { body: 'x' });
     expect((await call('DELETE', '/full-bucket')).code).toBe('BucketNotEmpty');
   });
 
-  test('readers read, and write nothing', async () => {
+  test('the reader role can read but not write', async () => {
     await call('PUT', '/read-only');
     await call('PUT', '/read-only/a', { body: 'x' });
     const reader = { key: blueReader };
@@ -97,7 +97,7 @@ describe('making and removing buckets', () => {
     expect((await call('PUT', '/readers-own', reader)).code).toBe('AccessDenied');
   });
 
-  test("another project's bucket, and nobody's request, are denied", async () => {
+  test('other projects and anonymous requests are denied', async () => {
     await call('PUT', '/private-bucket');
     await call('PUT', '/private-bucket/a', { body: 'x' });
     for (const path of ['/private-bucket', '/private-bucket/a', '/private-bucket?acl']) {
@@ -107,7 +107,7 @@ describe('making and removing buckets', () => {
     expect((await call('GET', '/', { anonymous: true })).code).toBe('AccessDenied');
   });
 
-  test('what Swift opens to everybody, everybody reads', async () => {
+  test('a container that is public in Swift is readable anonymously', async () => {
     await call('PUT', '/open-bucket');
     await call('PUT', '/open-bucket/a', { body: 'x' });
     const setAcl = (acl: string) =>
@@ -125,14 +125,14 @@ describe('making and removing buckets', () => {
   });
 });
 
-test('what Swift grants another project, that project has, and no more', async () => {
+test('a Swift ACL gives another project exactly the granted access', async () => {
   await call('PUT', '/granted-bucket');
   await world.objects.containers.update('AUTH_blue', 'granted-bucket', () => ({
     system: { 'write-acl': 'red:*' },
   }));
   const other = { key: redKey };
   expect((await call('PUT', '/granted-bucket/a', { ...other, body: 'x' })).status).toBe(200);
-  // Who wrote an object owns it, and may read it; but none of the others.
+  // The writer owns its object and can read it, but no others.
   expect((await call('GET', '/granted-bucket/a', other)).text).toBe('x');
   await call('PUT', '/granted-bucket/ours', { body: 'x' });
   expect((await call('GET', '/granted-bucket/ours', other)).code).toBe('AccessDenied');
@@ -142,7 +142,7 @@ test('what Swift grants another project, that project has, and no more', async (
 });
 
 test.each(['/', ''])(
-  'version 2 signs a bucket with "%s" behind it, however it is asked for',
+  'Signature Version 2 signs a bucket with the suffix "%s" in any addressing style',
   async (ending) => {
     await call('PUT', '/second-version');
     for (const path of ['/second-version', '/second-version/', '/second-version?acl']) {
@@ -163,7 +163,7 @@ test.each(['/', ''])(
   },
 );
 
-describe('what is not served says so', () => {
+describe('unimplemented operations are reported as such', () => {
   beforeAll(() => call('PUT', '/plain-bucket'));
 
   test.each([
@@ -179,22 +179,22 @@ describe('what is not served says so', () => {
     expect([answer.status, answer.code]).toEqual([501, 'NotImplemented']);
   });
 
-  test('a put at an offset', async () => {
+  test('a PUT with a write offset', async () => {
     const headers = { 'x-amz-write-offset-bytes': '5' };
     const answer = await call('PUT', '/plain-bucket/key', { headers, body: 'x' });
     expect([answer.status, answer.code]).toEqual([501, 'NotImplemented']);
     expect((await call('HEAD', '/plain-bucket/key')).status).toBe(404);
   });
 
-  test('methods that mean nothing', async () => {
+  test('unsupported methods', async () => {
     expect((await call('POST', '/plain-bucket/key')).code).toBe('MethodNotAllowed');
     expect((await call('PATCH', '/plain-bucket/key')).code).toBe('MethodNotAllowed');
     expect((await call('PUT', '/')).code).toBe('MethodNotAllowed');
   });
 });
 
-describe('error answers', () => {
-  test('carry everything that clients look for', async () => {
+describe('error responses', () => {
+  test('have all the elements that clients expect', async () => {
     const answer = await call('GET', '/no-such-bucket/some%20key');
     expect(answer.status).toBe(404);
     expect(answer.headers['content-type']).toBe('application/xml');
@@ -209,7 +209,7 @@ describe('error answers', () => {
     expect([answer.status, answer.body.length]).toEqual([404, 0]);
   });
 
-  test('a forged signature shows what should have been signed', async () => {
+  test('a wrong signature returns the expected string to sign', async () => {
     const forged = { ...blueReader, secret: 'wrong' };
     const answer = await call('GET', '/', { key: forged });
     expect([answer.status, answer.code]).toEqual([403, 'SignatureDoesNotMatch']);
@@ -217,7 +217,7 @@ describe('error answers', () => {
     expect(answer.text).not.toContain(blueReader.secret);
   });
 
-  test('no log has a secret, or the signature that would have been right', async () => {
+  test('logs contain no secret key and no valid signature', async () => {
     const lines: string[] = [];
     const log = pino({ level: 'trace' }, { write: (line) => void lines.push(line) });
     const logged = await startS3World({ log });
@@ -247,7 +247,7 @@ describe('error answers', () => {
     expect([answer.status, answer.code]).toEqual([400, code]);
   });
 
-  test('without a majority of replicas: 503, and nothing is claimed', async () => {
+  test('without a quorum, requests fail with 503', async () => {
     const { Failure } = await import('#common');
     await call('PUT', '/quorum-bucket');
     world.cluster.fault = (operation) => {

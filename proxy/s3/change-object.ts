@@ -1,4 +1,4 @@
-/** Changes an object's own fields and nothing else: tags, access list, lock. Its time of modification stays. */
+/** Changes an object's tags, ACL or lock, without changing its modification time. */
 import type { Container, ObjectInfo } from '#objects';
 import { withChanges } from './config/bucket-document.ts';
 import type { S3Services } from './context.ts';
@@ -7,7 +7,7 @@ import type { Wanted } from './find-object.ts';
 export interface ChangeTarget {
   readonly container: Container;
   readonly wanted: Wanted;
-  /** The change may have to come before a deletion, so full devices accept it. */
+  /** Lets full devices accept the change, because a deletion may depend on it. */
   readonly frees?: boolean;
   readonly changesLock?: boolean;
 }

@@ -1,4 +1,4 @@
-/** The additional checksums: which one an object has, who made it, and what is said against a wrong one. */
+/** Additional checksums: defaults, multipart uploads and mismatches. */
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -35,8 +35,8 @@ const crc = (body: string) => {
 const shown = async (key: string) =>
   (await call('HEAD', `/sums/${key}`, { headers: { 'x-amz-checksum-mode': 'ENABLED' } })).headers;
 
-describe('without one', () => {
-  test('an object gets a CRC64NVME, of parts that of the whole', async () => {
+describe('without a declared checksum', () => {
+  test('an object gets a CRC64NVME, which is full-object for a multipart upload', async () => {
     const put = await call('PUT', '/sums/plain', { body: 'hello' });
     const sum = await sumOf('crc64nvme', 'hello');
     expect(put.headers['x-amz-checksum-crc64nvme']).toBe(sum);
@@ -49,7 +49,7 @@ describe('without one', () => {
     expect(headers['x-amz-checksum-crc64nvme']).toBe(await sumOf('crc64nvme', 'hello!'));
   });
 
-  test('or none, where the setting says so', async () => {
+  test('an object gets none if the default checksum is disabled', async () => {
     const other = await startS3World({ s3: { defaultChecksum: 'none' } });
     try {
       await send(other, { method: 'PUT', path: '/sums' });
@@ -61,7 +61,7 @@ describe('without one', () => {
   });
 });
 
-test.each(checksumAlgorithms)('%s: of one body and of parts, told to who asks', async (name) => {
+test.each(checksumAlgorithms)('%s: single and multipart uploads return it on request', async (name) => {
   const header = `x-amz-checksum-${name}`;
   const sum = await sumOf(name, 'hello');
   const stored = await call('PUT', `/sums/one-${name}`, {
@@ -167,7 +167,7 @@ async function uploadAll(
   );
 }
 
-describe('uploads', () => {
+describe('multipart uploads', () => {
   test.each([
     [{ 'x-amz-checksum-algorithm': 'MD6' }, 'InvalidRequest'],
     [{ 'x-amz-checksum-type': 'HALF' }, 'InvalidRequest'],
@@ -181,11 +181,11 @@ describe('uploads', () => {
       'InvalidRequest',
     ],
     [{ 'x-amz-checksum-algorithm': 'crc32c', 'x-amz-checksum-type': 'full_object' }, /^[\w-]{20,}/],
-  ])('begun with %j', async (headers, outcome) => {
+  ])('created with %j', async (headers, outcome) => {
     expect(await begin('begun', headers as Record<string, string>)).toMatch(outcome);
   });
 
-  test('parts come with the checksum that the upload was begun with, or get it', async () => {
+  test("parts use the upload's algorithm, and a missing checksum is computed", async () => {
     const sha = await begin('sha', { 'x-amz-checksum-algorithm': 'SHA1' });
     const none = await put('sha', sha, 1, { body: 'x' });
     expect([none.code, texts(none, 'Message')[0]]).toEqual([
@@ -203,7 +203,7 @@ describe('uploads', () => {
     expect(made.headers['x-amz-checksum-crc32']).toBe(crc('x'));
   });
 
-  test('what a completion claims wrongly is refused, and the upload goes on', async () => {
+  test('a completion with wrong values is rejected, and the upload stays open', async () => {
     const full = { 'x-amz-checksum-algorithm': 'CRC32', 'x-amz-checksum-type': 'FULL_OBJECT' };
     const upload = await begin('claims', full);
     const parts = await uploadAll('claims', upload, ['one', 'two'], true);
@@ -238,7 +238,7 @@ describe('uploads', () => {
     expect([done.status, texts(done, 'ChecksumCRC32')]).toEqual([200, [crc('onetwo')]]);
   });
 
-  test('a composite needs each part told', async () => {
+  test('a composite checksum requires the checksum of every part', async () => {
     const upload = await begin('composite', { 'x-amz-checksum-algorithm': 'CRC32' });
     const parts = await uploadAll('composite', upload, ['one', 'two'], true);
     const bare = parts.map(({ number, etag }) => ({ number, etag }));

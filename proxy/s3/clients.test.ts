@@ -1,4 +1,4 @@
-/** The tools that people have, unmodified: aws cli (every one on the search path), boto3, s3cmd, rclone, curl. */
+/** Unmodified clients: each AWS CLI on the search path, boto3, s3cmd, rclone and curl. */
 // @needs awscli curl python3-venv rclone s3cmd
 import * as fs from 'node:fs';
 import * as os from 'node:os';
@@ -51,7 +51,7 @@ test('the clients are installed', () => {
 describe.each(programs('aws').map((program, at) => ({ program, at })))(
   'aws ($program)',
   ({ program, at }) => {
-    test('a tree up, down, and away', async () => {
+    test('uploads, downloads and deletes a directory tree', async () => {
       const bucket = `s3://aws-bucket-${at}`;
       const aws = (...args: string[]) =>
         ok(program, '--endpoint-url', world.endpoint, 's3', ...args);
@@ -105,7 +105,7 @@ test('rclone', async () => {
   await rclone('purge', 'p:rclone-bucket');
 });
 
-test('curl, signing for itself', async () => {
+test('curl, with its built-in signing', async () => {
   const sign = [
     '--aws-sigv4',
     'aws:amz:us-east-1:s3',

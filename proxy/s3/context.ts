@@ -1,4 +1,4 @@
-/** What operations are given besides the request. */
+/** The dependencies of S3 operations. */
 
 import type { Clock, Random } from '#common';
 import type { ObjectService } from '#objects';
@@ -16,12 +16,12 @@ export interface S3Services {
   readonly settings: S3Settings;
   readonly clock: Clock;
   readonly random: Random;
-  /** How forms prove who signed them. */
+  /** For verifying the signatures of POST forms. */
   readonly proving: AuthenticateOptions;
   readonly notifier: Notifier;
   readonly quotas: Quotas;
   readonly foreignStores?: ForeignStores | undefined;
-  /** Users and sessions; undefined where there are none. */
+  /** Undefined if IAM is disabled. */
   readonly accounts: Accounts | undefined;
   /** The project of a canonical id. */
   readonly findOwner: (query: OwnerQuery) => Promise<Owner | undefined>;

@@ -1,4 +1,4 @@
-/** The same objects seen by S3 and by Swift: what one writes the other reads, bytes and metadata alike. */
+/** S3 and Swift read each other's objects and metadata. */
 
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -37,7 +37,7 @@ async function swift(
 
 const md5 = (text: string) => createHash('md5').update(text).digest('hex');
 
-test('a bucket is a container, and both count what is in it', async () => {
+test('a bucket is a container, and both APIs count its objects', async () => {
   expect((await swift('PUT', '/by-swift')).status).toBe(201);
   expect(texts(await s3('GET', '/'), 'Name')).toEqual(['both', 'by-swift']);
   await s3('PUT', '/by-swift/a', { body: 'hello' });
@@ -49,7 +49,7 @@ test('a bucket is a container, and both count what is in it', async () => {
   expect((await swift('HEAD', '/by-swift')).status).toBe(404);
 });
 
-test('bytes, type, metadata and standard headers go both ways', async () => {
+test('data, content type, metadata and standard headers are shared by both APIs', async () => {
   await s3('PUT', '/both/from-s3', {
     body: 'one',
     headers: { 'content-type': 'text/x', 'x-amz-meta-colour': 'blue', 'content-encoding': 'gzip' },
@@ -77,7 +77,7 @@ test('bytes, type, metadata and standard headers go both ways', async () => {
   expect((await s3('HEAD', '/both/from-swift')).headers['x-amz-meta-shape']).toBe('square');
 });
 
-test('each overwrites, copies and deletes what the other made', async () => {
+test("each API overwrites, copies and deletes the other's objects", async () => {
   await s3('PUT', '/both/o', { body: 'by s3' });
   await swift('PUT', '/both/o', { body: 'by swift' });
   expect((await s3('GET', '/both/o')).text).toBe('by swift');
@@ -91,7 +91,7 @@ test('each overwrites, copies and deletes what the other made', async () => {
   expect((await s3('GET', '/both/copy-s3')).status).toBe(404);
 });
 
-test('conditions of one see the writes of the other', async () => {
+test("conditional requests of each API see the other's writes", async () => {
   const etag = (await s3('PUT', '/both/c', { body: '1' })).headers.etag ?? '';
   await swift('PUT', '/both/c', { body: '2' });
   const swap = await s3('PUT', '/both/c', { body: '3', headers: { 'if-match': etag } });
@@ -103,7 +103,7 @@ test('conditions of one see the writes of the other', async () => {
   expect((await s3('PUT', '/both/c', { body: '3', headers: right })).status).toBe(200);
 });
 
-test('an upload in parts is an object to Swift; a static large object is one to S3', async () => {
+test('Swift reads multipart objects, and S3 reads static large objects', async () => {
   const upload = texts(await s3('POST', '/both/parts?uploads'), 'UploadId')[0];
   const bodies = ['first', 'second', 'end'];
   let list = '';
@@ -145,7 +145,7 @@ test('an upload in parts is an object to Swift; a static large object is one to 
   expect((await swift('GET', '/both/whole')).text).toBe('segment 1,segment 2,');
 });
 
-test('versions kept by one are kept for the other', async () => {
+test('S3 and Swift share object versions', async () => {
   await s3('PUT', '/kept');
   const body = '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>';
   await s3('PUT', '/kept?versioning', { body });
@@ -164,7 +164,7 @@ test('versions kept by one are kept for the other', async () => {
   expect((await swift('GET', '/kept/o')).text).toBe('second');
 });
 
-test('what S3 encrypts Swift reads, but not what only the client can open', async () => {
+test('Swift reads objects that S3 encrypted, except those with a customer key', async () => {
   const headers = { 'x-amz-server-side-encryption': 'AES256' };
   await s3('PUT', '/both/secret', { body: 'a secret', headers });
   expect((await swift('GET', '/both/secret')).text).toBe('a secret');
@@ -182,7 +182,7 @@ test('what S3 encrypts Swift reads, but not what only the client can open', asyn
   expect(closed.text).not.toContain('secret');
 });
 
-test('a lock holds whoever asks', async () => {
+test('Object Lock applies to both APIs', async () => {
   await s3('PUT', '/locked', { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } });
   const put = await s3('PUT', '/locked/o', {
     body: 'x',
@@ -199,7 +199,7 @@ test('a lock holds whoever asks', async () => {
   expect((await swift('DELETE', '/locked')).status).toBe(409);
 });
 
-test("Swift's lists count for S3's callers, and S3's for S3's alone", async () => {
+test('Swift ACLs apply to S3 requests, but S3 ACLs do not apply to Swift', async () => {
   await swift('PUT', '/shared', { headers: { 'x-container-read': 'red:*' } });
   await swift('PUT', '/shared/o', { body: 'x' });
   expect((await s3('GET', '/shared/o', { key: redKey })).text).toBe('x');
@@ -208,11 +208,11 @@ test("Swift's lists count for S3's callers, and S3's for S3's alone", async () =
   expect((await s3('GET', '/shared/o', { key: redKey })).code).toBe('AccessDenied');
   await s3('PUT', '/both/open', { body: 'x', headers: { 'x-amz-acl': 'public-read' } });
   expect((await s3('GET', '/both/open', { anonymous: true })).text).toBe('x');
-  // Swift has no lists for single objects.
+  // Swift has no object ACLs.
   expect((await swift('GET', '/both/open', { project: 'red' })).status).toBe(403);
 });
 
-test("a container's quota holds for both", async () => {
+test('a container quota applies to both APIs', async () => {
   await swift('PUT', '/small', { headers: { 'x-container-meta-quota-bytes': '10' } });
   expect((await s3('PUT', '/small/a', { body: '12345678' })).status).toBe(200);
   const over = await s3('PUT', '/small/b', { body: '123' });

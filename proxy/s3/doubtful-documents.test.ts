@@ -1,4 +1,4 @@
-/** Documents as earlier versions stored them: they open, and the doubtful ones are listed. */
+/** Documents stored by earlier releases still load, and suspect ones are reported. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { doubtfulS3Documents } from './doubtful-documents.ts';
 import { type S3World, startS3World } from './testing/s3-world.ts';
@@ -53,7 +53,7 @@ test('lifecycle rules whose filter may have lost a condition are listed until th
   expect(await doubtful(/lifecycle/)).toEqual([]);
 });
 
-test('policies that would be refused now are listed, and shut nobody out', async () => {
+test('stored policies that are no longer valid are listed, and deny no access', async () => {
   const policyOf = (address: string, more: object) => {
     const Condition = { IpAddress: { 'aws:SourceIp': address } };
     return JSON.stringify({ Statement: { Effect: 'Deny', Action: '*', Condition, ...more } });

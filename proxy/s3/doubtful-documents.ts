@@ -1,4 +1,4 @@
-/** Lifecycle rules and policies that an earlier version stored and that may not mean what their authors wrote. They stay in force as they are. */
+/** Reports lifecycle rules and policies of earlier releases that may not work as intended. */
 import { type DoubtfulDocument, isFailure } from '#common';
 import type { Container, ObjectService } from '#objects';
 import { policyField } from './access/bucket-rights.ts';
@@ -56,7 +56,7 @@ async function* ofBucketsOf(
   }
 }
 
-/** Only the parsed form of a rule was stored, so a mistyped element cannot be found: only the gap that it would have left. */
+/** Only parsed rules were stored, so a mistyped element shows only as a missing condition. */
 function* ofLifecycle(bucket: Container): Generator<DoubtfulDocument> {
   if (bucket.system[lifecycleCheckedField] !== undefined) return;
   const rules = (documentOf(lifecycleDocument, bucket) ?? []).filter(mayHaveLostCondition);

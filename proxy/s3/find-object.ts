@@ -1,4 +1,4 @@
-/** Finds the object of a request for a reader: the version that is meant, whether it may be read, Swift's large objects whole. */
+/** Object lookup for reads: selects the version, authorizes, and assembles Swift large objects. */
 import { isFailure } from '#common';
 import {
   assemble,
@@ -24,9 +24,9 @@ export interface Wanted {
   readonly bucket: string;
   readonly key: string;
   readonly versionId: string | undefined;
-  /** Of an object that is encrypted with a key of its client. */
+  /** The SSE-C key. */
   readonly customerKey?: Buffer;
-  /** What is done with it, and what it is called when a version is named. */
+  /** The policy action, and its variant for requests with a version ID. */
   readonly action: Action;
   readonly versionAction: Action;
 }
@@ -36,7 +36,6 @@ export interface FoundObject<T> {
   readonly object: T;
 }
 
-/** The object with its bytes. */
 export async function openObject(
   lookup: Wanted,
   request: S3Request,
@@ -56,14 +55,14 @@ export async function openObject(
   return { container, object: await assembled(object, container, { request, services }) };
 }
 
-/** What it is, without its bytes. */
+/** Returns only the metadata. */
 export async function describeObject(
   lookup: Wanted,
   request: S3Request,
   services: S3Services,
 ): Promise<FoundObject<ObjectInfo>> {
   const found = await find(lookup, request, services, async (info) => {
-    // Who has not the key is not told what it would open.
+    // The metadata of an SSE-C object also requires its key.
     await services.objects.encryption.keyOf(info.system, lookup.customerKey);
   });
   if (!isManifest(found.object)) return found;
@@ -71,7 +70,7 @@ export async function describeObject(
   return { container: found.container, object: whole.object.info };
 }
 
-/** The same without putting large objects together: for their tags, lists and locks. */
+/** Does not assemble large objects. For tags, ACLs and locks. */
 export async function describeStored(
   lookup: Wanted,
   request: S3Request,
@@ -80,14 +79,12 @@ export async function describeStored(
   return await find(lookup, request, services);
 }
 
-/** The object of a request that reads it. */
 export function readWanted(request: S3Request, action: Action, versionAction: Action): Wanted {
   const customerKey = customerKeyOf(request.head);
   const lookup = wantedOf(request, action, versionAction);
   return customerKey === undefined ? lookup : { ...lookup, customerKey };
 }
 
-/** The object of the request itself. */
 export function wantedOf(request: S3Request, action: Action, versionAction: Action): Wanted {
   const versionId = request.query.get('versionId');
   checkVersionIdText(versionId);
@@ -97,7 +94,7 @@ export function wantedOf(request: S3Request, action: Action, versionAction: Acti
 export function checkVersionIdText(versionId: string | undefined): void {
   if (versionId === '')
     throw invalidArgument('versionId', '', 'Version id cannot be the empty string');
-  // Whatever was never given out as one is no version that is missing.
+  // A malformed version ID is an invalid argument, not a missing version.
   if (versionId !== undefined && !/^(null|[\w.-]{16,1024})$/.test(versionId))
     throw invalidArgument('versionId', versionId, 'Invalid version id specified');
 }
@@ -124,7 +121,7 @@ function bucketOf(
   return rememberedBucket(bucket, request, services) ?? findBucket(bucket, request, services);
 }
 
-/** `check` may refuse what was found before it is asked whether the caller may see it. */
+/** `check` may reject the object before authorization. */
 async function find(
   lookup: Wanted,
   request: S3Request,
@@ -151,13 +148,13 @@ interface Miss {
   readonly wanted: Wanted;
 }
 
-/** Whether a listing could show the caller this very name: a policy may open the names of some prefixes alone. */
+/** Whether the caller could list this key. A policy may allow only some prefixes. */
 function mayListName(request: S3Request, container: Container, key: string): boolean {
   const listing = { ...request, key: '', query: new Map([['prefix', key]]) };
   return mayDo(listing, container, 's3:ListBucket');
 }
 
-/** Who may not list a name is not told that it is free. */
+/** A caller who cannot list the key must not learn that it is missing. */
 function seenBy(error: unknown, { request, container, wanted }: Miss): unknown {
   if (!isFailure(error, 'missing')) return error;
   const { key, versionId } = wanted;
@@ -215,7 +212,7 @@ async function assembled(
   const { parts: _, ...info } = stored.info;
   const parts =
     info.kind === 'slo' && request.query.has('partNumber') ? await partsOf(stored) : undefined;
-  // Its kind, system fields and checksums tell of the manifest, which a copy of the bytes no longer is.
+  // The kind, system fields and checksums describe the manifest, not the assembled data.
   const seen: ObjectInfo = {
     ...info,
     kind: 'plain',

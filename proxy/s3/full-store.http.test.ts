@@ -121,7 +121,7 @@ test('a lifecycle rule is set, and empties a versioned bucket', async () => {
   await until(async () => expect(await versionIds('/ruled')).toEqual([]));
 });
 
-test('X-Delete-After is set', async () => {
+test('X-Delete-After can be set', async () => {
   await swift('PUT', '/timed');
   await swift('PUT', '/timed/k', {}, 'text');
   await fill('/timed');
@@ -129,7 +129,7 @@ test('X-Delete-After is set', async () => {
   expect((await swift('HEAD', '/timed/k')).headers.get('x-delete-at')).toMatch(/^\d+$/);
 });
 
-test('X-Versions-Location brings back each earlier version, and frees the one before', async () => {
+test('X-Versions-Location restores each earlier version, and frees the deleted one', async () => {
   const before = await blobCount();
   await swift('PUT', '/stack-old');
   await swift('PUT', '/stack', { 'x-versions-location': 'stack-old' });
@@ -147,7 +147,7 @@ test('X-Versions-Location brings back each earlier version, and frees the one be
   await until(async () => expect(await blobCount()).toBe(before));
 });
 
-test('X-History-Location keeps what is deleted, until that is deleted too', async () => {
+test('X-History-Location archives deleted objects, and the archive can be deleted', async () => {
   const before = await blobCount();
   await swift('PUT', '/history-old');
   await swift('PUT', '/history', { 'x-history-location': 'history-old' });

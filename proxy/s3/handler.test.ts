@@ -16,14 +16,14 @@ beforeAll(async () => {
 afterAll(() => world.close());
 
 describe('the route table', () => {
-  test('tells every operation apart', () => {
+  test('distinguishes every operation', () => {
     const keys = routes.map(
       ({ method, on, query, header }) => `${method} ${on} ${query} ${header}`,
     );
     expect(new Set(keys).size).toBe(keys.length);
   });
 
-  test('hides nothing behind a route without query or header', () => {
+  test('has no route that shadows a more specific one', () => {
     for (const [at, route] of routes.entries()) {
       if (route.query !== undefined || route.header !== undefined) continue;
       const later = routes.slice(at + 1).filter((other) => other.on === route.on);
@@ -35,7 +35,7 @@ describe('the route table', () => {
     }
   });
 
-  test('says of what it does not serve that it does not', () => {
+  test('reports unimplemented operations as such', () => {
     const unserved = routes.filter((route) => route.run === undefined);
     expect(unserved.map((route) => route.operation).sort()).toEqual([
       'CreateBucketMetadataConfiguration',
@@ -64,7 +64,7 @@ describe('the route table', () => {
   });
 });
 
-test('only who set a condition is told that it could not be decided; others are to try again', () => {
+test('an undecided write is a conflict only for conditional requests; others are told to retry', () => {
   const contended = new Failure('conflict', 'update-contended', 'Nobody knows');
   expect(renderedError(contended, true).code).toBe('ConditionalRequestConflict');
   const plain = renderedError(contended);
@@ -72,7 +72,7 @@ test('only who set a condition is told that it could not be decided; others are 
 });
 
 describe('continuation tokens', () => {
-  test('come back as they were', () => {
+  test('round-trip', () => {
     const position = fc.record({ after: fc.string({ unit: 'grapheme' }), collapsed: fc.boolean() });
     fc.assert(
       fc.property(position, (one) => {
@@ -82,7 +82,7 @@ describe('continuation tokens', () => {
     );
   });
 
-  test('that are not ours are refused', () => {
+  test('are rejected if this server did not issue them', () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 20 }), (text) => {
         try {
@@ -141,7 +141,7 @@ const requests: fc.Arbitrary<Asked> = fc.record({
   signed: fc.boolean(),
 });
 
-/** As a request that HTTP itself lets through. */
+/** Restricts the request to valid HTTP. */
 function lawful({ method, path, headers, body, signed }: Asked): RawCall {
   const url = `/${path.join('')}`.replace(/[^\x21-\x7e]|[#\\]/g, '_');
   const plain = Object.entries(headers).map(([name, value]) => [
@@ -155,13 +155,13 @@ function lawful({ method, path, headers, body, signed }: Asked): RawCall {
     const done = signCall(world, call);
     return { ...call, headers: { ...done.headers, ...length } };
   } catch (error) {
-    // The signer refuses paths that are not well encoded and dates that are none; they go unsigned.
+    // The signer rejects malformed paths and dates, so those are sent unsigned.
     if (!(error instanceof URIError || error instanceof RangeError)) throw error;
     return { ...call, headers: { ...call.headers, ...length } };
   }
 }
 
-test('whatever is asked, signed or not, is answered, and never with a fault of ours', async () => {
+test('no request, signed or not, causes an internal error', async () => {
   await fc.assert(
     fc.asyncProperty(requests, async (request) => {
       const answer = await sendRaw(world, lawful(request));

@@ -1,10 +1,10 @@
 /**
- * The S3 dialect: a request in, an answer out, never an exception.
+ * The S3 request handler, which never throws.
  *
- * 1. Read the head as it was sent; find bucket and key in the path or the host name.
- * 2. Find out who signed it.
+ * 1. Find the bucket and key in the path or the host name.
+ * 2. Authenticate the caller.
  * 3. Find the operation in the route table and run it.
- * 4. Whatever was thrown on the way becomes an error document.
+ * 4. Turn any exception into an error document.
  */
 
 import { hash } from 'node:crypto';
@@ -70,9 +70,9 @@ export interface S3Options {
   readonly settings: S3Settings;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Without it no bucket's notifications are taken. */
+  /** Without it, notification configurations are rejected. */
   readonly notifier?: Notifier;
-  /** Users and sessions of this API's own; without them there are none. */
+  /** Without it, IAM and STS are disabled. */
   readonly accounts?: Accounts;
   readonly accessLog?: AccessLog;
   readonly foreignStores?: ForeignStores | undefined;
@@ -100,7 +100,7 @@ export function createS3Handler(options: S3Options): Handler {
     quotas: new Quotas(objects),
     foreignStores: options.foreignStores,
     accounts: options.accounts,
-    // Without a directory of projects, every ID counts as one.
+    // Without a project directory, every ID is accepted.
     findOwner: async (query) =>
       authenticator.findOwner === undefined
         ? { id: query.id, displayName: '' }
@@ -109,7 +109,7 @@ export function createS3Handler(options: S3Options): Handler {
   const count = countOperations(options);
   const health = createHealthProbe(objects, clock);
   const websites = parseBaseDomains(settings.websiteDomains);
-  // Says which process answered, so it is the same for all that it answers.
+  // Identifies this process in its responses.
   const hostId = random.bytes(24).toString('base64');
   return async (exchange) => {
     const requestId = randomHex(random, 8).toUpperCase();
@@ -181,9 +181,9 @@ function note(log: AccessLog, exchange: Exchange, { progress, reply, clock }: No
 
 interface Progress {
   readonly trace: RequestTrace;
-  /** Once it is known who asks. */
+  /** Set after authentication. */
   request?: S3Request;
-  /** As addressed; for what is added to every answer about it. */
+  /** The addressed bucket, for the headers that every response gets. */
   bucket?: string;
   /** The request is for the S3 Control API, whose errors have another format. */
   isControl?: true;
@@ -191,7 +191,7 @@ interface Progress {
 
 interface Serving {
   readonly baseDomains: readonly string[];
-  /** Where buckets are web sites. */
+  /** The domains of website endpoints. */
   readonly websites: readonly string[];
   readonly health: HealthProbe;
   readonly proving: AuthenticateOptions;
@@ -203,7 +203,7 @@ interface Serving {
 
 async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
   const { method, url, prefix = '', rawHeaders } = exchange;
-  // Signatures cover the path as it was sent; what it addresses comes behind the prefix.
+  // Signatures cover the full path, but the bucket and key follow the prefix.
   const sent = readHead(method, `${prefix}${url}`, rawHeaders);
   const inside = prefix === '' ? sent : readHead(method, url, rawHeaders);
   const isControl = isControlRequest(inside);
@@ -241,10 +241,7 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
 
 const formBytesMax = 131_072;
 
-/**
- * Requests to the service's root that bring a form do not say its hash, though it is part of what they sign: so the form, which is small, is
- * read first.
- */
+/** IAM and STS requests sign the hash of their form without sending it, so it is read first. */
 function hidesBodyHash({ method, headers }: RequestHead, { bucket }: S3Address): boolean {
   return bucket === '' && method === 'POST' && !headers.has('x-amz-content-sha256');
 }
@@ -340,7 +337,6 @@ const hasCondition = ({ headers }: Exchange): boolean =>
 function refuse(error: unknown, exchange: Exchange, ids: Identification): S3Reply {
   const rendered = renderedError(error, hasCondition(exchange));
   const headers = { 'content-type': 'application/xml', ...rendered.headers };
-  // Neither has a body; their status says it all.
   if (exchange.method === 'HEAD' || rendered.status === 304)
     return { status: rendered.status, headers };
   const question = exchange.url.indexOf('?');
@@ -356,7 +352,7 @@ function countOperations({ metrics }: S3Options): (operation: string, status: nu
     type: 'counter',
     registry: metrics,
   });
-  // At most one for each operation and status: looking a label set up each time costs more than counting.
+  // Cached by operation and status, because looking up a label set costs more than counting.
   const counted = new Map<string, Map<number, Count>>();
   return (operation, status) => {
     let line = counted.get(operation)?.get(status);

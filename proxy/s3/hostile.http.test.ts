@@ -1,4 +1,4 @@
-/** Requests that mean harm: the right refusal, in bounded time and memory. */
+/** Malicious requests are rejected with the right error, in bounded time and memory. */
 import * as http from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { exchangeRaw } from '../testing/raw-http.ts';
@@ -36,7 +36,7 @@ describe('XML', () => {
     expect((await call('GET', '/bucket?cors')).code).toBe('NoSuchCORSConfiguration');
   });
 
-  test('a document that does not end is not read to its end', async () => {
+  test('an endless document is rejected at the size limit', async () => {
     const path = '/bucket?delete';
     const headers = { 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD', 'transfer-encoding': 'chunked' };
     const signed = signCall(world, { method: 'POST', path, headers });
@@ -56,7 +56,7 @@ describe('XML', () => {
           resolve(response.statusCode ?? 0);
         },
       );
-      // The server hangs up on what it no longer wants.
+      // The server closes the connection after rejecting the body.
       request.on('error', (error) => (sent > 0 ? resolve(400) : reject(error)));
       const pour = (): void => {
         if (request.destroyed || sent >= 1024) return;
@@ -72,7 +72,7 @@ describe('XML', () => {
   });
 });
 
-describe('what nobody signed', () => {
+describe('unsigned parts of a request are rejected', () => {
   test('a copy source on a presigned PUT, however it is spelt', async () => {
     const signed = signCall(world, { method: 'PUT', path: '/bucket/target', presign: true });
     const path = signed.path ?? '';
@@ -85,7 +85,7 @@ describe('what nobody signed', () => {
       });
       expect(answer.code).toBe('AccessDenied');
     }
-    // Swift's name for it means nothing here, signed or not.
+    // Swift's copy header has no effect in S3, signed or not.
     const other = await send(world, {
       method: 'PUT',
       path,
@@ -96,7 +96,7 @@ describe('what nobody signed', () => {
     expect((await call('GET', '/bucket/target')).text).toBe('');
   });
 
-  test('a list, a lock, a tag or a redirect added on the way', async () => {
+  test('an ACL, lock, tag or redirect header added in transit', async () => {
     const signed = signCall(world, { method: 'PUT', path: '/bucket/added', presign: true });
     for (const [name, value] of [
       ['x-amz-acl', 'public-read'],
@@ -117,7 +117,7 @@ describe('what nobody signed', () => {
     expect((await call('HEAD', '/bucket/added')).status).toBe(404);
   });
 
-  test('the method, the path and the query of a presigned request are its own', async () => {
+  test('a changed method, path or query of a presigned request', async () => {
     const { path = '' } = signCall(world, { method: 'GET', path: '/bucket/secret', presign: true });
     for (const [method, changed] of [
       ['DELETE', path],
@@ -169,7 +169,7 @@ describe('policies', () => {
     expect(['MaxMessageLengthExceeded', 'PolicyTooLarge']).toContain(answer.code);
   });
 
-  test('a pattern that would backtrack without end is evaluated', async () => {
+  test('a pattern with catastrophic backtracking is evaluated in bounded time', async () => {
     const pattern = `arn:aws:s3:::bucket/${'*a'.repeat(4_000)}b`;
     expect((await put([statement({ Resource: pattern })])).status).toBe(204);
     const key = 'a'.repeat(1_000);
@@ -178,7 +178,7 @@ describe('policies', () => {
     await call('DELETE', '/bucket?policy');
   });
 
-  test('names of the language are only names', async () => {
+  test('JavaScript property names have no special meaning', async () => {
     const condition = { Condition: { StringEquals: { __proto__: 'x', constructor: 'y' } } };
     expect((await put([statement(condition)])).code).toBe('MalformedPolicy');
     const tagged = { StringEquals: { 's3:ExistingObjectTag/constructor': 'y' } };
@@ -201,7 +201,7 @@ describe('forms', () => {
   const field = (name: string, value: string) =>
     `--b\r\nContent-Disposition: form-data; name="${name}"\r\n\r\n${value}\r\n`;
 
-  test('fields too many, too long, or without an end', async () => {
+  test('too many, oversized or unterminated fields are rejected', async () => {
     const many = await form(field('key', 'k') + field('a', 'b').repeat(5_000), '\r\n--b--\r\n');
     expect([400, 403]).toContain(many.status);
     const long = await form(
@@ -212,7 +212,7 @@ describe('forms', () => {
     expect((await form(field('key', 'k'))).status).toBeGreaterThanOrEqual(400);
   });
 
-  test('a file that is cut off leaves nothing', async () => {
+  test('a truncated file stores nothing', async () => {
     const acl = { 'x-amz-acl': 'public-read-write' };
     await call('PUT', '/open-bucket', { headers: acl });
     const answer = await call('POST', '/open-bucket', {
@@ -225,7 +225,7 @@ describe('forms', () => {
   });
 });
 
-test('chunks that are framed wrongly, cut off, or longer than was said', async () => {
+test('malformed, truncated or oversized chunks are rejected', async () => {
   const base = {
     'x-amz-content-sha256': 'STREAMING-UNSIGNED-PAYLOAD-TRAILER',
     'content-encoding': 'aws-chunked',
@@ -250,7 +250,7 @@ test('chunks that are framed wrongly, cut off, or longer than was said', async (
   }
 });
 
-test('tokens, keys and forms of sessions that nobody gave out', async () => {
+test('forged session tokens, keys and forms are rejected', async () => {
   for (const token of ['x', 'A'.repeat(20_000), Buffer.alloc(200, 1).toString('base64')]) {
     const answer = await call('GET', '/', { headers: { 'x-amz-security-token': token } });
     expect([400, 403, 431]).toContain(answer.status);

@@ -1,4 +1,4 @@
-/** The S3 dialect: parses requests, calls the object service, renders answers. */
+/** The S3 API: parses requests, calls the object service and renders responses. */
 
 export { AccessLog } from './access-log.ts';
 export { startS3Work } from './background.ts';

@@ -40,7 +40,7 @@ const prefixes = (answer: Answer) =>
   );
 const inByteOrder = [...names].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
 
-/** Pages through and returns everything in the order in which it came. */
+/** Returns the entries of all pages in order. */
 async function pages(query: string, limit: number, version: 1 | 2): Promise<string[]> {
   const all: string[] = [];
   let next = '';
@@ -68,7 +68,7 @@ function bytewise(a: string, b: string): number {
 }
 
 describe('one page', () => {
-  test('all names in byte order, with what belongs to them', async () => {
+  test('lists all keys in byte order, with their attributes', async () => {
     const answer = await list('list-type=2&fetch-owner=true');
     expect(keys(answer)).toEqual(inByteOrder);
     expect(texts(answer, 'KeyCount')).toEqual([String(names.length)]);
@@ -78,14 +78,14 @@ describe('one page', () => {
     expect(texts(answer, 'LastModified')[0]).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.000Z$/);
   });
 
-  test('the first version shows owners and its marker', async () => {
+  test('ListObjects V1 returns owners and the marker', async () => {
     const answer = await list('marker=c');
     expect(texts(answer, 'Marker')).toEqual(['c']);
     expect(keys(answer)).toEqual(inByteOrder.slice(inByteOrder.indexOf('c') + 1));
     expect(texts(answer, 'ID')).toHaveLength(keys(answer).length);
   });
 
-  test('prefix and delimiter collapse', async () => {
+  test('a prefix and a delimiter group keys into common prefixes', async () => {
     const answer = await list('list-type=2&delimiter=/');
     expect(prefixes(answer)).toEqual(['b/', 'g/']);
     expect(keys(answer)).toEqual(inByteOrder.filter((name) => !name.includes('/')));
@@ -93,14 +93,14 @@ describe('one page', () => {
     expect([keys(inside), prefixes(inside)]).toEqual([['b/1', 'b/2'], ['b/sub/']]);
   });
 
-  test('names can be asked for in URL encoding', async () => {
+  test('keys can be URL-encoded', async () => {
     const answer = await list('list-type=2&encoding-type=url&prefix=d%20d');
     expect([keys(answer), texts(answer, 'EncodingType')]).toEqual([['d%20d'], ['url']]);
     expect(texts(answer, 'Prefix')).toEqual(['d%20d']);
     expect((await list('encoding-type=base64')).code).toBe('InvalidArgument');
   });
 
-  test('a collapsed prefix as marker stands for all under it', async () => {
+  test('a common prefix as the marker skips all keys under it', async () => {
     expect(prefixes(await list('delimiter=/&marker=b/'))).toEqual(['g/']);
     expect(prefixes(await list('list-type=2&delimiter=/&start-after=b/'))).toEqual(['g/']);
     expect(prefixes(await list('list-type=2&delimiter=/&start-after=b/1'))).toEqual(['b/', 'g/']);
@@ -112,19 +112,19 @@ describe('pages', () => {
     bytewise,
   );
 
-  test.each([1, 2, 3, 5, 100])('of %i are as one listing, in both versions', async (limit) => {
+  test.each([1, 2, 3, 5, 100])('of %i entries add up to the full listing, in V1 and V2', async (limit) => {
     for (const version of [1, 2] as const) {
       expect(await pages('', limit, version)).toEqual(inByteOrder);
       expect(await pages('delimiter=/', limit, version)).toEqual(collapsed);
     }
   });
 
-  test('of nothing', async () => {
+  test('of zero entries', async () => {
     const answer = await list('list-type=2&max-keys=0');
     expect([keys(answer), texts(answer, 'IsTruncated')]).toEqual([[], ['false']]);
   });
 
-  test('bounds', async () => {
+  test('limits', async () => {
     expect(texts(await list('max-keys=5000'), 'MaxKeys')).toEqual(['1000']);
     for (const bad of ['max-keys=-1', 'max-keys=many', 'max-keys=99999999999'])
       expect((await list(bad)).code).toBe('InvalidArgument');
@@ -143,7 +143,7 @@ test('of buckets', async () => {
   expect(texts(await send(world, { path: '/?prefix=other' }), 'Name')).toHaveLength(2);
 });
 
-test('show what stays once each, whatever others write and delete meanwhile', async () => {
+test('list each unchanged key once during concurrent writes and deletes', async () => {
   const put = (method: string, name: string) => send(world, { method, path: `/busy/${name}` });
   await put('PUT', '');
   const nameOf = (at: number) => String(at).padStart(2, '0');
@@ -155,7 +155,7 @@ test('show what stays once each, whatever others write and delete meanwhile', as
     seen.push(...texts(page, 'Key'));
     if (texts(page, 'IsTruncated')[0] === 'false') break;
     token = texts(page, 'NextContinuationToken')[0] ?? '';
-    // Others come before and after the last one seen, which goes now and then.
+    // Keys are added around the last listed one, which is sometimes deleted.
     const last = seen.at(-1) ?? '';
     for (const name of [`${last}-after`, `${nameOf(Number(last.slice(0, 2)) - 1)}-before`])
       await put('PUT', name);

@@ -1,4 +1,4 @@
-/** What travels in headers and is kept with an object: content type, standard headers, user metadata. */
+/** The headers stored with an object: content type, standard headers and user metadata. */
 
 import type { Fields, ObjectFields, ObjectInfo } from '#objects';
 import { headerOfText, textOfHeader, trimBlanks } from '../header-text.ts';
@@ -17,7 +17,6 @@ export const defaultContentType = 'binary/octet-stream';
 const metadataPrefix = 'x-amz-meta-';
 const metadataBytesMax = 2048;
 
-/** The fields that a writing request gives an object. */
 export function parseFields(head: RequestHead): ObjectFields {
   const headers: Record<string, string> = {};
   for (const name of storedHeaders) {
@@ -41,7 +40,7 @@ export function parseFields(head: RequestHead): ObjectFields {
   };
 }
 
-/** `aws-chunked` is how the body travelled, not what it is. Everything else stays as it was said. */
+/** `aws-chunked` describes the transfer, not the content. Other encodings are kept. */
 function withoutChunked(encoding: string): string {
   if (!/\baws-chunked\b/i.test(encoding)) return encoding;
   const codings = encoding.split(',').map((coding) => coding.trim());

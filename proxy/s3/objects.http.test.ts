@@ -19,7 +19,7 @@ const get = (path: string, headers: Record<string, string> = {}) => call('GET', 
 const md5 = (body: string | Buffer) => hash('md5', body);
 
 describe('put and get', () => {
-  test('headers and metadata come back', async () => {
+  test('headers and metadata round-trip', async () => {
     const headers = {
       'content-type': 'text/plain; charset=utf-8',
       'cache-control': 'max-age=60',
@@ -56,7 +56,7 @@ describe('put and get', () => {
   });
 
   test.each(['a//b', 'a/../b', './x', 'tr%C3%BC', '%2B%20%25', '~!*()', '%F0%9F%98%80'])(
-    'the name %s is kept as it is',
+    'the key %s is stored unchanged',
     async (name) => {
       await put(`/bucket/odd/${name}`, name);
       expect((await get(`/bucket/odd/${name}`)).text).toBe(name);
@@ -69,7 +69,7 @@ describe('put and get', () => {
     },
   );
 
-  test('what the client vouched for is checked, and nothing wrong becomes visible', async () => {
+  test('declared checksums are verified, and a mismatch stores nothing', async () => {
     const wrong: readonly [Record<string, string>, string][] = [
       [{ 'content-md5': Buffer.from(md5('x'), 'hex').toString('base64') }, 'BadDigest'],
       [{ 'content-md5': 'nonsense' }, 'InvalidDigest'],
@@ -87,7 +87,7 @@ describe('put and get', () => {
     expect((await get('/bucket/never')).code).toBe('NoSuchKey');
   });
 
-  test('checksums are kept and told when asked for', async () => {
+  test('checksums are stored and returned on request', async () => {
     const value = Buffer.from(hash('sha256', 'hello'), 'hex').toString('base64');
     const stored = await put('/bucket/summed', 'hello', { 'x-amz-checksum-sha256': value });
     expect(stored.headers['x-amz-checksum-sha256']).toBe(value);
@@ -99,11 +99,12 @@ describe('put and get', () => {
     });
   });
 
-  test('letters whose last byte looks like a blank are signed, kept and told', async () => {
+  test('characters whose last byte looks like whitespace are signed, stored and returned', async () => {
     const name = '/bucket/letters';
     const headers = { 'x-amz-meta-place': 'voil\u00e0', 'x-amz-meta-word': '\u0420' };
     const signed = signCall(world, { method: 'PUT', path: name, headers, body: 'x' });
-    // The signature is over UTF-8; Node wants header values as one character a byte, and encodes them again beside a body that is text.
+    // The signature covers UTF-8, but Node takes header values as latin1 and re-encodes them if the
+    // body is a string.
     const bytes = (text: unknown) => Buffer.from(String(text), 'utf8').toString('latin1');
     const wire = Object.fromEntries(
       Object.entries(signed.headers ?? {}).map(([header, value]) => [header, bytes(value)]),
@@ -129,7 +130,7 @@ describe('put and get', () => {
   });
 });
 
-describe('parts of an object', () => {
+describe('range requests', () => {
   beforeAll(() => put('/bucket/digits', '0123456789'));
 
   test.each([
@@ -148,7 +149,7 @@ describe('parts of an object', () => {
   });
 
   test.each(['bytes=5-2', 'lines=1-2', 'bytes=', 'bytes=a-b', 'bytes=0-1,3-4'])(
-    '%s means the whole',
+    '%s returns the whole object',
     async (range) => {
       const answer = await get('/bucket/digits', { range });
       expect([answer.status, answer.text]).toEqual([200, '0123456789']);
@@ -162,7 +163,7 @@ describe('parts of an object', () => {
     expect(texts(answer, 'ActualObjectSize')).toEqual(['10']);
   });
 
-  test('a download goes on only with the object that it began with', async () => {
+  test('a download resumes only if the object is unchanged', async () => {
     const told = await get('/bucket/digits');
     const { etag = '', 'last-modified': modified = '' } = told.headers;
     const goOn = async (ifRange: string) => {
@@ -183,7 +184,7 @@ describe('parts of an object', () => {
     expect(answer.body.equals(body.subarray(65_000, 200_001))).toBe(true);
   });
 
-  test('headers may be overridden by who signs, not by who does not, nor split', async () => {
+  test('response headers can be overridden only by signed requests, and cannot be split', async () => {
     const query = 'response-content-type=text%2Fodd&response-content-disposition=inline';
     const answer = await get(`/bucket/digits?${query}`);
     expect(answer.headers).toMatchObject({
@@ -195,7 +196,7 @@ describe('parts of an object', () => {
   });
 });
 
-describe('conditions', () => {
+describe('conditional requests', () => {
   const etag = `"${md5('hello')}"`;
   beforeAll(() => put('/bucket/conditional', 'hello'));
   const past = 'Mon, 01 Jan 2001 00:00:00 GMT';
@@ -233,14 +234,14 @@ describe('conditions', () => {
     }
   });
 
-  test('ETags outweigh dates', async () => {
+  test('ETag conditions take precedence over date conditions', async () => {
     const both = { 'if-match': etag, 'if-unmodified-since': past };
     expect((await get('/bucket/conditional', both)).status).toBe(200);
     const other = { 'if-none-match': '"other"', 'if-modified-since': future };
     expect((await get('/bucket/conditional', other)).status).toBe(200);
   });
 
-  test('puts: only if new, only if unchanged', async () => {
+  test('PUT honors If-None-Match and If-Match', async () => {
     expect((await put('/bucket/once', 'a', { 'if-none-match': '*' })).status).toBe(200);
     const again = await put('/bucket/once', 'b', { 'if-none-match': '*' });
     expect([again.status, again.code]).toEqual([412, 'PreconditionFailed']);
@@ -251,7 +252,7 @@ describe('conditions', () => {
     expect([nothing.status, nothing.code]).toEqual([404, 'NoSuchKey']);
   });
 
-  test('of many that would create, one does', async () => {
+  test('exactly one of many concurrent conditional creations succeeds', async () => {
     const tries = Array.from({ length: 10 }, (_, at) =>
       put('/bucket/race', `${at}`, { 'if-none-match': '*' }),
     );
@@ -260,7 +261,7 @@ describe('conditions', () => {
     expect(statuses.filter((status) => status !== 200)).toEqual(Array(9).fill(412));
   });
 
-  test('deletes: only if unchanged', async () => {
+  test('DELETE honors If-Match', async () => {
     await put('/bucket/guarded', 'x');
     const remove = (value: string) =>
       call('DELETE', '/bucket/guarded', { headers: { 'if-match': value } });
@@ -281,7 +282,7 @@ describe('copies', () => {
   const copy = (target: string, source: string, headers: Record<string, string> = {}) =>
     call('PUT', target, { headers: { 'x-amz-copy-source': source, ...headers } });
 
-  test('keep or replace what is told of the object', async () => {
+  test("keep or replace the object's metadata", async () => {
     const kept = await copy('/bucket/copy-1', '/source-bucket/from%20me');
     expect(texts(kept, 'ETag')).toEqual([`&quot;${md5('copied')}&quot;`]);
     const got = await get('/bucket/copy-1');
@@ -301,7 +302,7 @@ describe('copies', () => {
     ]);
   });
 
-  test('onto itself only with new metadata', async () => {
+  test('onto the source itself require new metadata', async () => {
     await put('/bucket/self', 'x');
     expect((await copy('/bucket/self', '/bucket/self')).code).toBe('InvalidRequest');
     const headers = { 'x-amz-metadata-directive': 'REPLACE', 'x-amz-meta-new': 'y' };
@@ -320,7 +321,7 @@ describe('copies', () => {
     expect(await when('if-modified-since', 'Mon, 01 Jan 2091 00:00:00 GMT')).toBe(412);
   });
 
-  test('sources that are not there, or not said', async () => {
+  test('with a missing or invalid source are rejected', async () => {
     expect((await copy('/bucket/c', '/source-bucket/nothing')).code).toBe('NoSuchKey');
     expect((await copy('/bucket/c', '/nowhere/nothing')).code).toBe('NoSuchBucket');
     expect((await copy('/bucket/c', 'justabucket')).code).toBe('InvalidArgument');
@@ -328,7 +329,7 @@ describe('copies', () => {
 });
 
 describe('deletes', () => {
-  test('what is not there can be deleted', async () => {
+  test('deleting a missing key succeeds', async () => {
     expect((await call('DELETE', '/bucket/nothing')).status).toBe(204);
   });
 
@@ -336,7 +337,7 @@ describe('deletes', () => {
     call('POST', '/bucket?delete', { body: `<Delete>${inner}</Delete>` });
   const object = (key: string) => `<Object><Key>${key}</Key></Object>`;
 
-  test('many at once, with names that need escaping', async () => {
+  test('DeleteObjects handles keys that need escaping', async () => {
     const names = ['m/a', 'm/b &amp; c', 'm/ü'];
     for (const name of ['m/a', 'm/b%20%26%20c', 'm/%C3%BC']) await put(`/bucket/${name}`, 'x');
     const answer = await remove([...names, 'm/none'].map(object).join(''));
@@ -344,7 +345,7 @@ describe('deletes', () => {
     expect(texts(await get('/bucket?prefix=m/'), 'Key')).toEqual([]);
   });
 
-  test('quietly, and each with its own outcome', async () => {
+  test('DeleteObjects supports quiet mode and per-key results', async () => {
     await put('/bucket/q/a', 'x');
     const long = 'k'.repeat(1025);
     const answer = await remove(`<Quiet>true</Quiet>${object('q/a')}${object(long)}`);
@@ -352,7 +353,7 @@ describe('deletes', () => {
     expect(answer.text).not.toContain('<Deleted>');
   });
 
-  test('documents that are not right', async () => {
+  test('invalid DeleteObjects documents are rejected', async () => {
     expect((await remove('')).code).toBe('MalformedXML');
     expect((await remove(object('a').repeat(1001))).code).toBe('MalformedXML');
     const none = await call('POST', '/bucket?delete', { body: '' });
@@ -374,7 +375,7 @@ test('attributes of an object', async () => {
   expect((await ask('Nonsense')).code).toBe('InvalidArgument');
 });
 
-test('version ids: the only version is called null', async () => {
+test('the only version of an unversioned object has the ID null', async () => {
   await put('/bucket/versioned', 'x');
   expect((await get('/bucket/versioned?versionId=null')).text).toBe('x');
   expect((await get('/bucket/versioned?versionId=abc')).code).toBe('InvalidArgument');
@@ -385,7 +386,7 @@ test('version ids: the only version is called null', async () => {
   expect((await get('/bucket/versioned?versionId=')).code).toBe('InvalidArgument');
 });
 
-test('presigned: a body bound by nothing but its signature', async () => {
+test('a presigned request is authorized by its signature alone, with any body', async () => {
   const sign = { presign: true };
   expect((await call('PUT', '/bucket/presigned', { ...sign, body: 'hello' })).status).toBe(200);
   const got = await call('GET', '/bucket/presigned', sign);

@@ -1,4 +1,4 @@
-/** What is refused, in the words that S3 has for it: codes, statuses, sentences and details that clients and people go by. */
+/** Error codes, statuses, messages and details match Amazon's. */
 
 import * as net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -25,7 +25,7 @@ const plain = (text: string) =>
     .replaceAll('&lt;', '<')
     .replaceAll('&gt;', '>');
 
-/** Status, code and sentence. */
+/** Status, code and message. */
 const said = (answer: Answer) => [
   answer.status,
   answer.code,
@@ -34,7 +34,7 @@ const said = (answer: Answer) => [
 
 const detail = (answer: Answer, name: string) => texts(answer, name)[0];
 
-describe('requests that mean something else', () => {
+describe('requests with misplaced parameters', () => {
   const copySource = { 'x-amz-copy-source': '/words/o' };
   test.each([
     ['GET', '/words/o?uploads', {}, 400, 'InvalidRequest'],
@@ -57,20 +57,20 @@ describe('requests that mean something else', () => {
     expect((await call('GET', '/words/o')).text).toBe('abc');
   });
 
-  test('a grant to an email address, which would tell whoever asks whose it is', async () => {
+  test('a grant to an email address is rejected, since it would reveal the owner', async () => {
     const headers = { 'x-amz-grant-read': 'emailAddress=a@b.c' };
     const answer = await call('PUT', '/words/o?acl', { headers });
     expect([answer.status, answer.code]).toEqual([405, 'MethodNotAllowed']);
   });
 
-  test('a form to the root that is none', async () => {
+  test('a POST to the root path without a form is rejected', async () => {
     const answer = await call('POST', '/', { anonymous: true, headers: { 'content-length': '0' } });
     expect([answer.status, answer.code, detail(answer, 'ResourceType')]).toEqual([
       ...[405, 'MethodNotAllowed', 'SERVICE'],
     ]);
   });
 
-  test('a method that HTTP does not know, and what is no HTTP, are told so in XML', async () => {
+  test('unknown methods and malformed HTTP get XML errors', async () => {
     const brew = await exchangeRaw(world.port, ['BREW /words/o HTTP/1.1\r\nHost: x\r\n\r\n']);
     expect(brew).toMatch(/^HTTP\/1\.1 405 .*<Code>MethodNotAllowed<\/Code>/s);
     expect(brew).toMatch(/x-amz-request-id: [0-9A-F]{16}/);
@@ -143,7 +143,7 @@ describe('signatures', () => {
   });
 });
 
-test('of names that are free only those are told which the caller might list', async () => {
+test('a missing key is revealed only to callers who could list it', async () => {
   const statement = (Action: string, Resource: string, more = {}) => ({
     Effect: 'Allow',
     Principal: { AWS: 'red' },
@@ -167,7 +167,7 @@ test('of names that are free only those are told which the caller might list', a
   }
 });
 
-test('a policy may ask for tags of what is put', async () => {
+test('a policy can require tags on uploads', async () => {
   await call('PUT', '/tagged');
   const Condition = { StringEquals: { 's3:RequestObjectTag/Team': 'blue' } };
   const statement = {
@@ -186,8 +186,8 @@ test('a policy may ask for tags of what is put', async () => {
   expect(await put({})).toBe(403);
 });
 
-describe('details', () => {
-  test('of what is missing, taken, or not empty', async () => {
+describe('error details', () => {
+  test('of missing resources, taken names and buckets that are not empty', async () => {
     expect(detail(await call('GET', '/nowhere'), 'BucketName')).toBe('nowhere');
     expect(detail(await call('GET', '/words/nothing'), 'Key')).toBe('nothing');
     const upload = await call('DELETE', '/words/o?uploadId=0123456789abcdef0123456789abcdef');
@@ -221,7 +221,7 @@ describe('details', () => {
     ]);
   });
 
-  test('of bodies that are not what was said', async () => {
+  test('of bodies that do not match their headers', async () => {
     const md5 = (value: string) =>
       call('PUT', '/words/bad', { body: 'x', headers: { 'content-md5': value } });
     const invalid = await md5('abc');
@@ -232,7 +232,7 @@ describe('details', () => {
   });
 });
 
-test('an answer to somebody who still sends arrives', async () => {
+test('a client that is still sending receives the error response', async () => {
   const body = `<Delete>${' '.repeat(12_000_000)}</Delete>`;
   for (const path of ['/words?delete', '/words?policy', '/words?tagging']) {
     const method = path.endsWith('delete') ? 'POST' : 'PUT';
@@ -241,7 +241,7 @@ test('an answer to somebody who still sends arrives', async () => {
   }
 });
 
-test('listings tell which checksum there is', async () => {
+test('listings show the checksum algorithm', async () => {
   await call('PUT', '/words/summed', {
     body: 'abc',
     headers: { 'x-amz-checksum-sha1': 'qZk+NkcGgWq6PiVxeFDCbJzQ2J0=' },
@@ -250,12 +250,12 @@ test('listings tell which checksum there is', async () => {
     expect(texts(await call('GET', path), 'ChecksumAlgorithm')).toEqual(['SHA1']);
 });
 
-test('who comes while too many are served is told when to come again', async () => {
+test('a request over the concurrency limit gets Retry-After', async () => {
   const busy = await startS3World({ proxy: { requestsInFlightMax: 1 } });
   try {
     const { port } = busy;
     await send(busy, { method: 'PUT', path: '/busy' });
-    // One that is let in and does not go on: its body never comes.
+    // This request is admitted and never sends its body.
     const slow = net.connect(port, '127.0.0.1');
     const { path = '', headers } = signCall(busy, {
       method: 'PUT',

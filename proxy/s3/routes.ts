@@ -1,6 +1,6 @@
 /**
- * Every operation of the S3 API: how a request names it, and what serves it. An operation without `run` is answered
- * 501 NotImplemented. The first route that fits counts, so those with a query or header stand before those without.
+ * The route table of all S3 operations. One without `run` returns 501 NotImplemented. The first
+ * match wins, so routes with a query or header come first.
  */
 
 import { deleteDocument, getDocument, putDocument } from './config/bucket-document.ts';
@@ -93,16 +93,16 @@ export interface Route {
   readonly operation: string;
   readonly method: string;
   readonly on: Level;
-  /** Query parameters that must be there, joined by `&`; `name=value` when its value counts too. */
+  /** Required query parameters, joined by `&`; `name=value` also requires the value. */
   readonly query?: string;
-  /** A header that must be there. */
+  /** A required header. */
   readonly header?: string;
   readonly run?: Operation;
 }
 
 type Row = readonly [operation: string, query: string, run?: Operation, header?: string];
 
-/** Rows of one method on one level; an empty query is none. */
+/** The routes of one method and level. An empty query requires nothing. */
 function rows(method: string, on: Level, list: readonly Row[]): readonly Route[] {
   return list.map(([operation, query, run, header]) => ({
     operation,

@@ -1,4 +1,4 @@
-/** Server-side encryption as requests ask for it and answers show it. */
+/** The request and response headers of server-side encryption. */
 import { createHash } from 'node:crypto';
 import {
   type Container,
@@ -20,7 +20,7 @@ const sse = 'x-amz-server-side-encryption';
 const kmsKey = `${sse}-aws-kms-key-id`;
 const customer = `${sse}-customer`;
 
-/** The key that the client keeps, from its three headers; `prefix` for those of a copy's source. */
+/** Parses the three SSE-C headers. `prefix` selects those of a copy source. */
 export function customerKeyOf(head: RequestHead, prefix = 'x-amz-'): Buffer | undefined {
   const name = `${prefix}server-side-encryption-customer`;
   const algorithm = head.headers.get(`${name}-algorithm`);
@@ -58,7 +58,7 @@ export function customerKeyOf(head: RequestHead, prefix = 'x-amz-'): Buffer | un
   return raw;
 }
 
-/** What the request, or else the bucket, wants of a body that is written. */
+/** The key for a write, from the request or the bucket's default encryption. */
 export async function writeKeyOf(
   request: S3Request,
   container: Container,
@@ -119,7 +119,6 @@ export function defaultEncryptionOf(container: Container): EncryptionRequest | u
   return keyId === undefined ? { kind } : { kind, keyName: keyId };
 }
 
-/** The headers that tell how an object is encrypted. */
 export function encryptionHeaders(system: Fields): Record<string, string> {
   const kind = system[encryptionField];
   if (kind === undefined) return {};

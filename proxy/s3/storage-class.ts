@@ -1,4 +1,4 @@
-/** Storage classes: names for storage policies, as the settings map them. Everything is in the container's policy where `proxy.classPolicies` says nothing. */
+/** Storage classes. `proxy.classPolicies` maps them to policies; the default is the container's. */
 
 import type { Fields } from '#objects';
 import { storageClassField } from '#objects';
@@ -7,7 +7,6 @@ import type { S3Settings } from './settings.ts';
 
 export const standardClass = 'STANDARD';
 
-/** The classes that may be asked for. */
 export function knownClasses(settings: Pick<S3Settings, 'storageClasses'>): readonly string[] {
   return settings.storageClasses.split(',').map((word) => word.trim());
 }
@@ -20,7 +19,7 @@ export function checkStorageClass(
     throw new S3Failure('InvalidStorageClass', { details: { StorageClassRequested: name } });
 }
 
-/** The field that is kept; nothing for the standard class. */
+/** The standard class is not stored. */
 export function storageClassFields(
   name: string | undefined,
   settings: Pick<S3Settings, 'storageClasses'>,

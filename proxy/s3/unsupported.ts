@@ -1,4 +1,4 @@
-/** Headers and parameters that change what a write means and that are not served, or make no sense: refused, never ignored. */
+/** Rejects unsupported headers and parameters that would change the meaning of a write. */
 
 import { invalidArgument, S3Failure } from './reply/s3-failure.ts';
 import type { S3Request } from './request/request.ts';
@@ -6,7 +6,7 @@ import type { S3Request } from './request/request.ts';
 interface Unserved {
   /** A whole name, or with `*` at its end a prefix. */
   readonly header: string;
-  /** Values that mean what happens anyway. */
+  /** Accepted values, which match the default behavior. */
   readonly fine?: readonly string[];
 }
 
@@ -23,7 +23,7 @@ function names(entry: Unserved, header: string): boolean {
 }
 
 export function refuseUnsupported({ head, query }: S3Request): void {
-  // Somebody's part, sent without its upload, would replace the object.
+  // A part without an upload ID would replace the object.
   if (query.has('partNumber'))
     throw invalidArgument(
       'partNumber',

@@ -53,8 +53,8 @@ async function uploadAll(place: Place): Promise<string> {
   return listed(etags);
 }
 
-describe('an upload', () => {
-  test('becomes the object of its parts, with what was told at its start', async () => {
+describe('a multipart upload', () => {
+  test('completes to an object with its parts and initial metadata', async () => {
     const headers = { 'content-type': 'text/big', 'x-amz-meta-k': 'v' };
     const place = { key: 'whole', uploadId: await begin('whole', headers) };
     const inner = await uploadAll(place);
@@ -93,7 +93,7 @@ describe('an upload', () => {
     expect(texts(rest, 'PartNumber')).toEqual(['21']);
   });
 
-  test('is listed until it ends', async () => {
+  test('is listed until it is completed or aborted', async () => {
     const place = { key: 'dir/listed', uploadId: await begin('dir/listed') };
     await begin('dir/other');
     const list = (query: string) => call('GET', `/ups?uploads&${query}`);
@@ -116,7 +116,7 @@ describe('an upload', () => {
     expect((await complete(place, listed([[1, 'x']]))).code).toBe('NoSuchUpload');
   });
 
-  test('refuses lists that are not right', async () => {
+  test('rejects invalid part lists', async () => {
     const place = { key: 'wrong', uploadId: await begin('wrong') };
     await uploadAll(place);
     const [a, b] = [etagOf(bodies[0] ?? whole), etagOf(bodies[1] ?? whole)];
@@ -174,7 +174,7 @@ describe('an upload', () => {
     );
   });
 
-  test('completes on a condition', async () => {
+  test('can be completed conditionally', async () => {
     await call('PUT', '/ups/there', { body: 'x' });
     const place = { key: 'there', uploadId: await begin('there') };
     const inner = await uploadAll(place);
@@ -218,7 +218,7 @@ describe('parts copied', () => {
   });
 });
 
-test("every part of an upload under a client's key comes with that key", async () => {
+test('every part of an SSE-C upload requires the key', async () => {
   const key = Buffer.alloc(32, 7);
   const customer = 'x-amz-server-side-encryption-customer';
   const headers = {
@@ -273,7 +273,7 @@ describe('checksums of uploads', () => {
     expect(got.headers['x-amz-checksum-crc32']).toBe(expected);
   });
 
-  test('parts that are copied get theirs', async () => {
+  test('copied parts get a checksum', async () => {
     await call('PUT', '/ups/to-copy', { body: whole });
     const headers = { 'x-amz-checksum-algorithm': 'CRC32', 'x-amz-checksum-type': 'FULL_OBJECT' };
     const place = { key: 'sum-copied', uploadId: await begin('sum-copied', headers) };

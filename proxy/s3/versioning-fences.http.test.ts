@@ -1,4 +1,4 @@
-/** A request that sets versioning fences other API nodes, also when it changes nothing: it may repeat one whose answer was lost. */
+/** Setting versioning fences other API nodes even without a change, since it may be a retry. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';

@@ -1,4 +1,4 @@
-/** One line per request: faults of ours (5xx) and slow ones at info, all others at debug. */
+/** Logs one line per request: 5xx and slow requests at info, all others at debug. */
 import { isFailure, messageOf } from '#common';
 import type { Exchange, Stage } from '../exchange.ts';
 import type { PipelineOptions } from '../pipeline.ts';

@@ -1,4 +1,4 @@
-/** Refuses requests with more header lines than anybody needs; their size is bounded by the HTTP parser. */
+/** Limits the number of header lines. The HTTP parser limits their size. */
 import type { Stage } from '../exchange.ts';
 import type { PipelineOptions } from '../pipeline.ts';
 

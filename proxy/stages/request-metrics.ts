@@ -1,4 +1,4 @@
-/** Counts requests by dialect, method and status class, and how long they took to be answered. */
+/** Counts and times requests by dialect, method and status class. */
 import { type Count, Counts, Durations, durationBuckets, type Metrics, type Times } from '#common';
 import type { Stage } from '../exchange.ts';
 import type { PipelineOptions } from '../pipeline.ts';
@@ -41,7 +41,7 @@ function instrumentsOn(registry: Metrics): Instruments {
   return instruments;
 }
 
-/** The lines of one method, by status. */
+/** The time series of one method, by status. */
 interface Lines {
   readonly counts: Map<number, Count>;
   readonly times: Times;

@@ -1,4 +1,4 @@
-/** What hostile, broken and slow clients get, and that nothing half-written becomes visible. */
+/** Malformed, malicious and slow requests get the right error, and store nothing partial. */
 
 import * as net from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -79,12 +79,12 @@ test('metadata of an object comes back byte by byte, UTF-8 or not', async () => 
   expect(statusOf(await send(head('DELETE', path)))).toBe(204);
 });
 
-test('a transfer coding that is not served is 501, whatever the body looks like in it', async () => {
+test('an unsupported transfer coding is 501, whatever the body contains', async () => {
   const coded = head('PUT', object, 'Transfer-Encoding: gzip,chunked\r\n');
   expect(statusOf(await send(`${coded}no chunk at all`))).toBe(501);
 });
 
-test('of the connection only those are told who speak of it, and everybody how long it may idle', async () => {
+test('Connection is returned only if the request had it, and the keep-alive timeout always', async () => {
   // The next request on each connection ends it.
   const last = head('GET', '/info');
   const first = async (request: string) => (await send(request + last)).split(/(?=HTTP\/1\.1 )/)[0];
@@ -96,7 +96,7 @@ test('of the connection only those are told who speak of it, and everybody how l
   expect(await send(last)).toMatch(/\r\nConnection: close\r\n/i);
 });
 
-test('a body that ends early leaves nothing, small or large', async () => {
+test('a truncated body stores nothing, whether small or large', async () => {
   for (const sent of [10, 5_000_000]) {
     const answer = await exchangeRaw(
       door.port,
@@ -108,7 +108,7 @@ test('a body that ends early leaves nothing, small or large', async () => {
   }
 });
 
-test('a chunked body that breaks its framing leaves nothing', async () => {
+test('a chunked body with invalid framing stores nothing', async () => {
   const chunked = head('PUT', object, 'Transfer-Encoding: chunked\r\n');
   const answer = await send(chunked, '5\r\nhello\r\nzz\r\n');
   expect([0, 400, 499]).toContain(statusOf(answer));
@@ -118,7 +118,7 @@ test('a chunked body that breaks its framing leaves nothing', async () => {
   await expectNothing();
 });
 
-test('a client that pauses for too long is told so, and leaves nothing', async () => {
+test('a client that stalls gets 408, and nothing is stored', async () => {
   const strict = await startSwiftServer({ bodyIdleMs: 100, blobDeleteDelayMs: 0 });
   await exchangeRaw(strict.port, [head('PUT', '/v1/AUTH_id-demo/c')]);
   const slow = head('PUT', object, 'Content-Length: 1000000\r\n');
@@ -154,7 +154,7 @@ test('a body that is too large is refused before it is sent', async () => {
   expect(statusOf(await send(head('PUT', object, '')))).toBe(411);
 });
 
-test('an expected 100 Continue comes when the body is wanted', async () => {
+test('100 Continue is sent when the body is about to be read', async () => {
   const expecting = head('PUT', object, 'Content-Length: 5\r\nExpect: 100-continue\r\n');
   const answer = await exchangeRaw(door.port, [expecting, responses(1), 'hello']);
   expect(answer).toMatch(/^HTTP\/1\.1 100 Continue\r\n\r\nHTTP\/1\.1 201 Created/);
@@ -170,7 +170,7 @@ test('a chunked body may not grow past the largest object', async () => {
   await expectNothing();
 });
 
-test('a project beyond its share is told to come back, and another is served', async () => {
+test('a project over its share of requests gets 503, while another is served', async () => {
   const busy = await startSwiftServer({ requestsInFlightMax: 8 });
   const holders = Array.from({ length: 8 }, () => net.connect(busy.port, '127.0.0.1'));
   const status = async () => statusOf(await exchangeRaw(busy.port, [head('GET', object)]));

@@ -1,4 +1,4 @@
-/** Archives that are put as their files; lists of names to delete; manifests that take long. */
+/** Archive extraction, bulk deletion, and long operations on static large objects. */
 import { gzipSync } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -64,7 +64,7 @@ describe('archives', () => {
     expect((await client.ask('GET', '/made/x')).text).toBe('1');
   });
 
-  test('with bzip2, as the program makes it', async () => {
+  test('compressed by the bzip2 program', async () => {
     const path = await client.container();
     // `bzip2 -c` of an archive with the file `big`, which holds 100,000 times `z`.
     const body = Buffer.from(
@@ -88,7 +88,7 @@ describe('archives', () => {
     expect(Buffer.from(headers.get('x-object-meta-colour') ?? '', 'latin1').toString()).toBe('röt');
   });
 
-  test('what is no archive, or ends early, is told', async () => {
+  test('an invalid or truncated archive is reported', async () => {
     const path = await client.container();
     const whole = gzipSync(await tar({ f: 'x'.repeat(50_000) }));
     for (const [kind, body] of [
@@ -104,7 +104,7 @@ describe('archives', () => {
     expect(await client.status('PUT', `${path}?extract-archive=zip`, { body: '' })).toBe(400);
   });
 
-  test('who may not write gets nothing in, and too many failures end it', async () => {
+  test('an unauthorized caller stores nothing, and too many failures stop the extraction', async () => {
     const path = await client.container();
     const many = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`f${n}`, 'x']));
     const refused = await extract(path, 'tar', await tar(many), 'bob');
@@ -114,8 +114,8 @@ describe('archives', () => {
   });
 });
 
-describe('lists of names', () => {
-  test('are deleted, objects before containers, and told one by one', async () => {
+describe('bulk delete lists', () => {
+  test('delete objects before containers, and report each result', async () => {
     const path = await client.container();
     await client.put(`${path}/ä b`, 'x');
     const body = [path, `${path}/%C3%A4%20b`, `${path}/none`, '%FF'].join('\n');
@@ -148,7 +148,7 @@ describe('lists of names', () => {
     });
   });
 
-  test('names may come as they are, whatever their last byte looks like', async () => {
+  test('may have unencoded names whose last byte looks like whitespace', async () => {
     const path = await client.container();
     await client.put(`${path}/voil%C3%A0`, 'x');
     const headers = { ...json, 'Content-Type': 'text/plain' };
@@ -173,7 +173,7 @@ describe('static large objects', () => {
     return path;
   }
 
-  test('a heartbeat keeps the client waiting, and the end says what came of it', async () => {
+  test('a heartbeat keeps the connection alive, and the body ends with the result', async () => {
     const path = await large();
     const put = (segment: string) =>
       client.ask('PUT', `${path}/beat?multipart-manifest=put&heartbeat=on`, {
@@ -189,7 +189,7 @@ describe('static large objects', () => {
     });
   });
 
-  test('a copy begins its answer at once, too', async () => {
+  test('a copy also starts its response immediately', async () => {
     const path = await large();
     const copy = async (target: string) => {
       const headers = { ...json, Destination: `${target}/copy` };
@@ -213,7 +213,7 @@ describe('static large objects', () => {
     });
   });
 
-  test('what is wrong with a manifest is told as Swift tells it', async () => {
+  test("manifest errors are reported in Swift's format", async () => {
     const path = await large();
     const put = async (body: string) => {
       const answer = await client.ask('PUT', `${path}/m?multipart-manifest=put`, { body });
@@ -232,13 +232,13 @@ describe('static large objects', () => {
     expect((await say({ ...short, size_bytes: -1 }, short))[2]).toBe(
       'Index 0: too small; each segment must be at least 1 byte.\n',
     );
-    // Segments go by the name that the client gave them.
+    // Errors name a segment as the client wrote it.
     const bare = path.slice(1);
     const missing = await say({ path: `${bare}/none` }, { path: `/${bare}/none` });
     expect(missing[2]).toBe(`Errors:\n${bare}/none, 404 Not Found\n/${bare}/none, 404 Not Found\n`);
   });
 
-  test('a part by its number', async () => {
+  test('a part can be read by its number', async () => {
     const path = await large();
     const second = await client.ask('GET', `${path}/big?part-number=2`);
     expect([second.status, second.text, second.headers.get('x-parts-count')]).toEqual([
@@ -250,7 +250,7 @@ describe('static large objects', () => {
     expect(await client.status('GET', `${path}/big?part-number=0`)).toBe(400);
   });
 
-  test('deleted later: gone at once, its segments too', async () => {
+  test('an asynchronous delete hides the manifest and its segments immediately', async () => {
     const path = await large();
     const all = `${path}/big?multipart-manifest=delete&async=yes`;
     expect(await client.status('DELETE', all)).toBe(204);
@@ -267,7 +267,7 @@ describe('static large objects', () => {
     expect((await client.ask('GET', `${path}/s2`)).text).toBe('another upload');
   });
 
-  test('nor is it rolled back where a versions container keeps the old one', async () => {
+  test('a replaced segment is not rolled back from its versions container', async () => {
     const path = await large();
     const headers = { 'X-Versions-Location': (await client.container()).slice(1) };
     await client.ask('POST', path, { headers });
@@ -277,7 +277,7 @@ describe('static large objects', () => {
     expect((await client.ask('GET', `${path}/s2`)).text).toBe('another upload');
   });
 
-  test('a nested manifest that was replaced keeps its segments; a symlink goes without its target', async () => {
+  test('a replaced nested manifest keeps its segments, and a deleted symlink keeps its target', async () => {
     const path = await large();
     const manifestOf = (...names: string[]) =>
       JSON.stringify(names.map((name) => ({ path: `${path}/${name}` })));
@@ -288,7 +288,7 @@ describe('static large objects', () => {
     expect(await client.names(path)).toEqual(['big', 's1', 's2']);
   });
 
-  test("deleting an older version later leaves the current one's segments", async () => {
+  test("an asynchronous delete of an older version keeps the current version's segments", async () => {
     const segments = await large();
     const path = await client.container({ 'X-Versions-Enabled': 'true' });
     const put = (name: string) =>
@@ -322,7 +322,7 @@ describe('static large objects', () => {
     expect([twice.status, twice.text]).toEqual([400, expect.stringContaining('"path" twice')]);
   });
 
-  test('a copied manifest needs the right to its segments', async () => {
+  test('copying a manifest requires read access to its segments', async () => {
     const path = await large();
     const raw = { 'X-Copy-From': `${path}/big` };
     await client.put(`${path}/copy?multipart-manifest=get`, '', raw);

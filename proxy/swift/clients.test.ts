@@ -1,4 +1,4 @@
-/** The clients people have: python-swiftclient, rclone and curl, against a listening server. */
+/** python-swiftclient, rclone and curl against a test server. */
 // @needs curl python3-swiftclient rclone
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -46,7 +46,7 @@ async function swift(...args: string[]): Promise<string> {
   return stdout;
 }
 
-test('swift: a tree goes up and comes down the same', async () => {
+test('swift: a directory tree round-trips', async () => {
   await swift('upload', 'tree', 'up');
   const listed = (await swift('list', 'tree')).trimEnd().split('\n');
   expect(listed).toHaveLength(names.length + 2);

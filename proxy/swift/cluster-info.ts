@@ -1,4 +1,4 @@
-/** What `/info` says: the limits, and of each stage in the pipeline what clients may want to know of it. */
+/** The `/info` document: the cluster's limits, and the capabilities of each stage. */
 import { createHmac } from 'node:crypto';
 import { listingMax } from './containers/listing.ts';
 import { isSameText } from './containers/sync-realms.ts';
@@ -142,7 +142,7 @@ export function describeCluster(services: SwiftServices, admin: boolean): unknow
   };
 }
 
-/** Whether the query is signed with the administrators' key, for this method and not yet over. */
+/** Whether the query has an unexpired signature by the admin key for this method. */
 export function isForAdmins(
   method: string,
   query: Query,
@@ -151,7 +151,7 @@ export function isForAdmins(
   if (swift.infoAdminKey === '') return false;
   const expires = query.get('swiftinfo_expires') ?? '';
   if (!/^\d{1,12}$/.test(expires) || Number(expires) * 1_000_000 < clock.nowUs()) return false;
-  // Who may get it may also ask for its state.
+  // A signature for GET also allows HEAD.
   const methods = method === 'HEAD' ? ['HEAD', 'GET'] : [method];
   return methods.some((each) => {
     const text = `${each}\n${expires}\n/info`;

@@ -1,4 +1,4 @@
-/** The Swift dialect: what is addressed and the method lead to an operation; its failures become Swift's answers. */
+/** The Swift request handler: routes by path and method, and renders failures. */
 import type { Logger, Random } from '#common';
 import { accessRules, type Caller, isOwner } from '../access/caller.ts';
 import type { Exchange, Handler, Reply } from '../exchange.ts';
@@ -58,7 +58,7 @@ const objectRoutes: Routes<ObjectRequest> = {
   DELETE: deleteObject,
 };
 
-/** What there is, for who looks at all of it. */
+/** The methods by resource type, for checking API coverage. */
 export const swiftOperations: Readonly<Record<string, readonly string[]>> = {
   account: Object.keys(accountRoutes),
   container: Object.keys(containerRoutes),
@@ -84,7 +84,7 @@ function servicesOf(options: SwiftHandlerOptions): SwiftServices {
   };
 }
 
-/** What goes on beside requests; nothing, unless settings ask for it. */
+/** Starts the background work that the settings enable. */
 export function startSwiftWorkers(
   options: SwiftHandlerOptions,
   random: Random,
@@ -155,7 +155,7 @@ function createServe(services: SwiftServices): Handler {
   return byHostName === undefined ? serve : (exchange) => byHostName(exchange, serve);
 }
 
-/** Identifies the caller. An invalid token counts as anonymous, so public containers stay readable. */
+/** An invalid token counts as anonymous, so that public containers stay readable. */
 async function identify(
   exchange: Exchange,
   query: Query,

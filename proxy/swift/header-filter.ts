@@ -1,6 +1,6 @@
-/** Lists of header names as settings have them: `x-timestamp x-object-meta-*`. Pure. */
+/** Header lists in settings, such as `x-timestamp x-object-meta-*`. */
 
-/** Says of a lower-case name whether `removed` names it and `kept` does not. */
+/** Matches the lowercase names that are in `removed` but not in `kept`. */
 export function headerFilter(removed: string, kept: string): (name: string) => boolean {
   const [drops, keeps] = [matcher(removed), matcher(kept)];
   return (name) => drops(name) && !keeps(name);

@@ -13,7 +13,7 @@ async function textOf({ body }: Reply): Promise<string> {
   return text;
 }
 
-test('what is done soon is answered as it is', async () => {
+test('fast work gets its normal response', async () => {
   expect(
     await replyOrBlanks(servicesOn(new VirtualClock()), 'text/plain', Promise.resolve(done)),
   ).toBe(done);
@@ -23,7 +23,7 @@ test('what is done soon is answered as it is', async () => {
   );
 });
 
-test('what takes long is answered with blanks, then as it is', async () => {
+test('slow work gets whitespace heartbeats, then its body', async () => {
   const clock = new VirtualClock();
   const work = clock.sleep(heartbeatSeconds * 3500).then(() => done);
   const waiting = replyOrBlanks(servicesOn(clock), 'application/json', work);
@@ -35,7 +35,7 @@ test('what takes long is answered with blanks, then as it is', async () => {
   expect(await text).toMatch(/^ {2,4}\r\n\r\nreport$/);
 });
 
-test('what fails late cuts its answer short', async () => {
+test('a late failure aborts the response', async () => {
   const clock = new VirtualClock();
   const work = clock.sleep(heartbeatSeconds * 1500).then(() => Promise.reject(new Error('gone')));
   const waiting = replyOrBlanks(servicesOn(clock), 'text/plain', work);

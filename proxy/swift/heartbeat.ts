@@ -1,4 +1,4 @@
-/** Answers to long work: the status at once, a blank now and then so that nobody hangs up, and what came of it at the end. */
+/** Heartbeats for long requests: the status first, then periodic whitespace, then the result. */
 import { Buffer } from 'node:buffer';
 import type { Clock, Logger } from '#common';
 import type { Reply } from '../exchange.ts';
@@ -22,14 +22,14 @@ export async function* withHeartbeat(
   yield Buffer.from(`\r\n\r\n${await outcome}`);
 }
 
-/** The reply to work as it is, when it is done before the first blank would be due; later, its body behind blanks. */
+/** Returns the normal response if the work ends before the first heartbeat is due. */
 export async function replyOrBlanks(
   { clock, log }: HeartbeatServices,
   type: string,
   work: Promise<Reply>,
 ): Promise<Reply> {
   if (await isOver(clock, work)) return await work;
-  // Its client may have left by then, and nobody else would hear of it.
+  // Logged, because the client may have disconnected by then.
   work.catch((err) =>
     log.warn({ err }, 'a Swift request failed after its heartbeat response had started'),
   );
@@ -40,7 +40,7 @@ export async function replyOrBlanks(
   return { status: 200, headers: { 'Content-Type': type }, body: withHeartbeat(clock, text) };
 }
 
-/** Whether the work ends before the next blank is due; fails as the work does. */
+/** Whether the work ends before the next heartbeat. Its failure propagates. */
 function isOver(clock: Clock, work: Promise<unknown>): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const timer = clock.after(heartbeatSeconds * 1000, () => resolve(false));

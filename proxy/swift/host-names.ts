@@ -1,7 +1,4 @@
-/**
- * Host names that stand for accounts and containers (domain remap), and host names elsewhere that are aliases of such
- * (CNAME look-up). What they stand for goes in front of the path before anything else looks at it.
- */
+/** Swift's domain_remap and cname_lookup: turns a host name into an account and container path. */
 
 import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -15,7 +12,7 @@ const plain = { 'Content-Type': 'text/plain' };
 const resolveCname = (name: string): Promise<string[]> =>
   new Resolver({ timeout: 2_000, tries: 2 }).resolveCname(name);
 
-/** Undefined when neither is offered, or no storage domain is set. */
+/** Undefined if neither is enabled, or no storage domain is set. */
 export function createHostNames(
   services: SwiftServices,
   resolve: (name: string) => Promise<readonly string[]> = resolveCname,
@@ -32,7 +29,7 @@ export function createHostNames(
       : undefined;
   const remaps = offers.has('domain-remap');
   return async (exchange, next) => {
-    // Load balancers ask by whatever name they know.
+    // Load balancers may probe under any host name.
     if (/^\/healthcheck(?:\?|$)/.test(exchange.url)) return await next(exchange);
     const host = headerOf(exchange, 'host');
     if (host === undefined) return await next(exchange);
@@ -51,7 +48,7 @@ export function createHostNames(
   };
 }
 
-/** Where an answer leads on, it leads to the name that was asked for. */
+/** Redirects must use the path that the client requested. */
 function withClientPath(reply: Reply, path: string): Reply {
   const { Location: location } = reply.headers;
   if (typeof location !== 'string' || !location.includes(path)) return reply;
@@ -62,7 +59,7 @@ function isBelow(name: string, domains: readonly string[]): boolean {
   return domains.some((domain) => `.${name}`.endsWith(domain));
 }
 
-/** `/v1/account[/container]`; undefined for a name that stands for nothing. */
+/** `/v1/account[/container]`; undefined for an invalid host name. */
 function remap(
   name: string,
   domains: readonly string[],
@@ -77,7 +74,7 @@ function remap(
   if (parts.length > 2) return 'bad';
   const container = parts.length === 2 ? parts[0] : undefined;
   let account = parts.at(-1) ?? '';
-  // Host names know neither `_` nor capitals.
+  // Host names have no underscores or capitals.
   if (!account.includes('_')) account = account.replace('-', '_');
   const prefix = rules.prefixes.find((each) =>
     account.toLowerCase().startsWith(each.toLowerCase()),
@@ -109,7 +106,7 @@ class Aliases {
     this.resolve = resolve;
   }
 
-  /** The name below a storage domain that `name` is an alias of, or what to answer when it is of none. */
+  /** Resolves `name` to a name in a storage domain, or returns the error response. */
   async find(name: string): Promise<string | Reply> {
     const { cnameDepthMax } = this.services.swift;
     let at = name;
@@ -131,7 +128,7 @@ class Aliases {
     try {
       [alias] = await this.resolve(name);
     } catch (error) {
-      // A resolver failure says nothing about the name: keep its last known alias, and cache no absence.
+      // On a resolver failure, keep the last known alias and cache no negative result.
       if (!['ENOTFOUND', 'ENODATA', 'EBADNAME'].includes(systemCodeOf(error) ?? '')) {
         if (held?.name === undefined) return undefined;
         alias = held.name;

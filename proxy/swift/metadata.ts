@@ -1,4 +1,4 @@
-/** User metadata in headers: read within Swift's bounds, written back under title-case names. */
+/** User metadata headers: parsed within Swift's limits, and returned in title case. */
 
 import type { Fields } from '#objects';
 import type { Exchange } from '../exchange.ts';
@@ -16,7 +16,7 @@ export const metadataMax = {
 
 export type MetadataOwner = 'account' | 'container' | 'object';
 
-/** What a request says about metadata: names to set, and (empty values, `X-Remove-…`) names to take away. */
+/** Metadata to set, and to remove by an empty value or `X-Remove-…`. */
 export interface MetadataChange {
   readonly set: ReadonlyMap<string, string>;
   readonly removed: ReadonlySet<string>;
@@ -51,7 +51,7 @@ export function readMetadataFrom(lines: readonly string[], owner: MetadataOwner)
     } else if (name.startsWith(prefix)) {
       set ??= new Map();
       removed ??= new Set();
-      // As WSGI servers have it: there a header's name knows no underscore.
+      // As in WSGI servers, an underscore in a header name equals a hyphen.
       const key = name.slice(prefix.length).replaceAll('_', '-');
       const text = checkItem(prefix, key, value);
       if (text === '' && owner !== 'object') removed.add(key);
@@ -73,7 +73,7 @@ function checkItem(prefix: string, key: string, value: string): string {
       'bad-request',
       `Metadata value longer than ${metadataMax.valueLength}: ${prefix}${key}`,
     );
-  // Of objects Swift keeps whatever bytes there are.
+  // Swift stores object metadata as arbitrary bytes.
   const text = prefix === 'x-object-meta-' ? textOfHeader(value) : fromHeader(value);
   if (text === undefined) throw refusal('bad-request', 'Metadata must be valid UTF-8');
   return text;
@@ -88,7 +88,7 @@ function checkTotals(items: ReadonlyMap<string, string>): void {
     throw refusal('bad-request', `Total metadata too large; max ${metadataMax.overallSize}`);
 }
 
-/** What is there with the change made, within the bounds for all of it. */
+/** Applies the change, and checks the limits on the total. */
 export function applyChange(present: Fields, change: MetadataChange): Fields {
   if (change.set.size === 0 && change.removed.size === 0) return present;
   const next = new Map(Object.entries(present));

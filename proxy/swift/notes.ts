@@ -1,6 +1,6 @@
 /**
- * Durable notes for work beside requests, in sets: which containers are synced, what was deleted in them and is to be told elsewhere,
- * which accounts are to be emptied. Kept as records of the object service.
+ * Durable work queues, stored as records of the object service. Their entries (notes) name synced
+ * containers, deletions to sync, and accounts to reap.
  */
 import type { ObjectService, Page } from '#objects';
 
@@ -35,14 +35,14 @@ export async function removeNote({ records }: Records, set: string, key: string)
   await records.update({ kind, owner: set, name: key }, () => undefined);
 }
 
-/** Removes a note that has been worked off, unless it was written again with another value since. */
+/** Removes a finished note, unless it has been rewritten with another value. */
 export async function finishNote({ records }: Records, set: string, note: Note): Promise<void> {
   await records.update({ kind, owner: set, name: note.key }, (present) =>
     present === note.value ? undefined : present,
   );
 }
 
-/** The same, but gives it another value. */
+/** Like `finishNote`, but replaces the value. */
 export async function replaceNote(
   { records }: Records,
   set: string,

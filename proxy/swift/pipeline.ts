@@ -1,4 +1,4 @@
-/** Swift's middlewares: which there are, and those that the settings name, one behind the other. */
+/** Composes Swift's middleware in the configured order. */
 import { Failure } from '#common';
 import type { SwiftSettings } from './settings.ts';
 import { createAccountQuotas } from './stages/account-quotas.ts';
@@ -39,7 +39,7 @@ const stages: Readonly<Record<string, CreateStage>> = {
   expirer: createExpirer,
 };
 
-/** Stages that see a request before it is known what it addresses, and pages of their own (`host-names.ts`, `service-endpoints.ts`). */
+/** Handled before the path is parsed, in `host-names.ts` and `service-endpoints.ts`. */
 const earlyStages: ReadonlySet<string> = new Set([
   'cname-lookup',
   'domain-remap',
@@ -47,7 +47,7 @@ const earlyStages: ReadonlySet<string> = new Set([
   'recon',
 ]);
 
-/** The names of a pipeline; fails on one that there is no stage for. */
+/** Fails on an unknown stage name. */
 export function stageNames({ pipeline }: Pick<SwiftSettings, 'pipeline'>): readonly string[] {
   const names = pipeline.split(/\s+/).filter((name) => name !== '');
   const unknown = names.filter((name) => !Object.hasOwn(stages, name) && !earlyStages.has(name));
@@ -60,7 +60,6 @@ export function stageNames({ pipeline }: Pick<SwiftSettings, 'pipeline'>): reado
   );
 }
 
-/** The stages in front of `last`, in the order of the settings. */
 export function composeStages(services: SwiftServices, last: SwiftHandler): SwiftHandler {
   const names = stageNames(services.swift);
   return names.reduceRight<SwiftHandler>((next, name) => {

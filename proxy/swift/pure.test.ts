@@ -17,7 +17,7 @@ import {
 } from './text.ts';
 
 describe('text', () => {
-  test('percent-encoding goes there and back', () => {
+  test('percent-encoding round-trips', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (text) => {
         const clean = text.toWellFormed().replaceAll('\0', '');
@@ -28,7 +28,7 @@ describe('text', () => {
     );
   });
 
-  test('what is no escape stays; what is no UTF-8 is refused', () => {
+  test('invalid escapes are literal, and invalid UTF-8 is rejected', () => {
     expect(decodePercent('100%')).toBe('100%');
     expect(decodePercent('%zz%4')).toBe('%zz%4');
     expect(decodePercent('%25%34')).toBe('%4');
@@ -56,7 +56,7 @@ describe('text', () => {
 });
 
 describe('addresses', () => {
-  test('paths part into account, container and object, and nothing is tidied', () => {
+  test('paths split into account, container and object without normalization', () => {
     const path = (url: string) => {
       const parsed = parsePath(url);
       return parsed.is === 'path' ? parsed.path : parsed.is;
@@ -84,7 +84,7 @@ describe('addresses', () => {
 });
 
 describe('ranges', () => {
-  test('are cut to what is there', () => {
+  test("are clamped to the object's size", () => {
     expect(parseRange('bytes=0-4', 10)).toEqual([{ first: 0, last: 4 }]);
     expect(parseRange('bytes=5-', 10)).toEqual([{ first: 5, last: 9 }]);
     expect(parseRange('bytes=-3', 10)).toEqual([{ first: 7, last: 9 }]);
@@ -96,7 +96,7 @@ describe('ranges', () => {
       expect(parseRange(ignored, 10)).toBeUndefined();
   });
 
-  test('may have blanks, and numbers up to the largest that clients know', () => {
+  test('may contain whitespace and very large numbers', () => {
     expect(parseRange('BYTES = 0 - 4, 6 -', 10)).toEqual([
       { first: 0, last: 4 },
       { first: 6, last: 9 },
@@ -108,7 +108,7 @@ describe('ranges', () => {
     }
   });
 
-  test('that ask for the same over and over are refused', () => {
+  test('are rejected if too many overlap', () => {
     expect(parseRange('bytes=0-9,0-9,0-9,0-9', 10)).toEqual([]);
     expect(parseRange('bytes=0-1,4-5', 10)).toHaveLength(2);
   });
@@ -124,8 +124,8 @@ describe('ranges', () => {
   });
 });
 
-describe('choices', () => {
-  test('Accept picks the best that is offered', () => {
+describe('content negotiation and ACLs', () => {
+  test('Accept selects the best offered type', () => {
     const offers = ['text/plain', 'application/json', 'text/xml'] as const;
     expect(bestOf('*/*', offers)).toBe('text/plain');
     expect(bestOf('application/json', offers)).toBe('application/json');
@@ -134,7 +134,7 @@ describe('choices', () => {
     expect(bestOf('application/json;q=0', offers)).toBeUndefined();
   });
 
-  test('ACLs are kept in one form', () => {
+  test('ACLs are normalized', () => {
     expect(cleanAcl('x-container-read', ' .referrer : * , a:b ,, .rlistings')).toBe(
       '.r:*,a:b,.rlistings',
     );

@@ -1,4 +1,4 @@
-/** `/recon/…`: facts for operators in the form that `swift-recon` reads from each server. */
+/** `/recon/…`: server statistics in the format that `swift-recon` reads. */
 import { freemem, loadavg, totalmem, uptime } from 'node:os';
 import type { Reply } from '../exchange.ts';
 import { page } from './refusal.ts';

@@ -1,9 +1,9 @@
-/** How failures look in the Swift dialect: one table over every code, and bodies as Swift words them. */
+/** Maps every failure code to Swift's status and error body. */
 import { Failure, isFailure } from '#common';
 import type { ClusterFailureCode, ObjectFailureCode } from '#objects';
 import type { Reply, ReplyHeaders } from '../exchange.ts';
 
-/** Refusals that the dialect itself decides on. */
+/** The errors that the Swift API itself raises. */
 export type SwiftCode =
   | 'bad-request'
   | 'unauthorized'
@@ -122,17 +122,17 @@ const reasons: Readonly<Record<number, readonly [string, string]>> = {
   ],
 };
 
-/** The usual words for a status: its name, and a sentence. */
+/** The reason phrase of a status. */
 export function reasonOf(status: number): string {
   return (reasons[status] ?? [statusLine(status)]).join('\n');
 }
 
-/** A refusal with a text of its own, or (empty) the usual page for its status. */
+/** An empty `text` selects the default page of the status. */
 export function refusal(code: SwiftCode, text = '', headers: ReplyHeaders = {}): SwiftRefusal {
   return new SwiftRefusal(code, text, headers);
 }
 
-/** A Failure that carries what its answer needs beyond the code. */
+/** A failure with the body and headers of its response. */
 export class SwiftRefusal extends Failure {
   readonly text: string;
   readonly headers: ReplyHeaders;
@@ -144,7 +144,7 @@ export class SwiftRefusal extends Failure {
   }
 }
 
-/** A failure whose answer is already made. */
+/** A failure with a rendered response. */
 export class RenderedFailure extends Failure {
   readonly reply: Reply;
 
@@ -181,7 +181,7 @@ export function statusLine(status: number): string {
   return `${status} ${reasons[status]?.[0] ?? known[status] ?? 'Error'}`;
 }
 
-/** What a handler answers, its failures included; those that are nobody's fault but ours go on. */
+/** Turns a handler's failures into responses. Internal errors are rethrown. */
 export async function settled(answer: () => Promise<Reply>): Promise<Reply> {
   try {
     return await answer();

@@ -1,7 +1,4 @@
-/**
- * What was reported against Swift itself (its 2.38 release) and must not be so here: copies by signed URLs, bodies that keep a server
- * in a loop, headers of its own that clients send along, expressions that backtrack, copies by headers of control.
- */
+/** Regression tests for the vulnerabilities reported in Swift's 2.38 release. */
 import { createHmac } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { exchangeRaw } from '../testing/raw-http.ts';
@@ -26,8 +23,8 @@ test('a signed PUT copies nothing', async () => {
   expect(await client.status('HEAD', '/open/x')).toBe(404);
 });
 
-describe('bodies in chunks', () => {
-  test('that are none end the request', async () => {
+describe('chunked bodies', () => {
+  test('end the request if they are malformed', async () => {
     for (const chunk of [
       'zz\r\nabc\r\n',
       '-1\r\n',
@@ -45,7 +42,7 @@ describe('bodies in chunks', () => {
   });
 });
 
-test('headers of the inside do nothing, and are never answered', async () => {
+test('internal headers are ignored in requests, and absent from responses', async () => {
   const inside = {
     'X-Container-Host': '127.0.0.1:1',
     'X-Container-Partition': '1',
@@ -69,12 +66,12 @@ test('headers of the inside do nothing, and are never answered', async () => {
   const box = await client.ask('HEAD', '/open');
   for (const name of [...got.headers.keys(), ...box.headers.keys()])
     expect(name).not.toMatch(/sysmeta|x-backend|-host$|-partition$|-device$/);
-  // Nobody but a reseller sets what the account keeps inside.
+  // Only a reseller admin can set an account's system metadata.
   await client.ask('POST', '', { headers: { 'X-Account-Sysmeta-Read-Only': 'true' } });
   expect(await client.status('PUT', '/open/still', { body: '' })).toBe(201);
 });
 
-test('headers that would make a pattern backtrack without end are answered', async () => {
+test('headers that would cause catastrophic backtracking are answered', async () => {
   const long = [
     { Accept: `${'text/*;q=0.1,'.repeat(2_000)}x` },
     { Accept: `a${';'.repeat(7_000)}` },
@@ -91,7 +88,7 @@ test('headers that would make a pattern backtrack without end are answered', asy
   }
 });
 
-test('control characters in names make no second header, and no other object', async () => {
+test('control characters in names inject no header, and address no other object', async () => {
   const injected = 'open/a%0d%0aX-Injected: 1';
   await client.put('/open/a', 'a');
   const forms: Record<string, string>[] = [

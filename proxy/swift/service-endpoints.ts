@@ -1,4 +1,4 @@
-/** What is no account: `/info`, `/healthcheck`, `/recon/…`, `/crossdomain.xml`, and TempAuth's `/auth/v1.0`. */
+/** `/info`, `/healthcheck`, `/recon/…`, `/crossdomain.xml` and TempAuth's `/auth/v1.0`. */
 import type { Exchange, Reply } from '../exchange.ts';
 import { describeCluster, isForAdmins } from './cluster-info.ts';
 import { createRecon } from './recon.ts';
@@ -39,7 +39,7 @@ export function createServiceEndpoints(services: SwiftServices): Endpoint {
   };
 }
 
-/** What a machine has is told to itself, and to administrators of the cloud. */
+/** Only local clients and reseller admins may read a machine's statistics. */
 async function isOperator(exchange: Exchange, { authenticator }: SwiftServices): Promise<boolean> {
   if (/^(::ffff:)?127\.|^::1$/.test(exchange.peer?.remoteAddress ?? '')) return true;
   const token = headerOf(exchange, 'x-auth-token');
@@ -55,7 +55,7 @@ async function info({ exchange, query }: EndpointRequest, services: SwiftService
   const origin = headerOf(exchange, 'origin');
   const headers = {
     'Content-Type': 'application/json; charset=UTF-8',
-    // Everybody may read this page, so the pages of every origin may.
+    // The document is public, so CORS allows every origin.
     ...(origin === undefined
       ? {}
       : {
@@ -113,7 +113,7 @@ async function issueToken(exchange: Exchange, services: SwiftServices): Promise<
 
 const hostForm = /^[A-Za-z0-9.[\]:_-]{1,255}$/;
 
-/** Where the client reached us, so that it comes back the same way. */
+/** The address that the client used, for the URLs in the response. */
 function originOf(exchange: Exchange): string {
   const { host } = exchange.headers;
   if (host === undefined || !hostForm.test(host)) throw refusal('bad-request');

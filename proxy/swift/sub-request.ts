@@ -1,4 +1,4 @@
-/** Requests that a stage makes of its own on behalf of the one it was given; they go through the stages behind it. */
+/** Subrequests: internal requests that a stage sends through the later stages. */
 import { Buffer } from 'node:buffer';
 import { objectFailure } from '#objects';
 import type { Caller, Grant } from '../access/caller.ts';
@@ -11,10 +11,10 @@ export interface SubRequest {
   readonly method: string;
   readonly path: SwiftPath;
   readonly query?: Query;
-  /** Lower-case names; all that the request has. */
+  /** Lowercase names. No header is inherited. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Buffer | AsyncIterable<Buffer>;
-  /** Of a streamed body, when it is known. */
+  /** The length of a streamed body, if known. */
   readonly length?: number;
   readonly caller?: Caller;
   readonly internal?: InternalRights;
@@ -61,7 +61,7 @@ export function headersOf({ headers }: Exchange): Record<string, string> {
   return own;
 }
 
-/** The caller with every right to the account (or one container of it), and none beyond. */
+/** Gives the caller full access to one account or container, and no other. */
 export function granted(caller: Caller, grant: Grant): Caller {
   return { ...caller, grant };
 }

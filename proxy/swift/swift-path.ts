@@ -1,4 +1,4 @@
-/** What a request addresses. Pure. */
+/** Parses the path and query of a Swift request. */
 import { decodePercent } from './text.ts';
 
 export interface SwiftPath {
@@ -42,7 +42,7 @@ export type Query = ReadonlyMap<string, string>;
 
 const noQuery: Query = new Map();
 
-/** Places between names: `name` and a NUL is the first behind that name. */
+/** Markers may contain NUL: `name` plus NUL is the position right after `name`. */
 const markers = new Set(['marker', 'end_marker']);
 
 /** The query's parameters, the first of each name; undefined when one is not UTF-8 or has a NUL. */

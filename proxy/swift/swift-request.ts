@@ -1,4 +1,4 @@
-/** What the operations of the dialect are given. */
+/** The request type and dependencies of Swift operations. */
 import type { Clock, Logger, ThreadCalls } from '#common';
 import type { Container, ObjectService } from '#objects';
 import type { AccessRules, Caller } from '../access/caller.ts';
@@ -10,7 +10,7 @@ import type { SwiftSettings } from './settings.ts';
 import type { Query, SwiftPath } from './swift-path.ts';
 
 export interface SwiftServices {
-  /** Where the process has several workers. */
+  /** Set if the process has several workers. */
   readonly threads?: ThreadCalls | undefined;
   /** While true, another API node deletes expired objects and deleted accounts. */
   readonly isPaused?: (() => boolean) | undefined;
@@ -31,18 +31,18 @@ export interface SwiftRequest {
   readonly path: SwiftPath;
   readonly query: Query;
   readonly caller: Caller;
-  /** An object's container, once one of the stages has looked it up: the others and the operation go by the same. */
+  /** Caches the object's container, so that all stages and the operation see the same one. */
   readonly found: { container?: Container };
-  /** Made by one of our own stages on behalf of a request; what such requests may do beyond others. */
+  /** Set for subrequests: their additional rights. */
   readonly internal?: InternalRights;
 }
 
 export interface InternalRights {
-  /** Moves a version about: that makes no version again. */
+  /** The request moves a version, and must not archive another. */
   readonly restoring?: boolean;
-  /** Comes from another cluster's container sync, as it was there. */
+  /** The request comes from another cluster's container sync. */
   readonly synced?: boolean;
-  /** Of a DELETE: the ETags that the object may have. With another one the answer is 412. */
+  /** The ETags that a DELETE expects. Any other gives 412. */
   readonly ifMatch?: readonly string[];
 }
 
@@ -59,10 +59,10 @@ export type Operation<R extends SwiftRequest> = (
   services: SwiftServices,
 ) => Promise<Reply>;
 
-/** What comes behind a stage. */
+/** The rest of the pipeline after a stage. */
 export type SwiftHandler = (request: SwiftRequest) => Promise<Reply>;
 
-/** One of Swift's middlewares: does its part, or hands the request on. */
+/** A Swift middleware, which responds or calls `next`. */
 export type SwiftStage = (request: SwiftRequest, next: SwiftHandler) => Promise<Reply>;
 
 export function isObjectRequest(request: SwiftRequest): request is ObjectRequest {

@@ -67,7 +67,7 @@ describe('service endpoints', () => {
     expect((await ask('GET', url, {})).status).toBe(401);
   });
 
-  test('info, health, and nothing else', async () => {
+  test('/info and /healthcheck are served, and unknown paths are not', async () => {
     const info = JSON.parse((await ask('GET', `${door.origin}/info`, {})).text);
     expect(info.swift.max_object_name_length).toBe(1024);
     expect(info.slo.max_manifest_segments).toBe(1000);
@@ -146,7 +146,7 @@ describe('containers', () => {
     expect((await ask('DELETE', path)).status).toBe(404);
   });
 
-  test('what is not offered is refused', async () => {
+  test('headers of disabled features are rejected', async () => {
     expect((await ask('PUT', '/v', own({ 'X-Container-Sync-To': 'x' }))).status).toBe(400);
     expect((await ask('PUT', '/v', own({ 'X-Storage-Policy': 'gold' }))).status).toBe(400);
     expect((await ask('PUT', `/${'x'.repeat(257)}`)).status).toBe(400);
@@ -163,7 +163,7 @@ describe('containers', () => {
     expect(await list('delimiter=/')).toBe('a\nd/\ne "q" é\nz\n');
     expect(await list('delimiter=/&marker=d/')).toBe('e "q" é\nz\n');
     expect(await list('prefix=d/&delimiter=/')).toBe('d/1\nd/2/\n');
-    // A folder is in a folder only as an object of its own, and never in itself.
+    // A subfolder is listed only through its marker object, and a folder never lists itself.
     expect(await list('path=d')).toBe('d/1\n');
     for (const folder of ['d%2F', 'd%2F2%2F']) await ask('PUT', `${path}/${folder}`, alice, '');
     for (const same of ['path=d', 'path=d/']) expect(await list(same)).toBe('d/1\nd/2/\n');
@@ -219,7 +219,7 @@ describe('objects', () => {
     expect((await ask('POST', path)).status).toBe(404);
   });
 
-  test('names that a router would tidy keep their form', async () => {
+  test('names are not normalized', async () => {
     const container = await freshContainer();
     const names = ['a//b', '../x', './y', 'a%2Fb', 'q%3Fz', '%E2%82%AC', '%25', 'a+b', ';x=1', 'é'];
     for (const name of names) {
@@ -253,7 +253,7 @@ describe('objects', () => {
     expect((await ask('PUT', '/no-such/o', alice, 'x')).status).toBe(404);
   });
 
-  test('an object with X-Delete-After tells when it goes', async () => {
+  test('X-Delete-After is returned as X-Delete-At', async () => {
     const path = `${await freshContainer()}/o`;
     await ask('PUT', path, own({ 'X-Delete-After': '1000' }), 'x');
     const at = Number((await ask('HEAD', path)).headers.get('x-delete-at'));
@@ -303,7 +303,7 @@ describe('objects', () => {
     expect((await get(`bytes=${many}`)).status).toBe(416);
   });
 
-  test('copies, both ways of asking', async () => {
+  test('copies by COPY and by X-Copy-From', async () => {
     const container = await freshContainer();
     const target = await freshContainer();
     await ask(
@@ -355,7 +355,7 @@ describe('large objects', () => {
   const putSlo = (path: string, manifest: unknown, more: Record<string, string> = {}) =>
     ask('PUT', `${path}?multipart-manifest=put`, own(more), JSON.stringify(manifest));
 
-  test('a static one is put, read in ranges, shown, copied and deleted with its segments', async () => {
+  test('a static large object is put, read in ranges, shown, copied and deleted with its segments', async () => {
     const container = await segments();
     const manifest = [
       { path: `${container}/s/1`, etag: md5(first), size_bytes: 1000 },
@@ -400,7 +400,7 @@ describe('large objects', () => {
     expect((await ask('GET', container)).status).toBe(204);
   });
 
-  test('a manifest that fits nothing is refused with what is wrong', async () => {
+  test('a manifest that does not match its segments is rejected with the causes', async () => {
     const container = await segments();
     const put = (manifest: unknown) => putSlo(`${container}/big`, manifest);
     expect((await put('x')).text).toBe('Manifest must be a list.\n');
@@ -434,7 +434,7 @@ describe('large objects', () => {
     expect((await ask('GET', `${container}/big`)).status).toBe(409);
   });
 
-  test('a manifest that ends up within itself ends', async () => {
+  test('a manifest that refers to itself does not loop', async () => {
     const container = await segments();
     await putSlo(`${container}/x`, [{ path: `${container}/s/1` }]);
     for (let depth = 0; depth < 11; depth++) {
@@ -445,7 +445,7 @@ describe('large objects', () => {
     expect((await ask('GET', `${container}/n10`)).status).toBe(409);
   });
 
-  test('a dynamic one is whatever lies under its prefix', async () => {
+  test('a dynamic large object concatenates the objects under its prefix', async () => {
     const container = await segments();
     const manifest = { 'X-Object-Manifest': `${container.slice(1)}/s/` };
     expect((await ask('PUT', `${container}/dyn`, own(manifest), '')).status).toBe(201);
@@ -483,7 +483,7 @@ describe('bulk delete', () => {
 });
 
 describe('access', () => {
-  test('without a right there is 401 or 403, whether or not it exists', async () => {
+  test('an unauthorized request gets 401 or 403, whether or not the resource exists', async () => {
     const path = await freshContainer();
     await ask('PUT', `${path}/o`, alice, 'x');
     for (const target of [path, `${path}/o`, '/none', '/none/o', '']) {
@@ -501,7 +501,7 @@ describe('access', () => {
     expect((await ask('PUT', `${path}/o`, as('root'), 'x')).status).toBe(201);
   });
 
-  test('ACLs let others in, and no further', async () => {
+  test('ACLs grant exactly the listed access', async () => {
     const path = await freshContainer({ 'X-Container-Read': '.r:*' });
     await ask('PUT', `${path}/o`, alice, 'x');
     expect((await ask('GET', `${path}/o`, {})).status).toBe(200);
@@ -547,7 +547,7 @@ describe('access', () => {
   });
 });
 
-/** fetch tidies paths, so odd ones go over http directly. */
+/** fetch normalizes paths, so unusual ones are sent directly. */
 async function rawPut(path: string): Promise<number> {
   const { request } = await import('node:http');
   return await new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-/** Between HTTP's bytes (one character each) and text: percent-encoding, UTF-8, header names, times. */
+/** Swift's text formats: percent-encoding, UTF-8, header names and times. */
 import { Buffer, isUtf8 } from 'node:buffer';
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: this is what plain means here.
@@ -6,7 +6,7 @@ const plainPath = /^[\x01-\x24\x26-\x7f]*$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: bytes beyond ASCII and the rest.
 const ascii = /^[\x00-\x7f]*$/;
 
-/** Percent-decodes as Python's `unquote` does (what is no escape stays); undefined when it is no UTF-8, or has a NUL where none may be. */
+/** Like Python's `unquote`. Undefined for invalid UTF-8 or a forbidden NUL. */
 export function decodePercent(encoded: string, mayHaveNul = false): string | undefined {
   if (plainPath.test(encoded)) return encoded;
   const bytes = Buffer.allocUnsafe(encoded.length);
@@ -91,7 +91,7 @@ const twoDigits = Array.from({ length: 100 }, (_, n) => String(n).padStart(2, '0
 let lastDay = -1;
 let lastDayText = '';
 
-/** `2023-11-14T22:13:20.123450`, as in listings: only the day needs a calendar, and a page has few of them. */
+/** `2023-11-14T22:13:20.123450`, as in listings. The day is cached, since entries share it. */
 export function isoTime(timeUs: number): string {
   const second = Math.floor(timeUs / 1_000_000);
   const day = Math.floor(second / 86_400);

@@ -1,4 +1,4 @@
-/** Versions, both kinds; symlinks; copies. */
+/** Object versioning, legacy versioning, symlinks and copies. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SwiftClient } from '../testing/swift-client.ts';
 
@@ -19,7 +19,7 @@ describe('versions', () => {
     return JSON.parse((await client.ask('GET', `${path}?versions${query}`)).text);
   }
 
-  test('each write is one, and old ones can be read, restored and deleted', async () => {
+  test('each write creates a version, and old ones can be read, restored and deleted', async () => {
     const path = await versioned();
     const first = idOf(await client.put(`${path}/o`, 'one', html));
     const second = idOf(await client.put(`${path}/o`, 'two'));
@@ -41,7 +41,7 @@ describe('versions', () => {
     expect(await client.status('GET', `${path}/o?version-id=${second}`)).toBe(404);
   });
 
-  test('a deletion is a marker, which can be taken away', async () => {
+  test('a deletion adds a delete marker, which can be removed', async () => {
     const path = await versioned();
     const kept = idOf(await client.put(`${path}/o`, 'kept'));
     const marker = idOf(await client.ask('DELETE', `${path}/o`));
@@ -55,7 +55,7 @@ describe('versions', () => {
       'Delete all versions before deleting container.',
     );
     await client.ask('DELETE', `${path}/o?version-id=${marker}`);
-    // What is under it does not come back by itself, and does when asked for.
+    // The older version becomes current only when it is restored explicitly.
     expect((await client.ask('GET', `${path}/o`)).status).toBe(404);
     await client.ask('PUT', `${path}/o?version-id=${kept}`);
     expect((await client.ask('GET', `${path}/o`)).text).toBe('kept');
@@ -64,7 +64,7 @@ describe('versions', () => {
   test.each([
     ['small', 10],
     ['large', 100_000],
-  ])('what was there before (%s) is deleted by its name', async (_size, bytes) => {
+  ])('an object that predates versioning (%s) is deleted by its version ID', async (_size, bytes) => {
     const path = await client.container();
     await client.put(`${path}/o`, 'x'.repeat(bytes));
     await client.put(`${path}/alone`, 'x'.repeat(bytes));
@@ -92,7 +92,7 @@ describe('versions', () => {
     expect(await client.status('GET', `${path}?versions&format=xml`)).toBe(406);
   });
 
-  test('belong to the account: a container’s readers see the present only', async () => {
+  test('need account access: container readers see only current objects', async () => {
     const path = await versioned();
     await client.ask('POST', path, { headers: { 'X-Container-Read': 'other:bob' } });
     const id = idOf(await client.put(`${path}/o`, 'x'));
@@ -105,7 +105,7 @@ describe('versions', () => {
     expect(await list(plain)).toMatchObject([{ name: 'o', version_id: 'null', is_latest: true }]);
   });
 
-  test('and the legacy kinds do not go together', async () => {
+  test('cannot be combined with legacy versioning', async () => {
     const path = await versioned();
     for (const header of ['X-Versions-Location', 'X-History-Location'])
       expect(await client.status('POST', path, { headers: { [header]: 'x' } })).toBe(400);
@@ -115,7 +115,7 @@ describe('versions', () => {
 });
 
 describe('legacy versions', () => {
-  test('as a stack: a delete brings the last one back', async () => {
+  test('in stack mode, a delete restores the previous version', async () => {
     const store = await client.container();
     const path = await client.container({ 'X-Versions-Location': store.slice(1) });
     expect((await client.ask('HEAD', path)).headers.get('x-versions-location')).toBe(
@@ -133,7 +133,7 @@ describe('legacy versions', () => {
     expect(await client.names(store)).toEqual([]);
   });
 
-  test('keeps each of many that follow at once', async () => {
+  test('rapid overwrites each keep their own version', async () => {
     const store = await client.container();
     const path = await client.container({ 'X-History-Location': store.slice(1) });
     for (let n = 0; n < 25; n++) {
@@ -144,7 +144,7 @@ describe('legacy versions', () => {
     expect(await client.names(store)).toHaveLength(2 * 25 + 24);
   });
 
-  test('as a history: a delete leaves its mark', async () => {
+  test('in history mode, a delete adds a marker', async () => {
     const store = await client.container();
     const path = await client.container({ 'X-History-Location': store.slice(1) });
     await client.put(`${path}/o`, 'one', html);
@@ -155,7 +155,7 @@ describe('legacy versions', () => {
     ).toEqual(['text/html', 'application/x-deleted;swift_versions_deleted=1']);
   });
 
-  test('nothing is lost when the other container is not there', async () => {
+  test('nothing is lost if the archive container is missing', async () => {
     const path = await client.container({ 'X-Versions-Location': 'nowhere' });
     await client.put(`${path}/o`, 'one');
     expect(await client.status('PUT', `${path}/o`, { body: 'two' })).toBe(412);
@@ -164,7 +164,7 @@ describe('legacy versions', () => {
 });
 
 describe('symlinks', () => {
-  test('stand for another object, and are told from it', async () => {
+  test('resolve to their target, and can be read themselves', async () => {
     const path = await client.container();
     await client.put(`${path}/target`, 'hello', html);
     const link = { 'X-Symlink-Target': `${path.slice(1)}/target`, 'X-Object-Meta-Own': 'yes' };
@@ -198,7 +198,7 @@ describe('symlinks', () => {
     ]);
   });
 
-  test('fixed ones break when their target changes', async () => {
+  test('static links break when their target changes', async () => {
     const path = await client.container();
     const { headers } = await client.put(`${path}/target`, 'hello');
     const target = { 'X-Symlink-Target': `${path.slice(1)}/target` };
@@ -213,7 +213,7 @@ describe('symlinks', () => {
     expect(await client.status('PUT', `${path}/again`, { headers: none, body: '' })).toBe(409);
   });
 
-  test('loops, bodies and targets that are none are refused', async () => {
+  test('loops, bodies and invalid targets are rejected', async () => {
     const path = await client.container();
     const to = (name: string) => ({ 'X-Symlink-Target': `${path.slice(1)}/${name}` });
     for (const [name, target] of ['ab', 'bc', 'ca'].map((pair) => [...pair]))
@@ -230,7 +230,7 @@ describe('symlinks', () => {
       ).toBe(412);
   });
 
-  test('give no right to what they lead to', async () => {
+  test('grant no access to their target', async () => {
     const path = await client.container({ 'X-Container-Read': 'other:bob' });
     const secret = await client.container();
     await client.put(`${secret}/o`, 'secret');
@@ -248,7 +248,7 @@ describe('symlinks', () => {
 });
 
 describe('copies', () => {
-  test('take a range, fresh metadata, another account', async () => {
+  test('support a range, fresh metadata and another account', async () => {
     const path = await client.container();
     await client.put(`${path}/o`, 'abcdef', { 'X-Object-Meta-A': 'a', ...html });
     const from = { 'X-Copy-From': `${path}/o` };

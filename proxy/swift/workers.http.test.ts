@@ -1,4 +1,4 @@
-/** What goes on beside requests: container sync between two clusters, accounts that are emptied; and encryption. */
+/** Container sync between two clusters, the expirer, the account reaper, and encryption. */
 
 import * as http from 'node:http';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -11,7 +11,7 @@ import { noteExpiry } from './objects/expirer.ts';
 
 const account = 'AUTH_id-demo';
 
-/** Lets something happen between a request's look at an object and its write. */
+/** Runs `meanwhile` between a request's HEAD of an object and its write. */
 function afterHead({ door }: SwiftClient, name: string, meanwhile: () => Promise<unknown>): void {
   const { objects } = door.objects;
   const head = objects.head.bind(objects);
@@ -44,7 +44,7 @@ describe('container sync', () => {
     await there.close();
   });
 
-  test('carries objects with all that belongs to them, then their deletion', async () => {
+  test('syncs objects with their metadata, then their deletion', async () => {
     const sent = { 'X-Object-Meta-Colour': 'red', 'Content-Type': 'text/css' };
     await here.put('/original/a b/ö', 'hello', sent);
     await until(async () => (await there.status('HEAD', '/copy/a b/ö')) === 200);
@@ -59,7 +59,7 @@ describe('container sync', () => {
     await until(async () => (await there.status('HEAD', '/copy/a b/ö')) === 404);
   });
 
-  test("carries a deletion by S3's object service", async () => {
+  test("syncs a deletion made through S3's object service", async () => {
     await here.put('/original/by-s3', 'x');
     await until(async () => (await there.status('HEAD', '/copy/by-s3')) === 200);
     const { containers, objects } = withDeletionNotes({
@@ -70,7 +70,7 @@ describe('container sync', () => {
     await until(async () => (await there.status('HEAD', '/copy/by-s3')) === 404);
   });
 
-  test('carries more deletions than a page of notes holds', async () => {
+  test('syncs more than one page of deletions', async () => {
     const names = Array.from({ length: 1_010 }, (_, n) => `many-${String(n).padStart(4, '0')}`);
     const each = async (run: (name: string) => Promise<unknown>) => {
       for (let at = 0; at < names.length; at += 20)
@@ -89,7 +89,7 @@ describe('container sync', () => {
     await until(async () => (await there.status('HEAD', `/copy/${names.at(-1)}`)) === 404);
   });
 
-  test('leaves what is newer over there alone', async () => {
+  test('keeps a newer object at the target', async () => {
     await here.put('/original/o', 'older');
     await until(async () => (await there.status('HEAD', '/copy/o')) === 200);
     await there.put('/copy/o', 'newer');
@@ -100,7 +100,7 @@ describe('container sync', () => {
   });
 
   test.each(['PUT', 'DELETE'])(
-    'a %s leaves what is written over there meanwhile',
+    'a %s keeps an object that is written at the target meanwhile',
     async (method) => {
       const name = `raced-${method}`;
       await here.put(`/original/${name}`, 'first');
@@ -119,7 +119,7 @@ describe('container sync', () => {
     },
   );
 
-  test('waits as long as Retry-After says, and one refused object holds up no other', async () => {
+  test('honors Retry-After, and one rejected object blocks no other', async () => {
     const clock = new VirtualClock();
     const heard: { name: string; atMs: number }[] = [];
     const target = http.createServer((request, response) => {
@@ -152,7 +152,7 @@ describe('container sync', () => {
     target.close();
   });
 
-  test('notes no deletion for a refused request, and carries a bulk deletion', async () => {
+  test('records no deletion for a rejected request, and syncs a bulk delete', async () => {
     await here.put('/original/kept', 'x');
     await until(async () => (await there.status('HEAD', '/copy/kept')) === 200);
     expect(await here.status('DELETE', '/original/kept', { as: null })).toBe(401);
@@ -166,7 +166,7 @@ describe('container sync', () => {
     await until(async () => (await there.status('HEAD', '/copy/kept')) === 404);
   });
 
-  test('lets nobody in without both keys', async () => {
+  test('requires both the realm key and the container key', async () => {
     for (const auth of ['', 'realm', 'realm nonce 00', 'other nonce 00', 'realm nonce 00 more']) {
       const headers = { 'X-Container-Sync-Auth': auth, 'X-Timestamp': '1' };
       expect(await there.status('PUT', '/copy/x', { as: null, headers, body: 'x' })).toBe(401);
@@ -183,8 +183,8 @@ describe('container sync', () => {
   });
 });
 
-describe('objects with a time to go', () => {
-  test('go, with their bytes; those that were written again stay', async () => {
+describe('expiring objects', () => {
+  test('are deleted with their data, unless they were overwritten', async () => {
     let skippedUs = 0;
     const clock = { ...systemClock, nowUs: () => systemClock.nowUs() + skippedUs };
     const client = await SwiftClient.open({ expireIntervalMs: 20 }, {}, clock);
@@ -205,7 +205,7 @@ describe('objects with a time to go', () => {
     await client.close();
   });
 
-  test('go although an earlier hour has one that cannot be deleted', async () => {
+  test('are deleted even if an earlier one cannot be', async () => {
     const client = await SwiftClient.open({ expireIntervalMs: 20 });
     const { objects, cluster } = client.door;
     const path = await client.container();
@@ -230,7 +230,7 @@ describe('objects with a time to go', () => {
     await client.close();
   });
 
-  test('X-If-Delete-At holds when the object is deleted, not only when it is looked at', async () => {
+  test('X-If-Delete-At is checked atomically with the deletion', async () => {
     const client = await SwiftClient.open();
     const path = await client.container();
     await client.put(`${path}/o`, 'old', { 'X-Delete-At': '4000000000' });
@@ -247,7 +247,7 @@ describe('deleted accounts', () => {
   const isReaped = ({ door }: SwiftClient) =>
     until(async () => (await readNote(door.objects, 'deleted-account', account)) === undefined);
 
-  test('a note that outlived the deletion does not empty the account that took its place', async () => {
+  test('a stale queue entry does not empty a recreated account', async () => {
     const client = await SwiftClient.open(managed);
     const path = await client.container();
     await client.put(`${path}/o`, 'kept');
@@ -258,7 +258,7 @@ describe('deleted accounts', () => {
   });
 
   test.each([{}, { 'X-Versions-Enabled': 'true' }])(
-    'what was written after the deletion stays (%j)',
+    'objects written after the deletion are kept (%j)',
     async (headers) => {
       const client = await SwiftClient.open(managed);
       const { objects } = client.door;
@@ -269,7 +269,7 @@ describe('deleted accounts', () => {
       await client.put(`${path}/replaced`, 'after');
       const later = await client.container();
       await objects.accounts.update(account, () => ({ system }));
-      // The first request ended before it wrote the note; its repetition starts the reaper.
+      // The first request failed before queuing the account, so the retry must queue it.
       expect(await client.status('DELETE', '', { as: 'root' })).toBe(404);
       await isReaped(client);
       expect(await client.names('')).toEqual([path.slice(1), later.slice(1)]);
@@ -280,7 +280,7 @@ describe('deleted accounts', () => {
     },
   );
 
-  test('are gone at once, emptied soon, and can be made again', async () => {
+  test('are hidden immediately, reaped later, and can be recreated', async () => {
     const client = await SwiftClient.open({ accountManagement: true, reapIntervalMs: 20 });
     const path = await client.container({ 'X-Versions-Enabled': 'true' });
     await client.put(`${path}/o`, 'one');
@@ -302,7 +302,7 @@ describe('deleted accounts', () => {
 });
 
 describe('encryption', () => {
-  test('keeps what is read as it was written, and what is stored unreadable', async () => {
+  test('is transparent to reads, and stores no plaintext', async () => {
     const client = await SwiftClient.open({ encryption: true });
     const path = await client.container();
     for (const [name, body] of [

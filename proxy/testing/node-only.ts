@@ -1,2 +1,2 @@
-/** With `PILEUS_TEST_NODE_HTTP=1` all requests of these tests are read by Node's parser, ordinary ones too. */
+/** `PILEUS_TEST_NODE_HTTP=1` disables the HTTP fast path in these tests. */
 export const isNodeOnly = process.env.PILEUS_TEST_NODE_HTTP === '1';

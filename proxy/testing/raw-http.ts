@@ -1,11 +1,11 @@
-/** Requests byte by byte, for what no HTTP client would send. */
+/** Sends raw bytes, for requests that no HTTP client would produce. */
 import * as net from 'node:net';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 
 /** Bytes to send, or a condition on all that was received, to wait for. */
 export type Step = string | Buffer | ((received: string) => boolean);
 
-/** Waits for so many response heads. */
+/** Waits for this many response heads. */
 export const responses =
   (count: number): Step =>
   (received) =>

@@ -1,4 +1,4 @@
-/** Requests to a Swift server in tests, as users of `swift-server.ts`. */
+/** A test client for the server and users of `swift-server.ts`. */
 
 import { createHash } from 'node:crypto';
 import type { Clock } from '#common';
@@ -13,7 +13,7 @@ export interface Answer {
 }
 
 export interface AskOptions {
-  /** A user's name; null for nobody. */
+  /** A user name; null for an anonymous request. */
   readonly as?: string | null;
   readonly headers?: Record<string, string>;
   readonly body?: string | Buffer;

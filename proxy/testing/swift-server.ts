@@ -1,4 +1,4 @@
-/** A Swift server over a cluster in memory, with two projects: for tests of the dialect over real HTTP. */
+/** A Swift test server over an in-memory cluster, with two projects. */
 import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { createObjectService, type ObjectService } from '#objects';
 import { createMemoryCluster, type MemoryCluster } from '../../objects/testing/memory-cluster.ts';
@@ -14,7 +14,7 @@ export interface TestUser {
   readonly key: string;
   readonly roles: readonly string[];
   readonly reseller?: boolean;
-  /** Of project and user; the default one when it is absent. */
+  /** The domain of the project and user; the default domain if absent. */
   readonly domain?: string;
 }
 

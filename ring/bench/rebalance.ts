@@ -1,6 +1,6 @@
 /**
- * The CPU time of building a large ring, here and by the real swift-ring-builder, in interleaved runs:
- * `node ring/bench/rebalance.ts [PART_POWER] [RUNS]`. Needs Debian's package `swift`.
+ * Compares the CPU time of building a large ring with that of swift-ring-builder.
+ * Needs Debian's `swift` package: `node ring/bench/rebalance.ts [PART_POWER] [RUNS]`.
  */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +9,7 @@ import { buildRing, encodeRingFile, measureRing, parseRingSpec, type Ring } from
 const partPower = Number(process.argv[2] ?? 18);
 const runs = Number(process.argv[3] ?? 3);
 
-/** 128 devices on 16 nodes in 4 zones; then one more node, one device less, and another weight. */
+/** 128 devices on 16 nodes in 4 zones; then add a node, remove a device, change a weight. */
 function steps(): object[] {
   const devices = Array.from({ length: 136 }, (_, id) => ({
     id,

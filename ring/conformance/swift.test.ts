@@ -1,4 +1,4 @@
-/** Against the real Swift: it reads our rings, we read its rings, and ours are as good for as few moves. */
+/** Compares with Swift itself: file compatibility, balance, dispersion and number of moves. */
 // @needs python3-swift
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ import {
 import { type Step, type SwiftFigures, swiftBuild, swiftRead } from './swift.ts';
 import { topologies } from './topologies.ts';
 
-/** Swift decides by chance, so single figures scatter by a partition or two of the 512. */
+/** Swift's builder is randomized, so its figures vary by one or two of the 512 partitions. */
 const scatterParts = 2;
 
 interface Compared {
@@ -69,26 +69,26 @@ describe.each(Object.entries(topologies))('%s', (name, steps) => {
   const slots = 2 ** at(steps, 0).part_power * 3;
   const each = (): Compared[] => compared.get(name) ?? [];
 
-  test('every step is as balanced', () => {
+  test("every step is as balanced as Swift's", () => {
     expect(each()).toHaveLength(steps.length);
     for (const { ours, theirs } of each()) {
       expect(ours.balance).toBeLessThanOrEqual(theirs.balance + 1e-6);
     }
   });
 
-  test('every step is spread as widely', () => {
+  test("every step is as dispersed as Swift's", () => {
     for (const [index, { ours, theirs }] of each().entries()) {
-      // Swift's own figure leaves out the partitions that have the fraction of a replica.
+      // Swift's dispersion ignores the fractional replica.
       if (at(steps, index).replicas % 1 !== 0) continue;
       expect(ours.dispersion).toBeLessThanOrEqual(theirs.dispersion + (100 * scatterParts) / slots);
     }
   });
 
-  test('the changes move no more', () => {
+  test("the changes move no more replicas than Swift's", () => {
     let ours = 0;
     let theirs = 0;
     for (const step of each().slice(1)) {
-      // Where Swift leaves the ring further out of balance it has moves still to make: no comparison.
+      // Swift has moves left to make if its balance is worse, so the counts are not comparable.
       if (step.theirs.balance > step.ours.balance + 10) continue;
       ours += step.ours.moved;
       theirs += step.theirs.moved;
@@ -96,7 +96,7 @@ describe.each(Object.entries(topologies))('%s', (name, steps) => {
     expect(ours).toBeLessThanOrEqual(theirs + scatterParts);
   });
 
-  test('measures of its rings agree with its own', () => {
+  test("our measurements of Swift's rings match its own", () => {
     for (const [index, { theirs }] of each().entries()) {
       if (at(steps, index).replicas % 1 !== 0) continue;
       const ring = decodeRingFile(readFileSync(join(folder, `${index}-${fileName(name)}.ring.gz`)));
@@ -106,7 +106,7 @@ describe.each(Object.entries(topologies))('%s', (name, steps) => {
     }
   });
 
-  test('its ring files read and write to the same bytes', () => {
+  test("Swift's ring files round-trip byte for byte", () => {
     for (const index of steps.keys()) {
       const file = readFileSync(join(folder, `${index}-${fileName(name)}.ring.gz`));
       const again = gunzipSync(encodeRingFile(decodeRingFile(file)));
@@ -115,7 +115,7 @@ describe.each(Object.entries(topologies))('%s', (name, steps) => {
   });
 });
 
-test('all topologies together: fewer moves, and no less spread', () => {
+test("over all topologies, moves are fewer and dispersion is no worse than Swift's", () => {
   const all = [...compared.values()].flatMap((list) => list.slice(1));
   const sum = (of: (one: Compared) => number): number => all.reduce((n, one) => n + of(one), 0);
   expect(sum((one) => one.ours.moved)).toBeLessThanOrEqual(sum((one) => one.theirs.moved));
@@ -124,9 +124,9 @@ test('all topologies together: fewer moves, and no less spread', () => {
   );
 });
 
-describe.each<ByteOrder>(['little', 'big'])('a %s-endian file of ours', (byteOrder) => {
+describe.each<ByteOrder>(['little', 'big'])('a %s-endian ring file', (byteOrder) => {
   test.each(['two regions', 'fractional replicas', 'nodes across zones', 'five devices'])(
-    'is read by the real Ring, with the same primaries and handoffs: %s',
+    'is read by Swift with the same primaries and handoffs: %s',
     (name) => {
       const ring = at(rings.get(name), 1);
       const file = join(folder, `ours-${byteOrder}-${fileName(name)}.ring.gz`);

@@ -1,8 +1,8 @@
-/** The real Swift as a peer: runs the two scripts beside this file with the system's Python. */
+/** Runs Swift's builder and ring reader through the Python scripts in this folder. */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-/** A step as both builders read it. */
+/** The input of one build, for both builders. */
 export interface Step {
   readonly part_power: number;
   readonly replicas: number;
@@ -45,7 +45,7 @@ export interface SwiftView {
   }[];
 }
 
-/** Applies the steps to one builder; with `ring`, each step's file is written as `<number>-<name>`. */
+/** Applies the steps to one builder. With `ring`, writes each result to `<number>-<name>`. */
 export function swiftBuild(steps: readonly Step[], ring?: string): SwiftFigures[] {
   return run('swift-build.py', { steps, seed: 1, ring: ring ?? null });
 }

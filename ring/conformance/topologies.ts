@@ -1,4 +1,4 @@
-/** Uneven clusters and what happens to them: each is a first ring and the changes that follow. */
+/** Uneven topologies, each as a first ring and a series of changes. */
 import type { Step, StepDevice } from './swift.ts';
 
 const partPower = 9;

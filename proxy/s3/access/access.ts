@@ -1,9 +1,10 @@
 /**
- * Who may do what with a bucket and what is in it:
+ * Authorization for buckets and objects:
  *
- * 1. a denial in the bucket's policy, or in the caller's own, ends it;
- * 2. a caller of the bucket's project may what its role allows, or, with policies of its own, what those or the bucket's allow;
- * 3. anybody else needs the bucket's policy, the container's Swift lists, or an access control list.
+ * 1. A Deny in the bucket policy or the caller's policies wins.
+ * 2. In the bucket's project, the caller's role decides. An IAM identity needs an Allow in its own
+ *    policies or the bucket policy.
+ * 3. Any other caller needs an Allow in the bucket policy, a Swift ACL or an S3 ACL.
  */
 
 import { isFailure } from '#common';
@@ -25,7 +26,7 @@ import { type AskedObject, contextOf, principalOf } from './request-context.ts';
 
 export { ownerId } from './owner-id.ts';
 
-/** The bucket that the request addresses, if the caller may do this with it (or with the object of the request's key). */
+/** Returns the addressed bucket after authorizing the action on it or on the request's key. */
 export async function openBucket(
   request: S3Request,
   services: S3Services,
@@ -49,7 +50,7 @@ export async function findBucket(
   return addressed(container, bucket, request);
 }
 
-/** The same at once, where the caller's bucket of that name is remembered. */
+/** Synchronous; succeeds only if the caller's bucket of that name is cached. */
 export function rememberedBucket(
   bucket: string,
   request: S3Request,
@@ -70,7 +71,7 @@ function addressed(container: Container, bucket: string, request: S3Request): Co
   return container;
 }
 
-/** Names that buckets have ever had; containers of Swift's may have others. */
+/** Includes legacy bucket names. Swift containers may have other names. */
 const couldBeBucket = /^[A-Za-z0-9][A-Za-z0-9._-]{2,254}$/;
 
 async function resolve(
@@ -123,7 +124,7 @@ export function mayDo(
   );
 }
 
-/** A caller of the bucket's own project whom its role allows this and no policy says anything about: what nearly all requests are. */
+/** The common case: a project member whose role allows the action, with no policy involved. */
 function isPlainMember(caller: Caller | undefined, container: Container, action: Action): boolean {
   return (
     caller !== undefined &&
@@ -135,8 +136,8 @@ function isPlainMember(caller: Caller | undefined, container: Container, action:
 }
 
 /**
- * Whether somebody who may put an object may give it tags at once. A policy that lets others put objects does not have to name this action as
- * well, only to not deny it; users with policies of their own need it there.
+ * Whether an uploader may tag the new object. A bucket policy only must not deny that, but an IAM
+ * identity needs an Allow in its own policies.
  */
 export function mayTagNew(request: S3Request, container: Container, key: string): boolean {
   const action: Action = 's3:PutObjectTagging';
@@ -174,7 +175,7 @@ const ofPolicy: ReadonlySet<string> = new Set([
   's3:DeleteBucketPolicy',
 ]);
 
-/** An owner cannot be shut out of the bucket's policy by the policy, unless that was confirmed when it was put. */
+/** A bucket policy cannot lock the owner out of changing it, unless the owner confirmed that. */
 function mayUnlock(caller: Caller | undefined, container: Container, action: Action): boolean {
   if (caller === undefined || caller.identity.policies !== undefined || !ofPolicy.has(action))
     return false;
@@ -221,7 +222,7 @@ function identityPolicies({ identity }: Caller): readonly (readonly Statement[])
   return known;
 }
 
-/** A session's policy takes away; it gives nothing. */
+/** A session policy only restricts; it grants nothing. */
 function withinSession(caller: Caller | undefined, question: Question): boolean {
   const text = caller?.identity.sessionPolicy;
   return text === undefined || policyVerdict(parsePolicy(text, {}), question) === 'allow';
@@ -243,7 +244,7 @@ const swiftNeeds = {
   look: 'owner',
 } as const;
 
-/** A web page's address, which referrer rules look at, is not looked at: a signed request comes from no page. */
+/** Referrer rules are ignored, because a signed request does not come from a web page. */
 function swiftAllows(caller: Caller | undefined, container: Container, action: Action): boolean {
   const { system } = container;
   if (system['read-acl'] === undefined && system['write-acl'] === undefined) return false;
@@ -278,8 +279,8 @@ function aclAllows(
 }
 
 /**
- * The id by which a list may grant a caller something. Within the bucket's own project roles decide; and a list that grants another project
- * something does not let that project's readers write. Such callers are signed, and nobody in particular.
+ * The canonical ID that ACL grants match. In the bucket's own project roles decide, and a grant to
+ * another project does not let its readers write. Those callers count only as authenticated.
  */
 function granteeId(caller: Caller, container: Container, permission: AclPermission): string {
   const noProject = '';
@@ -291,7 +292,7 @@ function granteeId(caller: Caller, container: Container, permission: AclPermissi
   return reads && caller.identity.roles.includes('reader') ? ownerId(caller.account) : noProject;
 }
 
-/** For objects that were read already, where their tags or lists may decide. */
+/** For an object that has been read, so that its tags and ACL can be evaluated. */
 export function checkMayDo(
   request: S3Request,
   container: Container,
@@ -301,7 +302,7 @@ export function checkMayDo(
   if (!mayDo(request, container, action, object)) throw new S3Failure('AccessDenied');
 }
 
-/** Whether the caller may make a bucket in its own project, or see all of them: without a bucket there is nobody's policy but its own. */
+/** Authorizes creating or listing buckets, where only the caller's own policies apply. */
 export function mayInProject(request: S3Request, caller: Caller, action: Action): boolean {
   const { identity, account } = caller;
   const policies = identityPolicies(caller);
@@ -330,7 +331,7 @@ export function mayInProject(request: S3Request, caller: Caller, action: Action)
   );
 }
 
-/** The caller of an operation that nobody may do unsigned. */
+/** Rejects an anonymous request. */
 export function signedCaller(request: S3Request): Caller {
   if (request.caller === undefined) throw new S3Failure('AccessDenied');
   return request.caller;

@@ -1,7 +1,6 @@
 /**
- * Accounts as AWS numbers them: twelve digits. Clients refuse an ARN with anything else in that place, and a project's id has 32 letters; so
- * each project has a number made of its id, and ARNs are shown with it. Kept and compared are ARNs with the id, as they always were: what
- * comes in with a number is brought to that form first.
+ * Twelve-digit AWS account numbers, derived from project IDs because clients reject other forms in
+ * ARNs. ARNs are stored and compared with the project ID, and converted on input and output.
  */
 import { createHash } from 'node:crypto';
 
@@ -23,18 +22,18 @@ export function accountNumber(project: string): string {
 
 const arnForm = /^(arn:aws[a-z-]*:(?:iam|sts)::)([\w-]+)(:.*)$/s;
 
-/** An ARN of IAM's or STS's as clients are shown it. */
+/** Replaces the project ID in an IAM or STS ARN with the account number. */
 export function shownArn(arn: string): string {
   const [, service = '', project = '', rest = ''] = arnForm.exec(arn) ?? [];
   return project === '' || project === 'aws' ? arn : service + accountNumber(project) + rest;
 }
 
-/** The project that an ARN of IAM's names, by its id or its number. */
+/** The project ID or account number in an IAM ARN. */
 export function accountOfArn(arn: string): string | undefined {
   return arnForm.exec(arn)?.[2];
 }
 
-/** An ARN, or an account alone, with the id of that one of the projects whose number it has. */
+/** Replaces an account number, alone or in an ARN, with the ID of the matching project. */
 export function withProjectId(text: string, projects: readonly (string | undefined)[]): string {
   if (!/\d{12}/.test(text)) return text;
   const idOf = (number: string): string =>

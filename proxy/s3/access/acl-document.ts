@@ -1,4 +1,4 @@
-/** Access control lists as requests bring them (a canned name, grant headers, a document) and as answers show them. */
+/** Parses ACLs from canned names, grant headers and XML, and renders them. */
 
 import { readDocument } from '../body/read-document.ts';
 import type { S3Services } from '../context.ts';
@@ -31,7 +31,7 @@ export function asksForAcl({ head }: S3Request): boolean {
   return aclHeaders.some((header) => head.headers.has(header));
 }
 
-/** The list that the headers of a request ask for; undefined when they ask for none. */
+/** Undefined if the request has no ACL header. */
 export async function aclOfHeaders(
   request: S3Request,
   services: S3Services,

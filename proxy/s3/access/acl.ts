@@ -1,4 +1,4 @@
-/** Access control lists: who besides the owner may do what with a bucket or an object. */
+/** S3 access control lists (ACLs) of buckets and objects. */
 
 export const permissions = ['READ', 'WRITE', 'READ_ACP', 'WRITE_ACP', 'FULL_CONTROL'] as const;
 export type Permission = (typeof permissions)[number];
@@ -33,7 +33,7 @@ export function privateAcl(owner: string): Acl {
   return { owner, grants: [{ grantee: { id: owner }, permission: 'FULL_CONTROL' }] };
 }
 
-/** As kept: `{"o":owner,"g":[["i"|"g",who,permission]…]}`. */
+/** The stored form: `{"o":owner,"g":[["i"|"g",grantee,permission]…]}`. */
 export function encodeAcl({ owner, grants }: Acl): string {
   const g = grants.map(({ grantee, permission }) =>
     grantee.id === undefined ? ['g', grantee.group, permission] : ['i', grantee.id, permission],
@@ -41,7 +41,7 @@ export function encodeAcl({ owner, grants }: Acl): string {
   return JSON.stringify({ o: owner, g });
 }
 
-/** What is kept was written by `encodeAcl`; anything else grants nothing. */
+/** Text that `encodeAcl` did not write grants nothing. */
 export function decodeAcl(text: string | undefined, owner: string): Acl {
   if (text === undefined) return privateAcl(owner);
   const parsed: unknown = JSON.parse(text);
@@ -64,7 +64,7 @@ export function isGroup(name: string): name is GroupName {
   return Object.hasOwn(groupUris, name);
 }
 
-/** Whether the list gives somebody a permission. `ignorePublic`: what it gives to groups does not count. */
+/** `ignorePublic` disregards grants to groups. */
 export function isGranted(
   acl: Acl,
   who: string | undefined,
@@ -101,7 +101,7 @@ const canned: Readonly<Record<string, readonly Grant[]>> = {
   'aws-exec-read': [],
 };
 
-/** The list that a name stands for; undefined for an unknown name. */
+/** Undefined for an unknown name. */
 export function cannedAcl(name: string, owner: string, bucketOwner: string): Acl | undefined {
   const { grants } = privateAcl(owner);
   const others: Grant = { grantee: { id: bucketOwner }, permission: 'READ' };

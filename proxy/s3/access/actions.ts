@@ -1,13 +1,13 @@
-/** The actions that policies speak of, and what of a role, an access list or a Swift list allows each. */
+/** Policy actions, and the role, S3 ACL permission or Swift ACL that allows each. */
 
-/** `look`: see a bucket's settings; `list`: see names; `get`: read an object; `write`: change objects; `own`: everything else. */
+/** `look` reads bucket settings, `write` changes objects, and `own` covers all the rest. */
 export type Need = 'look' | 'list' | 'get' | 'write' | 'own';
 
 export type AclPermission = 'READ' | 'WRITE' | 'READ_ACP' | 'WRITE_ACP';
 
 export interface ActionRule {
   readonly need: Need;
-  /** The permission of an access control list that is enough, on the bucket or on the object. */
+  /** The ACL permission that suffices, on the bucket or on the object. */
   readonly acl?: { readonly on: 'bucket' | 'object'; readonly permission: AclPermission };
 }
 

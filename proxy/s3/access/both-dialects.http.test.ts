@@ -1,4 +1,4 @@
-/** One place decides about a bucket's objects: what S3 refuses is refused by way of Swift as well. */
+/** Access that S3 denies to a bucket's objects is also denied through Swift. */
 
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -35,7 +35,7 @@ interface SwiftCall {
   readonly project?: string;
 }
 
-test('a token of identity does where a signature would', async () => {
+test('a Keystone token is accepted in place of a signature', async () => {
   await s3('PUT', '/by-token');
   const ask = (token: string, method = 'GET', body?: string) =>
     fetch(`${world.endpoint}/by-token?lifecycle`, {
@@ -54,7 +54,7 @@ test('a token of identity does where a signature would', async () => {
     400,
     expect.stringContaining('InvalidToken'),
   ]);
-  // Keys that it made would outlive it.
+  // Keys created with the token would outlive it.
   for (const action of ['CreateUser&UserName=eve', 'GetSessionToken', 'GetCallerIdentity']) {
     const answer = await fetch(world.endpoint, {
       method: 'POST',
@@ -68,7 +68,7 @@ test('a token of identity does where a signature would', async () => {
   }
 });
 
-test('a block of public access counts for the lists of Swift', async () => {
+test('Block Public Access applies to Swift ACLs', async () => {
   await s3('PUT', '/open');
   await s3('PUT', '/open/o', { body: 'x' });
   const everybody = { headers: { 'x-container-read': '.r:*,.rlistings,red:*' } };
@@ -91,7 +91,7 @@ test('a block of public access counts for the lists of Swift', async () => {
         .join('')}</PublicAccessBlockConfiguration>`,
     });
   expect((await block(true)).status).toBe(200);
-  // A project that is named is not the public.
+  // A grant to a named project is not public.
   expect(await read()).toEqual([401, 403, 200]);
   expect(await swift('GET', '/open', { project: '' })).toBe(401);
   expect(await swift('POST', '/open', everybody)).toBe(403);
@@ -102,7 +102,7 @@ test('a block of public access counts for the lists of Swift', async () => {
   expect(await read()).toEqual([200, 200, 200]);
 });
 
-test('what a policy denies it denies by Swift, and by way of what stands for it', async () => {
+test('a Deny in a bucket policy applies to Swift requests, including indirect ones', async () => {
   await s3('PUT', '/denied');
   for (const key of ['secret/o', 'plain'])
     await s3('PUT', `/denied/${key}`, { body: 'x'.repeat(10) });
@@ -152,7 +152,7 @@ test('what a policy denies it denies by Swift, and by way of what stands for it'
   expect(await swift('PUT', '/denied/copy', { headers: copy, body: '' })).toBe(403);
 });
 
-test('requests and bytes are counted for the container and its owner, whoever asks and however', async () => {
+test("requests and bytes are counted for the container's owner, for any caller and API", async () => {
   await s3('PUT', '/counted');
   const text = 'x'.repeat(100_000);
   world.traffic.take();
@@ -162,7 +162,7 @@ test('requests and bytes are counted for the container and its owner, whoever as
   await swift('GET', '/counted/b');
   await swift('GET', '/counted/b', { headers: { range: 'bytes=0-9' } });
   await swift('HEAD', '/counted/b');
-  // What is refused or missing costs nobody anything, and leaves no trace.
+  // Denied requests and missing resources are not counted.
   for (const path of ['/counted/none', '/none/none']) await swift('GET', path);
   await swift('GET', '/counted/b', { project: 'red' });
   const counted = world.traffic.take();
@@ -172,7 +172,7 @@ test('requests and bytes are counted for the container and its owner, whoever as
   });
 });
 
-test('the keys of a bulk deletion share the effort of one request', async () => {
+test('the keys of a bulk delete share the matching budget of one request', async () => {
   await s3('PUT', '/costly');
   const Resource = [0, 1, 2, 3, 4].map((at) => `arn:aws:s3:::costly/*${'a'.repeat(500)}${at}`);
   const Statement = [{ Effect: 'Deny', Principal: '*', Action: 's3:DeleteObject', Resource }];

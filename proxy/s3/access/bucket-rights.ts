@@ -1,4 +1,4 @@
-/** What a bucket's settings say about who may use it, parsed once per container row. */
+/** A bucket's access settings, parsed once per container row. */
 import type { Container, Fields } from '#objects';
 import { type Acl, aclField, decodeAcl } from './acl.ts';
 import { isPublicPolicy } from './evaluate-policy.ts';
@@ -26,7 +26,7 @@ export interface BucketRights {
   readonly isPolicyPublic: boolean;
   readonly acl: Acl;
   readonly publicAccess: PublicAccessBlock;
-  /** Undefined where nobody said: access control lists count, and who writes an object owns it. */
+  /** Undefined if not configured: ACLs are enabled, and the writer owns the object. */
   readonly ownership: Ownership | undefined;
 }
 
@@ -64,7 +64,6 @@ export function publicAccessOf(system: Fields): PublicAccessBlock {
   };
 }
 
-/** Whether access control lists mean anything here. */
 export function aclsCount({ ownership }: BucketRights): boolean {
   return ownership !== 'BucketOwnerEnforced';
 }

@@ -84,7 +84,7 @@ test.each([
   expectRefusedAsNew(policyOf(statement), bounds, cause);
 });
 
-test("a user's policy may allow unknown actions and speak of other services", () => {
+test('a user policy may allow unknown actions and name other services', () => {
   const text = policyOf(
     { ...deny, Effect: 'Allow', Action: ['s3:HeadObject', 's3:ListObjects'] },
     { ...deny, Action: 's3:ListAllMyBuckets', Resource: '*' },
@@ -93,11 +93,11 @@ test("a user's policy may allow unknown actions and speak of other services", ()
   expect(parsePolicy(text, { isNew: true })).toHaveLength(3);
 });
 
-test('Null takes True as Bool does', () => {
+test('the Null operator accepts True, as Bool does', () => {
   expect(holds('Null', undefined, ['True'])).toBe(true);
 });
 
-describe('the policy of a form', () => {
+describe('a POST policy', () => {
   const parse = (more: object) => {
     const policy = { expiration: '2030-01-01T00:00:00Z', conditions: [], ...more };
     return parsePostPolicy(Buffer.from(JSON.stringify(policy)).toString('base64'));
@@ -113,7 +113,7 @@ describe('the policy of a form', () => {
     expect(() => parse(more)).toThrow(cause);
   });
 
-  test('every range of lengths holds', () => {
+  test('enforces every content-length-range', () => {
     const { lengths } = parse({ conditions: [range(1, '10'), range(0, 99)] });
     expect(lengths).toEqual({ min: 1, max: 10 });
   });

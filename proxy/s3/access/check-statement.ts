@@ -1,6 +1,6 @@
 /**
- * What a new policy's statement must be beyond well-formed: every name and value in it can be evaluated as its author meant.
- * Stored policies are not held to this, so that they still open. Pure.
+ * Rejects new policy statements with names or values that would not work as intended. Stored
+ * policies are exempt, so that they still load.
  */
 import { S3Failure } from '../reply/s3-failure.ts';
 import { standingOfKey } from './condition-keys.ts';
@@ -36,7 +36,7 @@ function isOfThisServer(action: string): boolean {
   );
 }
 
-/** AWS takes unknown actions in a user's policy. They are harmless where they are allowed, but not where they are meant to restrict. */
+/** AWS accepts unknown actions in user policies. That is unsafe only where they restrict. */
 function checkRestrictingActions({ allows, actions, notActions }: Statement): void {
   if (allows !== notActions) return;
   for (const action of actions)

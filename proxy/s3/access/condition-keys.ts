@@ -1,4 +1,4 @@
-/** The condition keys that a policy may name. A request never has a value for a misspelt key, so a Deny on it would deny nothing. Pure. */
+/** The valid condition keys. A misspelled key never has a value, so its Deny would not apply. */
 
 const keys = (prefix: string, names: string): readonly string[] =>
   names
@@ -25,7 +25,7 @@ const known = new Set([
      x-amz-server-side-encryption x-amz-server-side-encryption-aws-kms-key-id
      x-amz-server-side-encryption-customer-algorithm x-amz-storage-class x-amz-website-redirect-location`,
   ),
-  // Absent here, as in AWS for a request that involves no VPC, organization, MFA device, access point or other service.
+  // Never present here, as in AWS without a VPC, organization, MFA or access point.
   ...keys(
     'aws',
     `AssumedRoot CalledVia CalledViaAWSMCP CalledViaFirst CalledViaLast ChatbotSourceArn Ec2InstanceSourcePrivateIPv4
@@ -51,7 +51,7 @@ const unevaluated = new Set([
   ),
 ]);
 
-/** Services and identity providers whose keys AWS and MinIO allow beside S3's actions; a provider may be a host name. */
+/** Key prefixes of other services and identity providers, which AWS and MinIO accept. */
 const otherPrefix =
   /^(codebuild|ec2|glue|iam|identitycenter|identitystore|jwt|kms|lambda|ldap|s3-object-lambda|saml|ssm|sts|svc|[^:][^:.]*\.[^:]+):./;
 
@@ -64,7 +64,7 @@ export function standingOfKey(key: string): KeyStanding {
   return isKnown ? 'known' : 'unknown';
 }
 
-/** Further request headers that `request-context.ts` answers for. */
+/** Further request headers that `request-context.ts` supplies. */
 function isHeaderKey(name: string): boolean {
   return /^s3:x-amz-(meta-.+|checksum-.+|object-lock-.+|tagging(-directive)?|copy-source-.+|server-side-encryption-(context|bucket-key-enabled))$/.test(
     name,

@@ -1,4 +1,4 @@
-/** The operators of policy conditions. Each compares one value of the request with one of the policy. Pure. */
+/** Policy condition operators. Each compares a request value with a policy value. */
 
 import { BlockList, isIP } from 'node:net';
 import { parseIsoTime } from '../request/iso-time.ts';
@@ -96,7 +96,6 @@ function operatorOf(name: string): Operator | undefined {
   return compare === undefined ? undefined : { compare, negated: true };
 }
 
-/** Whether the policy's values are patterns. */
 export function takesPatterns(operator: string): boolean {
   const known = operatorOf(form.exec(operator)?.[2] ?? '');
   return known !== undefined && patterns.has(known.compare);
@@ -122,17 +121,17 @@ const valueTypes: readonly (readonly [RegExp, string, (value: string) => boolean
   [/^Arn/, 'an ARN', (value) => /^(arn:|\*)/.test(value)],
 ];
 
-/** What the operator takes, if the value is something else. */
+/** Describes the expected value if `value` is invalid for the operator. */
 export function expectedValue(operator: string, value: string): string | undefined {
   const name = form.exec(operator)?.[2] ?? '';
   const [, expected, accepts] = valueTypes.find(([names]) => names.test(name)) ?? [];
   return accepts?.(value) === false ? expected : undefined;
 }
 
-/** What a comparison costs besides matching: the engine reads several characters in the time of one step. */
+/** The cost of a comparison without matching. One step reads about four characters. */
 const stepsOf = (value: string): number => 4 + (value.length >> 2);
 
-/** `actual`: what the request has under the key; undefined when it has nothing. */
+/** `actual` is undefined if the request has no value for the key. */
 export function holds(
   operator: string,
   actual: readonly string[] | undefined,

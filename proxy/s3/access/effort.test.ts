@@ -3,7 +3,7 @@ import { evaluatePolicy } from './evaluate-policy.ts';
 import { effortOf } from './glob.ts';
 import { parsePolicy } from './policy-document.ts';
 
-/** Decides on 100 keys of one request. */
+/** Authorizes 100 keys of one request. */
 function bulk(patterns: readonly string[], key: string) {
   const Resource = patterns.map((pattern) => `arn:aws:s3:::b/${pattern}`);
   const Statement = [{ Effect: 'Deny', Principal: '*', Action: 's3:*', Resource }];
@@ -31,7 +31,7 @@ test('an ordinary policy is evaluated for every key of a bulk request', () => {
   expect(new Set(bulk(patterns, 'k'.repeat(1_024)).verdicts)).toEqual(new Set(['silent']));
 });
 
-test('a costly policy gets the effort of one request, and then denies', () => {
+test("an expensive policy denies once it has used up the request's matching budget", () => {
   const patterns = Array.from({ length: 6 }, (_, at) => `*${'a'.repeat(500)}${at}`);
   const { verdicts, steps } = bulk(patterns, 'a'.repeat(1_024));
   expect(verdicts[0]).toBe('silent');

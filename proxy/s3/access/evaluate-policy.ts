@@ -1,10 +1,10 @@
-/** What a policy says of a request: an explicit denial beats everything, and nothing said is nothing allowed. Pure. */
+/** Policy evaluation: an explicit Deny wins, and the default is an implicit deny. */
 import { accountOfArn, withProjectId } from './account-number.ts';
 import { holds, takesPatterns } from './condition-operators.ts';
 import { coversPrefix, Effort, literally, matchesGlob, overlapsPrefix } from './glob.ts';
 import type { PrincipalSet, Statement } from './policy-document.ts';
 
-/** Who asks, in the names that policies use. */
+/** The names by which policies can refer to the caller. */
 export interface PrincipalNames {
   /** The project. */
   readonly accountId: string;
@@ -19,7 +19,7 @@ export interface PolicyQuestion {
   readonly action: string;
   /** `arn:aws:s3:::bucket/key`. */
   readonly resource: string;
-  /** Asks about all objects under `resource`: an Allow must cover them all, and a Deny applies if it could match one. */
+  /** Means all objects under `resource`: an Allow must cover all, and a Deny need match one. */
   readonly isPrefix?: boolean;
   /** Lower-case keys. */
   readonly context: (key: string) => readonly string[] | undefined;
@@ -27,7 +27,7 @@ export interface PolicyQuestion {
 
 export type Verdict = 'allow' | 'deny' | 'silent';
 
-/** Policies that are asked the same question share one `effort`. A policy that exhausts it denies. */
+/** The policies of one decision share one `effort`. A policy that exhausts it denies. */
 export function evaluatePolicy(
   statements: readonly Statement[],
   question: PolicyQuestion,
@@ -91,7 +91,7 @@ function isNamed(set: PrincipalSet, who: PrincipalNames | undefined): boolean {
       isItself(name, who) ||
       withProjectId(name, [who.accountId]) === who.accountId ||
       isRootOf(withProjectId(name, [who.accountId]), who.accountId) ||
-      // What Ceph calls an account's holder: a user of no account, by its canonical id.
+      // Ceph's ARN for an account owner: no account, and the canonical ID as the user name.
       name === `arn:aws:iam:::user/${who.canonicalId}`,
   );
 }
@@ -107,7 +107,7 @@ function isRootOf(arn: string, accountId: string): boolean {
 
 const asItIs = (text: string): string => text;
 
-/** `${aws:username}` and the like; `${*}` is a plain `*`. What the request brings in is never a pattern: a user may be called `*`. */
+/** Expands policy variables to literal text, never patterns: a user may be named `*`. */
 function substitute(text: string, question: Evaluation, quote: (text: string) => string): string {
   if (!text.includes('${')) return text;
   return text.replace(/\$\{([^}]{1,100})\}/g, (whole, name: string) => {
@@ -122,7 +122,7 @@ function substitute(text: string, question: Evaluation, quote: (text: string) =>
 const publicKeys =
   /^(aws:(sourceip|sourcearn|sourceaccount|sourcevpc|sourcevpce|principalorgid|userid)|s3:dataaccesspoint)/;
 
-/** Whether a policy gives something to the whole world: allowed to everybody, and not bound to fixed origins. */
+/** Whether a policy allows any principal without restricting it to fixed sources. */
 export function isPublicPolicy(statements: readonly Statement[]): boolean {
   return statements.some(
     ({ allows, principals, conditions }) =>

@@ -1,6 +1,6 @@
-/** Patterns of policies and CORS rules: `*` is any run of characters, `?` any one, unless they are made literal. */
+/** Wildcards in policies and CORS rules: `*` matches any string, `?` any one character. */
 
-// Halves of surrogate pairs: no name or header holds one, since they are no text.
+// Lone surrogates, which cannot occur in a name or a header.
 const literal: Readonly<Record<string, string>> = { '*': '\ud800', '?': '\ud801' };
 const [star, anyOne, literalStar, literalAnyOne] = [0x2a, 0x3f, 0xd800, 0xd801];
 
@@ -8,8 +8,9 @@ const [star, anyOne, literalStar, literalAnyOne] = [0x2a, 0x3f, 0xd800, 0xd801];
 const stepsMax = 2_000_000;
 
 /**
- * The character comparisons that one decision may still make. Matching can take the product of two lengths that users choose.
- * Invariant: once it is spent nothing matches, so a caller must check `isSpent` and refuse: a denial may have been missed.
+ * The budget of character comparisons for one decision, since matching can be quadratic in user
+ * input. Invariant: once it is spent nothing matches, so the caller must check `isSpent` and deny,
+ * because a Deny may have been missed.
  */
 export class Effort {
   steps = stepsMax;
@@ -18,7 +19,7 @@ export class Effort {
     return this.steps < 0;
   }
 
-  /** False when the steps were not left. */
+  /** False if the budget is exhausted. */
   spend(steps: number): boolean {
     this.steps -= steps;
     return this.steps >= 0;
@@ -31,8 +32,8 @@ const stepsPerDecision = 50_000;
 const efforts = new WeakMap<object, Effort>();
 
 /**
- * The effort for the next decision of a request, which all policies share. A bulk request decides on thousands of keys: each adds what an ordinary
- * policy needs, so only a costly one runs out.
+ * The budget for a request's next decision. Each key of a bulk request adds what an ordinary policy
+ * needs, so only an expensive policy runs out.
  */
 export function effortOf(request: object): Effort {
   const effort = efforts.get(request) ?? new Effort();

@@ -1,4 +1,4 @@
-/** The actions of S3 that a bucket's policy may name, by what they are done to: a misspelt one would allow, or deny, nothing and tell nobody. */
+/** The valid S3 actions by resource type. A misspelled action would silently have no effect. */
 import { matchesGlob } from './glob.ts';
 
 const words = (text: string): readonly string[] => text.trim().toLowerCase().split(/\s+/);
@@ -34,7 +34,7 @@ interface Fit {
   readonly buckets: boolean;
 }
 
-/** What an action, perhaps with wildcards, is done to; neither for one that S3 does not know. */
+/** The resource types of an action, which may have wildcards; none for an unknown action. */
 export function fitOf(action: string): Fit {
   const pattern = action.toLowerCase().replace(/^s3(-object-lambda)?:/, '');
   const fits = (name: string): boolean => matchesGlob(pattern, name);
@@ -46,7 +46,7 @@ export function isKnownAction(action: string): boolean {
   return objects || buckets;
 }
 
-/** Whether something of what an action is done to is among the resources: all of them of one bucket. */
+/** Whether the action applies to any of the resources, which all belong to one bucket. */
 export function appliesTo(action: string, resources: readonly string[]): boolean {
   const fit = fitOf(action);
   return resources.some((resource) => {
@@ -57,7 +57,7 @@ export function appliesTo(action: string, resources: readonly string[]): boolean
   });
 }
 
-/** Actions on an account and on resources other than buckets, which only the policies of users, groups and roles name. */
+/** Actions on accounts and non-bucket resources, which only identity policies can name. */
 export function isAccountAction(action: string): boolean {
   return /accesspoint|accessgrant|job|storagelens|accountpublicaccessblock|listallmy/i.test(action);
 }

@@ -1,4 +1,4 @@
-/** The policy language: every operator of conditions, variables, principals, and what is refused when it is put. */
+/** The policy language: condition operators, variables, principals and validation. */
 import { describe, expect, test } from 'vitest';
 import { accountNumber } from './account-number.ts';
 import { holds, isKnownOperator } from './condition-operators.ts';
@@ -78,7 +78,7 @@ describe('operators', () => {
     expect(holds(`${operator}IfExists`, [actual], wanted)).toBe(outcome);
   });
 
-  test('what the request does not have: only negations and IfExists hold', () => {
+  test('a missing key satisfies only negated and IfExists operators', () => {
     expect(holds('StringEquals', undefined, ['a'])).toBe(false);
     expect(holds('StringEqualsIfExists', undefined, ['a'])).toBe(true);
     expect(holds('StringNotEquals', undefined, ['a'])).toBe(true);
@@ -87,7 +87,7 @@ describe('operators', () => {
     expect(holds('Null', ['x'], ['false'])).toBe(true);
   });
 
-  test('sets: all values, or any; nothing is all, and is not any', () => {
+  test('an empty set satisfies ForAllValues but not ForAnyValue', () => {
     const tags = ['a', 'b'];
     expect(holds('ForAllValues:StringEquals', tags, ['a', 'b', 'c'])).toBe(true);
     expect(holds('ForAllValues:StringEquals', tags, ['a'])).toBe(false);
@@ -98,13 +98,13 @@ describe('operators', () => {
     expect(holds('ForAnyValue:StringNotEquals', undefined, ['a'])).toBe(false);
   });
 
-  test('names that are none', () => {
+  test('invalid operator names are not recognized', () => {
     for (const name of ['StringEqual', 'ForSomeValues:StringEquals', 'constructor', '', 'IfExists'])
       expect(isKnownOperator(name), name).toBe(false);
   });
 });
 
-test('patterns, and text that is none', () => {
+test('wildcards match as patterns, and escaped text matches literally', () => {
   expect(matchesGlob('a*b?c', 'aXXbYc')).toBe(true);
   expect(matchesGlob('a*b', 'a')).toBe(false);
   expect(matchesGlob(`home/${literally('*')}/x`, 'home/ann/x')).toBe(false);
@@ -133,14 +133,14 @@ function ask(changes: Partial<PolicyQuestion> = {}, context: Record<string, stri
 describe('variables', () => {
   const homes = policy({ Resource: `arn:aws:s3:::b/home/\${aws:username}/*` });
 
-  test("a user's own folder", () => {
+  test('restrict a user to its own prefix', () => {
     const asked = ask({ resource: 'arn:aws:s3:::b/home/ann/x' }, { 'aws:username': 'ann' });
     expect(evaluatePolicy(homes, asked)).toBe('allow');
     const other = ask({ resource: 'arn:aws:s3:::b/home/bob/x' }, { 'aws:username': 'ann' });
     expect(evaluatePolicy(homes, other)).toBe('silent');
   });
 
-  test('a user called like a pattern has no more than its own', () => {
+  test('a user name with wildcards matches only itself', () => {
     const asked = ask({ resource: 'arn:aws:s3:::b/home/bob/x' }, { 'aws:username': '*' });
     expect(evaluatePolicy(homes, asked)).toBe('silent');
     const condition = { StringLike: { 's3:prefix': `\${aws:username}/*` } };
@@ -155,7 +155,7 @@ describe('variables', () => {
     expect(evaluatePolicy(lists, ask(listing, { ...seen, 's3:prefix': '*/' }))).toBe('allow');
   });
 
-  test('one that the request does not have, its default, and plain signs', () => {
+  test('missing variables, default values and escaped characters', () => {
     expect(evaluatePolicy(homes, ask({ resource: 'arn:aws:s3:::b/home//x' }))).toBe('silent');
     const withDefault = policy({ Resource: `arn:aws:s3:::b/\${aws:username, 'all'}/*` });
     const asked = ask({ resource: 'arn:aws:s3:::b/all/x' });
@@ -166,7 +166,7 @@ describe('variables', () => {
   });
 });
 
-test('a denial beats everything, and inversions mean the rest', () => {
+test('a Deny wins, and the Not elements match the complement', () => {
   const all = policy({ Resource: 'arn:aws:s3:::b/*' });
   const deny = policy({ Effect: 'Deny', Resource: 'arn:aws:s3:::b/secret/*' });
   const secret = ask({ resource: 'arn:aws:s3:::b/secret/k' });
@@ -212,7 +212,7 @@ test.each([
   expect(() => policy({ Resource: 'arn:aws:s3:::b/*', ...statement })).toThrow(message);
 });
 
-test('an account is the same by its number and by its id', () => {
+test('an account number and its project ID are equivalent', () => {
   const resource = { Resource: 'arn:aws:s3:::b/*' };
   for (const account of [accountNumber('p'), 'p']) {
     const root = `arn:aws:iam::${account}:root`;
@@ -237,13 +237,13 @@ test('an account is the same by its number and by its id', () => {
   }
   const other = policy({ ...resource, Principal: { AWS: accountNumber('q') } });
   expect(evaluatePolicy(other, ask())).toBe('silent');
-  // A key that looks like a number of the caller's is a key.
+  // A key that looks like the caller's account number is not converted.
   const logs = policy({ Resource: `arn:aws:s3:::b/${accountNumber('p')}/*` });
   const asked = ask({ resource: `arn:aws:s3:::b/${accountNumber('p')}/x` });
   expect(evaluatePolicy(logs, asked)).toBe('allow');
 });
 
-test('accepted: wildcards, services, a bucket and what is in it', () => {
+test('accepted: wildcards, services, a bucket and its objects', () => {
   const both = ['arn:aws:s3:::b', 'arn:aws:s3:::b/*'];
   for (const Action of ['*', 's3:*', 's3:Get*', ['s3:ListBucket', 's3:GetObject']])
     expect(policy({ Action, Resource: both })).toHaveLength(1);
@@ -251,7 +251,7 @@ test('accepted: wildcards, services, a bucket and what is in it', () => {
   expect(policy({ ...logs, Resource: 'arn:aws:s3:::b/logs/*' })).toHaveLength(1);
 });
 
-test('what is public: everybody, unless bound to where they come from', () => {
+test('a policy is public if it allows any principal from any source', () => {
   const resource = { Resource: 'arn:aws:s3:::b/*' };
   expect(isPublicPolicy(policy(resource))).toBe(true);
   expect(isPublicPolicy(policy({ ...resource, Principal: { AWS: 'p' } }))).toBe(false);

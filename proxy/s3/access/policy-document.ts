@@ -1,4 +1,4 @@
-/** Policies of buckets, users and sessions: parsed and bounded when they are put, so that evaluating them needs no checks. */
+/** Parses and validates bucket, user and session policies, so that evaluation needs no checks. */
 import { messageOf } from '#common';
 import { repeatedKey } from '../../repeated-key.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -37,9 +37,9 @@ const valuesMax = 2_000;
 export interface PolicyBounds {
   /** A bucket's policy names principals and only resources of that bucket. */
   readonly bucket?: string;
-  /** A new policy is also refused where it could be evaluated, but not as its author meant. */
+  /** Also rejects statements that can be evaluated, but not as intended. */
   readonly isNew?: boolean;
-  /** A role's policy names principals, and no resources: it is about the role itself. */
+  /** A role's trust policy names principals and no resources. */
   readonly trust?: boolean;
 }
 
@@ -120,7 +120,7 @@ function parseStatement(value: unknown, bounds: PolicyBounds): Statement {
       if (!appliesTo(action, resources))
         throw malformedPolicy('Action does not apply to any resource(s) in statement');
   const principals = parsePrincipals(value, bounds);
-  // It would open the bucket to everybody but the named, people without a key among them.
+  // It would open the bucket to all other principals, including anonymous ones.
   if (bounds.isNew === true && value.Effect === 'Allow' && principals?.inverted === true)
     throw malformedPolicy(
       'Allow with NotPrincipal is not allowed. List the allowed principals in Principal.',
@@ -172,7 +172,7 @@ function textList(value: unknown, what: string): readonly string[] {
   });
 }
 
-/** A bucket's policy is about S3 alone; those of users and roles may speak of services that are not here, and say nothing then. */
+/** A bucket policy may name only S3 actions. Other policies may name any service. */
 function checkAction(action: string, { bucket, isNew }: PolicyBounds): void {
   const ofService =
     bucket === undefined
@@ -188,7 +188,7 @@ function checkResource(resource: string, { bucket }: PolicyBounds): void {
     if (resource === '*' || resource.startsWith('arn:')) return;
     throw malformedPolicy(`Policy has invalid resource: ${JSON.stringify(resource)}`);
   }
-  // Neither region nor account is part of a bucket's name; those who write `*` for them mean any.
+  // A bucket ARN has no region or account, so `*` is accepted for both.
   const name = /^arn:aws[a-z-]*:s3:\*?:\*?:([^/]*)(\/.*)?$/s.exec(resource)?.[1];
   if (name !== bucket && !(name !== undefined && /[*?]/.test(name)))
     throw malformedPolicy(`Policy has invalid resource: ${JSON.stringify(resource)}`);
@@ -216,7 +216,7 @@ function parsePrincipals(value: Json, { bucket, trust }: PolicyBounds): Principa
 
 function principalList(value: unknown): readonly string[] {
   const list: readonly unknown[] = Array.isArray(value) ? value : [value];
-  // An account's number may be written as one.
+  // An account number may be a JSON number.
   const names = list.filter((name) => typeof name === 'string' || typeof name === 'number');
   if (list.length === 0 || list.length > valuesMax || names.length < list.length)
     throw malformedPolicy('Invalid principal in policy');

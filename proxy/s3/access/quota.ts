@@ -1,4 +1,4 @@
-/** Quotas of containers and accounts, as Swift's headers set them: they hold for what comes by S3 as well. */
+/** Applies Swift's container and account quotas to S3 writes. */
 import type { Container, ObjectService } from '#objects';
 import { quotasOf } from '../../access/quotas.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -10,7 +10,7 @@ export class Quotas {
     this.objects = objects;
   }
 
-  /** Throws `QuotaExceeded` when as many bytes more, in one object more, are too much. */
+  /** Throws `QuotaExceeded` if one more object of this size does not fit. */
   async check(container: Container, bytes: number): Promise<void> {
     await this.checkContainer(container, bytes);
     const { account } = container;

@@ -1,4 +1,4 @@
-/** What the conditions of policies can ask about a request. */
+/** The values of policy condition keys for a request. */
 import type { Container, ObjectInfo } from '#objects';
 import { parseTagQuery, tagsOf } from '../config/tags.ts';
 import type { Caller, S3Request } from '../request/request.ts';
@@ -15,7 +15,7 @@ export function principalOf(caller: Caller): PrincipalNames {
   const { identity } = caller;
   const accountId = identity.projectId ?? '';
   const { roleArn, sessionArn } = identity;
-  // A session's name is of its caller's choosing: it is nobody's user.
+  // The caller chooses the session name, so it must not match a user.
   if (roleArn !== undefined && sessionArn !== undefined)
     return { accountId, canonicalId: accountId, arns: [roleArn, sessionArn] };
   const { userName, formerUserName, userPath = '/' } = identity;
@@ -24,7 +24,6 @@ export function principalOf(caller: Caller): PrincipalNames {
   return { accountId, canonicalId: accountId, arns };
 }
 
-/** As much of a request as conditions ask about. */
 export type Asking = Pick<
   S3Request,
   | 'caller'
@@ -44,7 +43,7 @@ function one(value: string | undefined): Values {
   return value === undefined ? undefined : [value];
 }
 
-/** Lower-case keys to values; undefined for what the request does not have. */
+/** Maps lowercase keys to values; undefined if the request has none. */
 export function contextOf(
   request: Asking,
   container: Pick<Container, 'account'>,
@@ -95,7 +94,7 @@ export function contextOf(
   };
 }
 
-/** Sessions of roles have none: their names are of their callers' choosing. */
+/** Undefined for role sessions, whose names the caller chooses. */
 export function userNameOf(caller: Caller | undefined): string | undefined {
   return caller?.identity.roleArn === undefined ? caller?.identity.userName : undefined;
 }
@@ -118,7 +117,7 @@ function remainingDays(request: Asking): string | undefined {
 
 type Tags = readonly (readonly [string, string])[];
 
-/** Keys of conditions come in lower case, tags do not. */
+/** Condition keys are lowercased, but tag keys are not. */
 function tagValue(tags: Tags | undefined, key: string): Values {
   const tagKey = key.slice(key.indexOf('/') + 1);
   return one(tags?.find(([name]) => name.toLowerCase() === tagKey)?.[1]);

@@ -7,7 +7,7 @@ import { AwsChunkedDecoder, decodeAwsChunked } from './aws-chunked.ts';
 import { startChecksum } from './checksum-algorithms.ts';
 import { type ChunkSigning, ChunkVerifier } from './chunk-signature.ts';
 
-/** The published example: 65 KiB of `a` in chunks of 64 KiB, signed with the reference's key pair. */
+/** Amazon's example: 65 KiB of `a` in chunks of 64 KiB, signed with its sample key. */
 const key = deriveSigningKey('wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY', {
   date: '20130524',
   region: 'us-east-1',
@@ -73,7 +73,7 @@ function decodeWhole(wire: Buffer, decoder: AwsChunkedDecoder): Buffer {
   return Buffer.concat(out);
 }
 
-/** The S3 name of what is thrown, or undefined. */
+/** The S3 error code of the exception, or undefined. */
 function refusal(work: () => unknown): string | undefined {
   try {
     work();
@@ -117,7 +117,7 @@ describe('the published examples', () => {
   });
 });
 
-describe('trailers whose lines end as minio-go ends them', () => {
+describe("trailers with minio-go's line endings", () => {
   const minioExample = trailerExample.toString('latin1').replace(/(sOO8.Q==)\r\n/, '$1\n\r\n');
 
   test('signed', () => {
@@ -126,7 +126,7 @@ describe('trailers whose lines end as minio-go ends them', () => {
     expect(decoder.trailers.get('x-amz-checksum-crc32c')).toBe('sOO8/Q==');
   });
 
-  test('signed, and changed or cut on the way', () => {
+  test('signed, and altered or truncated in transit', () => {
     const attempt = (text: string) =>
       refusal(() => decodeWhole(Buffer.from(text, 'latin1'), decoderOf(66_560, true, trailerSeed)));
     expect(attempt(minioExample.replace('sOO8', 'sOO9'))).toBe('SignatureDoesNotMatch');
@@ -167,7 +167,7 @@ test('every truncation of a signed body ends with IncompleteBody', () => {
   }
 });
 
-/** Bodies, how they are cut into chunks, and how the wire is cut into pieces. */
+/** Bodies, their chunk sizes, and the packet boundaries. */
 const bodies = fc.record({
   chunks: fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { maxLength: 6 }),
   cuts: fc.array(fc.nat(400), { maxLength: 8 }),
@@ -184,7 +184,7 @@ function cutUp(wire: Buffer, cuts: readonly number[]): Buffer[] {
   return at.slice(1).map((end, index) => wire.subarray(at[index], end));
 }
 
-test('any chunking in any pieces gives the body back, and its trailers', async () => {
+test('any chunking and packet boundaries yield the body and its trailers', async () => {
   await fc.assert(
     fc.asyncProperty(bodies, async ({ chunks, cuts }) => {
       const body = Buffer.concat(chunks);
@@ -202,7 +202,7 @@ test('any chunking in any pieces gives the body back, and its trailers', async (
   );
 });
 
-test('truncated anywhere it is IncompleteBody, in whatever pieces it came', () => {
+test('truncation at any byte fails with IncompleteBody', () => {
   fc.assert(
     fc.property(bodies, fc.nat(), ({ chunks, cuts }, stop) => {
       const wire = frame(chunks, 'a:b\r\n');
@@ -218,7 +218,7 @@ test('truncated anywhere it is IncompleteBody, in whatever pieces it came', () =
   );
 });
 
-test('noise is refused, never believed, never endless', () => {
+test('random input is rejected in bounded time', () => {
   const noise = fc.array(
     fc.oneof(
       fc.string({ maxLength: 10 }),
@@ -269,7 +269,7 @@ test.each([
   expect(refusal(() => decodeWhole(Buffer.from(wire), decoder))).toBe(code);
 });
 
-test('too many trailers, or one twice, are refused', () => {
+test('too many or duplicate trailers are rejected', () => {
   const many = Array.from({ length: 30 }, (_, at) => `t${at}:x\r\n`).join('');
   for (const trailer of [many, 'a:1\r\nA:2\r\n']) {
     const wire = Buffer.from(`0\r\n${trailer}\r\n`);

@@ -38,7 +38,7 @@ function malformed(message: string): S3Failure {
   return new S3Failure('InvalidChunkSizeError', { message });
 }
 
-/** Fed with pieces of the wire, gives pieces of the data. Synchronous; `end` must be called last. */
+/** An incremental, synchronous decoder. `end` must be called last. */
 export class AwsChunkedDecoder implements BodyFraming {
   /** Lower-case names; complete after `end`. */
   readonly trailers = new Map<string, string>();
@@ -48,7 +48,7 @@ export class AwsChunkedDecoder implements BodyFraming {
   private left = 0;
   private decoded = 0;
   private signature = '';
-  /** An empty line that has yet to come, since a trailer ended with a newline alone. */
+  /** An extra empty line is expected, because a trailer ended with a bare newline. */
   private owesGap = false;
 
   constructor(options: ChunkedOptions) {
@@ -72,7 +72,7 @@ export class AwsChunkedDecoder implements BodyFraming {
     return out;
   }
 
-  /** The wire has ended: complains unless the framing is complete and as long as was promised. */
+  /** Throws unless the framing is complete and the data has the declared length. */
   end(): void {
     const isWhole = this.state === 'done' || this.state === 'after-trailer';
     if (!isWhole || this.decoded !== this.options.decodedLength)
@@ -198,7 +198,7 @@ export class AwsChunkedDecoder implements BodyFraming {
   }
 }
 
-/** The data inside the framing; throws on bad framing, a bad signature, or an end that comes too early. */
+/** Yields the data. Throws on invalid framing, a wrong signature or truncation. */
 export async function* decodeAwsChunked(
   source: AsyncIterable<Buffer>,
   decoder: AwsChunkedDecoder,

@@ -1,4 +1,4 @@
-/** The additional checksums of S3, computed piece by piece. */
+/** S3's additional checksums, computed incrementally. */
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { IHasher } from 'hash-wasm';
@@ -10,7 +10,6 @@ export const checksumAlgorithms = [
 ] as const;
 export type ChecksumAlgorithm = (typeof checksumAlgorithms)[number];
 
-/** Bytes of each digest. */
 export const checksumBytes: Readonly<Record<ChecksumAlgorithm, number>> = {
   crc32: 4,
   crc32c: 4,
@@ -33,7 +32,7 @@ export function isChecksumAlgorithm(word: string): word is ChecksumAlgorithm {
   return checksumAlgorithms.some((name) => name === word);
 }
 
-/** What an object gets whose client sends no checksum. */
+/** The algorithm for uploads without a checksum. */
 export function fallbackAlgorithm(setting: 'crc64nvme' | 'none'): ChecksumAlgorithm | undefined {
   return setting === 'none' ? undefined : setting;
 }
@@ -44,7 +43,7 @@ export async function startChecksum(algorithm: ChecksumAlgorithm): Promise<Runni
   return (await loadChecksum(algorithm))();
 }
 
-/** Loads the engine that an algorithm may need: what comes back begins a checksum at once, any number of times. */
+/** Loads the algorithm's engine. The returned function starts a checksum synchronously. */
 export async function loadChecksum(algorithm: ChecksumAlgorithm): Promise<StartChecksum> {
   switch (algorithm) {
     case 'crc32':
@@ -96,7 +95,7 @@ interface Held {
 
 interface Engine {
   readonly hasher: IHasher;
-  /** Whose state the hasher is in. */
+  /** The checksum whose state is loaded in the hasher. */
   held: Held | undefined;
 }
 
@@ -111,8 +110,8 @@ function engineOf(name: EngineName): Promise<Engine> {
 }
 
 /**
- * One engine serves every body. Its state is taken out only when another body comes between two pieces: taking it out and putting it back
- * costs as much as 2 KiB.
+ * All bodies share one engine. Its state is swapped only when another body needs it, because a swap
+ * costs as much as hashing 2 KiB.
  */
 function runningShared(engine: Engine): RunningChecksum {
   const { hasher } = engine;

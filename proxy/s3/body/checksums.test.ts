@@ -19,7 +19,7 @@ async function digestOf(algorithm: ChecksumAlgorithm, ...pieces: Buffer[]): Prom
   return running.digest();
 }
 
-/** The check values of the CRC catalogue, and what the functions' reference programs say, for "123456789". */
+/** The check values for "123456789", from the CRC catalogue and the reference implementations. */
 test.each([
   ['crc32', 'cbf43926'],
   ['crc32c', 'e3069283'],
@@ -44,7 +44,7 @@ test.each([
   ['xxhash64', '8cb841db40e6ae83'],
   ['xxhash3', '72dcb18b67a17dff'],
   ['xxhash128', '33119477ede5dcd5e9716427681d5860'],
-] as const)('%s of two bodies at the same time do not mix', async (algorithm, hex) => {
+] as const)('%s keeps two interleaved bodies apart', async (algorithm, hex) => {
   const one = await startChecksum(algorithm);
   const other = await startChecksum(algorithm);
   one.update(Buffer.from('1234'));
@@ -72,7 +72,7 @@ function partOf(number: number, checksums: Record<string, string>, size: number)
   return { number, size, etag: `${number}`, modifiedUs: 0, checksums };
 }
 
-describe('objects made of parts', () => {
+describe('multipart objects', () => {
   const pieces = [Buffer.from('first'), Buffer.from('second')];
 
   async function partsWith(algorithm: ChecksumAlgorithm): Promise<UploadedPart[]> {
@@ -82,7 +82,7 @@ describe('objects made of parts', () => {
     );
   }
 
-  test('full-object checksums are those of the whole', async () => {
+  test('a full-object checksum equals that of the whole body', async () => {
     for (const algorithm of ['crc32', 'crc32c', 'crc64nvme'] as const) {
       const plan = checksumPlan(algorithm, 'FULL_OBJECT');
       const whole = (await digestOf(algorithm, ...pieces)).toString('base64');
@@ -95,7 +95,7 @@ describe('objects made of parts', () => {
   });
 
   test.each(checksumAlgorithms.filter((name) => name !== 'crc64nvme'))(
-    'composite checksums are those of the checksums: %s',
+    'a composite checksum is the checksum of the part checksums: %s',
     async (algorithm) => {
       const digests = await Promise.all(pieces.map((piece) => digestOf(algorithm, piece)));
       const whole = (await digestOf(algorithm, ...digests)).toString('base64');
@@ -106,7 +106,7 @@ describe('objects made of parts', () => {
     },
   );
 
-  test('a part told with another checksum is refused', async () => {
+  test('a part listed with a different checksum is rejected', async () => {
     const told = [{ number: 1, etag: '1', checksums: { crc32: 'AAAAAA==' } }];
     const parts = await partsWith('crc32');
     const start = await loadChecksum('crc32');
@@ -114,7 +114,7 @@ describe('objects made of parts', () => {
     expect(() => combineParts(plan, parts, { told, start })).toThrow(S3Failure);
   });
 
-  test('plans that cannot be are refused', () => {
+  test('invalid combinations of algorithm and type are rejected', () => {
     expect(() => checksumPlan('sha1', 'FULL_OBJECT')).toThrow(S3Failure);
     expect(() => checksumPlan('crc64nvme', 'COMPOSITE')).toThrow(S3Failure);
     expect(() => checksumPlan('crc32', 'NONSENSE')).toThrow(S3Failure);
@@ -123,11 +123,11 @@ describe('objects made of parts', () => {
   });
 });
 
-describe('what a request declares', () => {
+describe('declared checksums', () => {
   const declared = (headers: Readonly<Record<string, string>>, trailers = false) =>
     declaredChecksum(readHead('PUT', '/', Object.entries(headers).flat()), trailers);
 
-  test('a value in a header, or a name whose value follows', () => {
+  test('have their value in a header or a trailer', () => {
     expect(declared({ 'x-amz-checksum-crc32': 'AAAAAA==' })).toEqual({
       algorithm: 'crc32',
       value: 'AAAAAA==',

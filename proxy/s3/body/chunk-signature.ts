@@ -1,4 +1,4 @@
-/** Signatures of chunks and trailers: each covers its bytes and the signature before it, back to the request's own. */
+/** Chunk and trailer signatures. Each covers its bytes and the previous signature. */
 import { createHash, type Hash, hash, timingSafeEqual } from 'node:crypto';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { SigningKey } from '../sigv4/signing-key.ts';

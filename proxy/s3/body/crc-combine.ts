@@ -1,13 +1,13 @@
 /**
- * The CRC of two runs of bytes put together, from their CRCs and the second one's length: multiplication by x^(8·length)
- * modulo the polynomial, bits reflected, as zlib's `crc32_combine` does it. Values are pairs of 32-bit words: ten thousand parts of
- * ten thousand lengths take some 20 ms that way, where big integers took seconds.
+ * Combines the CRCs of two byte ranges, like zlib's `crc32_combine`: multiplication by x^(8·length)
+ * modulo the polynomial, with reflected bits. Values are pairs of 32-bit words, which take about 20
+ * ms for 10,000 parts of different lengths; BigInt takes seconds.
  */
 import { checksumBytes } from './checksum-algorithms.ts';
 
 export type CrcAlgorithm = 'crc32' | 'crc32c' | 'crc64nvme';
 
-/** High and low word; the highest bit is x^0. Of a CRC of 32 bits the high word is nothing. */
+/** The highest bit is x^0. The high word of a 32-bit CRC is 0. */
 interface Value {
   readonly high: number;
   readonly low: number;
@@ -19,7 +19,7 @@ const polynomials: Readonly<Record<CrcAlgorithm, Value>> = {
   crc64nvme: { high: 0x9a6c9329, low: 0xac4bc9b5 },
 };
 
-/** Combines many: remembers the factor of each length, since parts are mostly of one size. */
+/** Caches the factor for each length, since most parts have the same size. */
 export class CrcCombiner {
   private readonly polynomial: Value;
   private readonly isWide: boolean;

@@ -1,4 +1,4 @@
-/** The additional checksum that a request declares: its value in a header, or only its name, the value to come in a trailer. */
+/** The additional checksum that a request declares in a header or announces as a trailer. */
 
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { RequestHead } from '../request/request-head.ts';
@@ -44,7 +44,7 @@ const otherHeaders: ReadonlySet<string> = new Set([
   ...['x-amz-checksum-mode', 'x-amz-checksum-algorithm', 'x-amz-checksum-type'],
 ]);
 
-/** The checksum of an algorithm that is none of ours is not taken for no checksum. */
+/** An unknown algorithm is rejected rather than ignored. */
 function refuseUnknown({ headers }: RequestHead): void {
   for (const name of headers.keys())
     if (name.startsWith('x-amz-checksum-') && !otherHeaders.has(name))
@@ -66,7 +66,7 @@ export function checkedValue(
   return value;
 }
 
-/** Names of `x-amz-checksum-algorithm` and the like, in any case; undefined for none. */
+/** Parses an algorithm name, ignoring case; undefined if it is absent. */
 export function namedAlgorithm(token: string | undefined): ChecksumAlgorithm | undefined {
   if (token === undefined) return undefined;
   const name = token.toLowerCase();
@@ -89,7 +89,7 @@ function trailerAlgorithm(head: RequestHead, hasTrailers: boolean): ChecksumAlgo
   return algorithm;
 }
 
-/** An SDK that names an algorithm and sends no checksum has lost it on the way. */
+/** An algorithm without a checksum means that the checksum was lost in transit. */
 function checkNamed(head: RequestHead, algorithm: ChecksumAlgorithm | undefined): void {
   const token = head.headers.get('x-amz-sdk-checksum-algorithm')?.toLowerCase();
   if (token === undefined || token === algorithm) return;

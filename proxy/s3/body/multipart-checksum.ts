@@ -1,4 +1,4 @@
-/** The checksum of an object made of parts: of its bytes (`FULL_OBJECT`), or of its parts' checksums (`COMPOSITE`). */
+/** Multipart checksums: of the data (`FULL_OBJECT`) or of the part checksums (`COMPOSITE`). */
 import type { Fields, UploadedPart } from '#objects';
 import { type ChecksumType, checksumType, storedAlgorithm } from '../reply/checksum-headers.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -15,7 +15,7 @@ export interface ChecksumPlan {
   readonly type: ChecksumType;
 }
 
-/** A part as the completing client lists it. */
+/** A part in a CompleteMultipartUpload request. */
 export interface CompletedPart {
   readonly number: number;
   readonly etag: string;
@@ -49,12 +49,12 @@ export function checksumPlan(
   return { algorithm, type: chosen };
 }
 
-/** Of an upload begun without a checksum. */
+/** For an upload that was created without a checksum algorithm. */
 export function fallbackPlan(setting: 'crc64nvme' | 'none'): ChecksumPlan | undefined {
   return setting === 'none' ? undefined : { algorithm: setting, type: 'FULL_OBJECT' };
 }
 
-/** A part's checksum as it is shown: one that nobody asked for is not. */
+/** A part's checksum is shown only if the client requested it. */
 export function shownChecksums(checksums: Fields, plan: ChecksumPlan | undefined): Fields {
   if (plan !== undefined) return checksums;
   const { crc64nvme: _, ...others } = checksums;
@@ -65,7 +65,7 @@ function isCrc(algorithm: ChecksumAlgorithm): algorithm is CrcAlgorithm {
   return algorithm.startsWith('crc');
 }
 
-// Kept among the upload's own fields until it is completed.
+// Stored in the upload's system fields until it is completed.
 const algorithmField = 's3-checksum-algorithm';
 const typeField = 's3-checksum-type';
 
@@ -79,7 +79,7 @@ export function checksumPlanOf(system: Fields): ChecksumPlan | undefined {
   return { algorithm, type: system[typeField] === 'FULL_OBJECT' ? 'FULL_OBJECT' : 'COMPOSITE' };
 }
 
-/** A part comes with the checksum that its upload was begun with; one of the whole object can be made without the client's. */
+/** A part must use the upload's algorithm. For `FULL_OBJECT`, the client may omit the checksum. */
 export function checkPartChecksum(
   plan: ChecksumPlan | undefined,
   declared: ChecksumAlgorithm | undefined,
@@ -92,8 +92,8 @@ export function checkPartChecksum(
 }
 
 /**
- * The finished object's checksum fields; `start` begins one of the plan's algorithm. A part's checksum that the client tells must be the one it had; where a part
- * was uploaded without any, the object gets none.
+ * The checksum fields of the completed object. Declared part checksums must match the stored ones.
+ * If a part has no checksum, neither has the object.
  */
 export function combineParts(
   plan: ChecksumPlan | undefined,
@@ -116,7 +116,7 @@ export function combineParts(
   return { [algorithm]: `${running.digest().toString('base64')}-${stored.length}`, type };
 }
 
-/** The parts' own checksums, so that GetObjectAttributes and reads of parts can show them; base64, in order. */
+/** The part checksums in order, as base64, for GetObjectAttributes and reads of one part. */
 const partChecksumsField = 'parts';
 
 export function partChecksums(

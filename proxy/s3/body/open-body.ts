@@ -1,9 +1,9 @@
 /**
- * The body of a request as the service stores it: framing removed, everything the client vouched for checked.
+ * Streams a request body to the object service, without framing and with verified checksums.
  *
- * 1. Learn the length and the checksums that the headers promise.
- * 2. Hand the data on as it comes, hashing on the way.
- * 3. At its end compare; a mismatch throws inside the stream, so that nothing becomes visible.
+ * 1. Read the declared length and checksums from the headers.
+ * 2. Pass the data on as it arrives, and hash it.
+ * 3. Compare at the end. A mismatch throws inside the stream, so that nothing becomes visible.
  */
 import { createHash, type Hash, hash } from 'node:crypto';
 import type { BodySource } from '#objects';
@@ -26,11 +26,11 @@ import {
 
 export interface OpenedBody {
   readonly body: BodySource;
-  /** Undefined when the client did not say. */
+  /** Undefined if the client declared none. */
   readonly length: number | undefined;
   /** Hex, from Content-MD5. */
   readonly md5: string | undefined;
-  /** Of the checksum that came or comes with it. */
+  /** The algorithm of the checksum in the headers or trailers. */
   readonly algorithm: ChecksumAlgorithm | undefined;
   /** By algorithm, base64; only after the body's end. */
   checksums(): Readonly<Record<string, string>>;
@@ -77,7 +77,7 @@ function decodedBody(wire: BodySource, decoder: AwsChunkedDecoder): BodySource {
   return body;
 }
 
-/** Compared at its end, however it is read. */
+/** Verifies the body at its end, however it is read. */
 function checkedBody(data: BodySource, length: number | undefined, checks: Checks): BodySource {
   const { nextChunk } = data;
   const body: BodySource = { [Symbol.asyncIterator]: () => checked(data, checks) };
@@ -100,7 +100,7 @@ function checkedBody(data: BodySource, length: number | undefined, checks: Check
   return body;
 }
 
-/** The same for a body that came some other way than as the request's: what its headers promise is checked. */
+/** Verifies the declared checksums of data other than the request's own body. */
 export async function checkedSums(
   head: RequestHead,
   data: AsyncIterable<Buffer>,
@@ -138,7 +138,6 @@ async function* checked(
   compare(checks, digest?.digest('hex'));
 }
 
-/** Once all of the body is there. */
 function compare(checks: Checks, sha256: string | undefined): void {
   if (sha256 !== checks.sha256)
     throw new S3Failure('XAmzContentSHA256Mismatch', {
@@ -189,7 +188,7 @@ function contentLength(request: S3Request): number | undefined {
   const text = request.head.headers.get('content-length');
   if (text !== undefined) return wholeNumber('Content-Length', text);
   if (request.head.headers.has('transfer-encoding')) return undefined;
-  // A request without either header has no body (RFC 9112 §6.3). Who puts an object's bytes must say so; who makes a bucket or a copy need not.
+  // Without either header there is no body (RFC 9112 §6.3). Only uploads require one of them.
   const puts = request.head.method === 'PUT' && request.key !== '';
   if (puts && !request.head.headers.has('x-amz-copy-source'))
     throw new S3Failure('MissingContentLength');
@@ -205,7 +204,7 @@ function wholeNumber(name: string, text: string): number {
   return Number(text);
 }
 
-/** Base64 of 16 bytes, as hex. */
+/** Converts base64 to hex. */
 function contentMd5(value: string | undefined): string | undefined {
   if (value === undefined) return undefined;
   const raw = Buffer.from(value, 'base64');

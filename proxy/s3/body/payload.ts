@@ -1,4 +1,4 @@
-/** How the body of a request is vouched for, as `x-amz-content-sha256` says. */
+/** The payload signing mode that `x-amz-content-sha256` selects. */
 
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import type { ChunkSigning } from './chunk-signature.ts';
@@ -18,7 +18,7 @@ const streaming: Readonly<
   'STREAMING-UNSIGNED-PAYLOAD-TRAILER': { trailers: true, signed: false },
 };
 
-/** `signing` is what chunk signatures chain from; absent where the request itself carries no header signature. */
+/** `signing` seeds the chunk signatures. It is absent unless the request is signed by header. */
 export function planPayload(contentSha256: string, signing: ChunkSigning | undefined): PayloadPlan {
   if (contentSha256 === 'UNSIGNED-PAYLOAD') return { kind: 'unsigned' };
   if (/^[0-9a-fA-F]{64}$/.test(contentSha256))

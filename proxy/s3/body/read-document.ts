@@ -1,4 +1,4 @@
-/** A whole small request body (an XML document), bounded, with everything the client vouched for checked. */
+/** Reads a small request body, such as an XML document, and verifies its checksums. */
 
 import { createHash } from 'node:crypto';
 import { decodeText, messageOf } from '#common';
@@ -29,7 +29,7 @@ export async function readDocument(request: S3Request, bytesMax: number): Promis
   return whole;
 }
 
-/** A document as text. Bytes in another encoding are refused with the document's own error code. */
+/** Rejects invalid UTF-8 with the document's own error code. */
 export function textOf(document: Buffer, name: string, code: S3Code): string {
   try {
     return decodeText(document, name);

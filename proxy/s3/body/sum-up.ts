@@ -1,4 +1,4 @@
-/** A body that nobody vouched for, with its checksum computed on the way. */
+/** Computes the checksum of a body that has no declared one. */
 import type { Fields } from '#objects';
 import {
   type ChecksumAlgorithm,
@@ -8,7 +8,7 @@ import {
 
 export interface SummedBody {
   readonly body: AsyncIterable<Buffer>;
-  /** Only after the body's end; empty when no algorithm was asked for. */
+  /** Valid after the body's end; empty without an algorithm. */
   checksums(): Fields;
 }
 
@@ -24,7 +24,7 @@ export async function sumUp(
   };
 }
 
-/** The same where what is wanted is known only once the body is asked for. */
+/** For an algorithm that is known only when the body is first read. */
 export function sumUpLate(
   body: AsyncIterable<Buffer>,
   requested: () => ChecksumAlgorithm | undefined,

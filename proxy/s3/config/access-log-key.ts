@@ -1,4 +1,4 @@
-/** Under which key the lines of an access log are put: simple, or by account, region, bucket and day. */
+/** The keys of access log objects: simple, or partitioned by account, region, bucket and day. */
 
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml } from '../xml/schema.ts';
@@ -35,7 +35,7 @@ export interface LogKeyParts {
   readonly account: string;
   readonly region: string;
   readonly bucket: string;
-  /** ISO times: of the requests' day, and of now. */
+  /** ISO times: the day of the requests, and the current time. */
   readonly day: string;
   readonly now: string;
   readonly unique: string;
@@ -47,7 +47,7 @@ export function logKey(parts: LogKeyParts): string {
   if (format === 'plain' || format === 'simple') return `${prefix}${stamp}-${unique}`;
   const date = format === 'event' ? day : now;
   const folder = `${account}/${region}/${bucket}/${date.slice(0, 10).replaceAll('-', '/')}`;
-  // By the event's time the hours say nothing: the object holds a whole day's.
+  // With event time the object covers a whole day, so the time of day is zero.
   const when = format === 'event' ? `${date.slice(0, 10)}-00-00-00` : stamp;
   return `${prefix}${folder}/${when}-${unique}`;
 }

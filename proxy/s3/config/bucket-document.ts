@@ -1,4 +1,4 @@
-/** Settings of a bucket that are one XML document each: checked when they come, kept as they are shown. */
+/** Bucket configurations of one XML document each: validated on PUT, and stored as rendered. */
 import { type Container, type ContainerChange, type Fields, placeOf } from '#objects';
 import { openBucket } from '../access/access.ts';
 import type { Action } from '../access/actions.ts';
@@ -18,41 +18,41 @@ export interface Surroundings {
   readonly services: S3Services;
 }
 
-/** A word in a header that comes with a document and is told with it. */
+/** A header that is stored and returned with a document. */
 export interface DocumentHeader {
   readonly name: string;
-  /** Where it is kept among the container's own fields. */
+  /** Its name among the container's system fields. */
   readonly field: string;
-  /** The first is meant where a request says none. */
+  /** The allowed values. The first is the default. */
   readonly words: readonly [string, ...string[]];
-  /** What is told of documents from before there was this header. */
+  /** The value for documents that predate this header. */
   readonly before: string;
 }
 
 export interface BucketDocument<T> {
-  /** Where it is kept among the container's own fields. */
+  /** Its name among the container's system fields. */
   readonly field: string;
   readonly schema: XmlSchema;
-  /** Taking it away is putting, but where that has a name of its own. */
+  /** Deleting needs the `put` action unless `delete` is set. */
   readonly actions: { readonly get: Action; readonly put: Action; readonly delete?: Action };
-  /** What is answered while there is none: an error, or the inside of a document. */
+  /** The response if there is no document: an error, or the content of a default one. */
   readonly absent: { readonly error: S3Code } | { readonly inner: string };
   readonly parse: (root: XmlNode) => T;
   readonly render: (value: T) => string;
   /** Checks that need more than the document; may be slow, may throw. */
   readonly check?: (value: T, around: Surroundings) => Promise<void> | void;
-  /** Background work that must know of the bucket while it has such a document. */
+  /** The index that lists the bucket for background work while it has this document. */
   readonly duty?: string;
-  /** It is a way to delete objects, so full devices accept it. */
+  /** Lets full devices accept the document, because it can delete objects. */
   readonly frees?: boolean;
   readonly header?: DocumentHeader;
-  /** A field that is stored with the document. Earlier versions, which skipped unknown elements, stored none. */
+  /** Marks a document as validated. Earlier releases skipped unknown elements, and lack it. */
   readonly checkedField?: string;
 }
 
 const parsedDocuments = new WeakMap<Container, Map<string, unknown>>();
 
-/** The parsed document of a bucket; undefined where there is none. Parsed once per container row. */
+/** Undefined if the bucket has none. Parsed once per container row. */
 export function documentOf<T>(document: BucketDocument<T>, container: Container): T | undefined {
   const inner = container.system[document.field];
   if (inner === undefined) return undefined;
@@ -97,7 +97,7 @@ export function putDocument<T>(document: BucketDocument<T>): Operation {
     };
     const usesReserve = document.frees === true;
     const { system } = await changeSystem(container, services, fields, { frees: usesReserve });
-    // Only now: the work drops what it finds without rules.
+    // After the write, because the worker drops index entries of buckets without rules.
     if (document.duty !== undefined)
       await services.objects.duties.ensure(document.duty, placeOf(container));
     return emptyReply(200, headerOf(document, system));
@@ -129,7 +129,7 @@ function headerFields<T>({ header }: BucketDocument<T>, { head }: S3Request): Fi
   return { [field]: word };
 }
 
-/** Sets, or with undefined removes, a bucket's own fields. */
+/** Sets a bucket's system fields; undefined removes one. */
 export async function changeSystem(
   container: Container,
   services: S3Services,
@@ -162,7 +162,7 @@ export function requiredText(node: XmlNode, name: string): string {
   return text;
 }
 
-/** The text of a child, which must be one of a few words. */
+/** The text of a child element, which must be one of the allowed values. */
 export function wordOf<W extends string>(
   node: XmlNode | undefined,
   name: string,

@@ -1,4 +1,4 @@
-/** Cross-origin rules: which pages of other origins browsers may let read a bucket. */
+/** A bucket's CORS configuration. */
 
 import { Effort, matchesGlob } from '../access/glob.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -91,7 +91,7 @@ export interface CorsQuestion {
   readonly headers: readonly string[];
 }
 
-/** The first rule that lets the page do it; none if finding it takes more than one `Effort`. */
+/** The first matching rule; undefined also if matching exhausts its budget. */
 export function findCorsRule(
   rules: readonly CorsRule[],
   { origin, method, headers }: CorsQuestion,
@@ -107,7 +107,6 @@ export function findCorsRule(
   );
 }
 
-/** The headers that tell a browser so. */
 export function corsHeaders(rule: CorsRule, question: CorsQuestion): Record<string, string> {
   const isAnyone = rule.origins.includes('*');
   return {

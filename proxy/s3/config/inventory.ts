@@ -1,4 +1,4 @@
-/** Inventories: listings of a bucket that are written into another as CSV objects, nightly or when they are put. */
+/** Inventory configurations, which write a bucket's listing to another bucket as CSV. */
 
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { XmlNode } from '../xml/parse.ts';
@@ -32,7 +32,7 @@ export interface Inventory {
   readonly fields: readonly InventoryField[];
 }
 
-/** All of a bucket's inventories are one field: id to the inside of its document, as JSON. */
+/** One JSON field holds all of a bucket's inventories: the XML content by ID. */
 export const inventoryField = 's3-inventory';
 export const inventoriesMax = 100;
 

@@ -1,4 +1,4 @@
-/** Lifecycle rules: when objects, older versions and unfinished uploads go, or change their storage class. */
+/** Lifecycle configurations: expiration, transitions, and aborting incomplete uploads. */
 
 import { hash } from 'node:crypto';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -23,7 +23,7 @@ export interface LifecycleFilter {
   readonly sizeBelow: number | undefined;
 }
 
-/** After days, or from a date (milliseconds). */
+/** A number of days, or a date in milliseconds. */
 export interface When {
   readonly days?: number;
   readonly dateMs?: number;
@@ -37,7 +37,7 @@ export interface LifecycleRule {
   readonly id: string;
   readonly enabled: boolean;
   readonly filter: LifecycleFilter;
-  /** Shown as it came: the old `Prefix`, or a `Filter`. */
+  /** Returned in the form received: the legacy `Prefix`, or a `Filter`. */
   readonly shown: string;
   readonly expiration: When | undefined;
   readonly expiredMarkers: boolean;
@@ -48,14 +48,14 @@ export interface LifecycleRule {
   readonly noncurrentTransitions: readonly {
     readonly days: number;
     readonly storageClass: string;
-    /** How many newer ones, not counting the current, are left where they are. */
+    /** `NewerNoncurrentVersions`: how many noncurrent versions are retained. */
     readonly newer: number | undefined;
   }[];
 }
 
 const rulesMax = 1_000;
 
-/** Which small objects keep their class, where a rule does not speak of sizes itself. */
+/** Which small objects are not transitioned by a rule without a size filter. */
 export const transitionMinimum = {
   name: 'x-amz-transition-default-minimum-object-size',
   field: 's3-lifecycle-minimum',
@@ -97,7 +97,7 @@ function invalid(code: 'InvalidArgument' | 'InvalidRequest', message: string): S
   return new S3Failure(code, { message });
 }
 
-/** What can be read, and means nothing or contradicts itself. */
+/** Rejects well-formed rules that have no effect or contradict themselves. */
 function checkSense({ filter, expiration, expiredMarkers, transitions }: LifecycleRule): void {
   const about = `for filter '(prefix=${filter.prefix})'`;
   if (expiredMarkers && filter.tags.length > 0)
@@ -176,7 +176,7 @@ function parseRule(node: XmlNode): LifecycleRule {
     })),
   };
   checkActions(rule);
-  // A rule without a name gets one that is the same each time.
+  // A rule without an ID gets a deterministic one.
   return { ...rule, id: input || hash('md5', JSON.stringify(rule)) };
 }
 

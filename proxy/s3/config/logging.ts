@@ -1,4 +1,4 @@
-/** Into which bucket the accesses to a bucket are written. */
+/** A bucket's server access logging configuration. */
 
 import { isFailure } from '#common';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -8,7 +8,7 @@ import { type LogKeyFormat, parseKeyFormat, renderKeyFormat } from './access-log
 import { type BucketDocument, requiredText } from './bucket-document.ts';
 
 export interface Logging {
-  /** Undefined: turned off. */
+  /** Undefined if logging is disabled. */
   readonly target: LogTarget | undefined;
 }
 

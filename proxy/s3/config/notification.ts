@@ -1,4 +1,4 @@
-/** Which events of a bucket are told to whom. */
+/** A bucket's event notification configuration. */
 
 import { hash } from 'node:crypto';
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
@@ -10,7 +10,7 @@ import { type BucketDocument, requiredText } from './bucket-document.ts';
 
 export interface NotificationRule {
   readonly id: string;
-  /** The element it came in, and the name of the element that holds the target. */
+  /** The rule's XML element, which determines the element of its target. */
   readonly kind: keyof typeof kinds;
   readonly target: string;
   readonly events: readonly string[];
@@ -128,7 +128,7 @@ function renderRule({
   );
 }
 
-/** Whether a rule is about an event (`s3:ObjectCreated:Put`) of a key. */
+/** Whether the rule matches an event, such as `s3:ObjectCreated:Put`, and a key. */
 export function isAbout(rule: NotificationRule, event: string, key: string): boolean {
   const group = `${event.split(':').slice(0, 2).join(':')}:*`;
   return (

@@ -1,4 +1,4 @@
-/** A lock holds whichever dialect asks. */
+/** Object Lock applies to both S3 and Swift. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
@@ -66,7 +66,7 @@ test('a locked null version is not replaced where versioning was suspended befor
   expect((await s3('GET', '/was/o')).text).toBe('kept');
 });
 
-test('what Swift writes has the default lock of the bucket', async () => {
+test("Swift uploads get the bucket's default retention", async () => {
   await s3('PUT', '/default', { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } });
   const body = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule>
     <DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>`;
@@ -78,7 +78,7 @@ test('what Swift writes has the default lock of the bucket', async () => {
   expect((await s3('DELETE', `/default/o?versionId=${version}`)).status).toBe(403);
 });
 
-test('governance becomes compliance only for who may bypass it', async () => {
+test('changing governance mode to compliance requires the bypass permission', async () => {
   await s3('PUT', '/governed', { headers: { 'x-amz-bucket-object-lock-enabled': 'true' } });
   const until = later();
   const headers = { ...lock(), 'x-amz-object-lock-mode': 'GOVERNANCE' };

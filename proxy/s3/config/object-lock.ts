@@ -1,4 +1,4 @@
-/** Object lock: a bucket's default, and what requests ask for a version. */
+/** Object Lock: a bucket's default retention, and the lock headers of writes. */
 
 import type { Container } from '#objects';
 import {
@@ -86,7 +86,7 @@ export function hasLock(container: Container): boolean {
   return keepsLocks(container.system);
 }
 
-/** `ObjectLockConfiguration` is missing where a request needs it. */
+/** Throws unless the bucket has Object Lock enabled. */
 export function checkHasLock(container: Container): void {
   if (!hasLock(container))
     throw new S3Failure('InvalidRequest', {
@@ -94,7 +94,7 @@ export function checkHasLock(container: Container): void {
     });
 }
 
-/** The lock fields of a new version: what the request asks for, or the bucket's default. */
+/** The lock fields of a new version, from the request or the bucket's default. */
 export function lockOfWrite(request: S3Request, container: Container): Fields {
   const { headers } = request.head;
   const mode = headers.get('x-amz-object-lock-mode');
@@ -123,7 +123,7 @@ export function lockOfWrite(request: S3Request, container: Container): Fields {
   return { ...fields, ...defaultLock(container, request.nowMs) };
 }
 
-/** The lock of every new version that asks for none, whichever dialect writes it. */
+/** Applies to S3 and Swift writes without lock headers. */
 export function defaultLock(container: Container, nowMs: number): Fields {
   const retention = documentOf(objectLockDocument, container)?.retention;
   if (retention === undefined) return {};

@@ -21,7 +21,7 @@ export interface ReplicationRule {
   /** A digest of what the rule selects, and for which bucket. */
   readonly scope: string;
   readonly isEnabled: boolean;
-  /** Undefined in the first version of the schema, whose rules have `Prefix` instead of `Filter`. */
+  /** Undefined in the V1 schema, whose rules have `Prefix` instead of `Filter`. */
   readonly priority: number | undefined;
   readonly prefix: string;
   readonly tags: TagList;

@@ -28,7 +28,7 @@ export const requestPaymentDocument: BucketDocument<Payer> = {
   parse: (root) => wordOf(root, 'Payer', ['BucketOwner', 'Requester'] as const),
   render: (payer) => element('Payer', payer),
   check: (payer) => {
-    // Nobody is billed here, so nobody else can be.
+    // Requester Pays is not supported.
     if (payer === 'Requester')
       throw new S3Failure('NotImplemented', {
         message: 'Requester pays is not implemented. Set Payer to BucketOwner.',
@@ -51,7 +51,7 @@ export const accelerateDocument: BucketDocument<'Enabled' | 'Suspended'> = {
   },
 };
 
-/** Kept as a list of words by `access/bucket-rights.ts`, and shown from it. */
+/** `access/bucket-rights.ts` stores the enabled settings as a list of these names. */
 export const publicAccessWords = [
   'BlockPublicAcls',
   'IgnorePublicAcls',

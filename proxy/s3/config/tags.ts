@@ -1,4 +1,4 @@
-/** Tags of objects and buckets: bounded, unique, kept as a query string among an object's own fields. */
+/** Object and bucket tags, stored as a query string in a system field. */
 
 import type { Fields } from '#objects';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -8,7 +8,6 @@ import { element, wrap } from '../xml/write.ts';
 
 export type TagList = readonly (readonly [string, string])[];
 
-/** Field of an object's, upload's or bucket's system fields. */
 export const tagsField = 'tags';
 
 const keyMax = 128;

@@ -1,4 +1,4 @@
-/** A bucket as a web site: its index and error pages, its redirects and routing rules. */
+/** A bucket's website configuration: index and error documents, redirects and routing rules. */
 
 import { S3Failure } from '../reply/s3-failure.ts';
 import { xmlSchemas } from '../xml/documents.ts';
@@ -23,7 +23,7 @@ export interface RoutingRule {
   readonly host: string | undefined;
   readonly replacePrefix: string | undefined;
   readonly replaceKey: string | undefined;
-  /** Shown as it came: undefined where 301 is only what is meant. */
+  /** Undefined if the rule omitted it, which means 301. */
   readonly code: number | undefined;
 }
 

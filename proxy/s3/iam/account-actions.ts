@@ -31,7 +31,7 @@ async function summary({ accounts, caller }: Query): Promise<string> {
   return wrap('SummaryMap', entries);
 }
 
-/** Tools look for these before they delete a user or a role: there are none, ever. */
+/** Clients list these before they delete a user or a role. They are always empty. */
 const none: Readonly<Record<string, string>> = {
   ListAccountAliases: 'AccountAliases',
   ListInstanceProfiles: 'InstanceProfiles',
@@ -63,7 +63,7 @@ export const accountActions: Readonly<Record<string, Action>> = guarded({
   GetAccountSummary: summary,
   GetLoginProfile: noPassword,
   DeleteLoginProfile: noPassword,
-  /** When it was last used is not noted: as of a key that was not used since that is. */
+  /** Key usage is not recorded, so every key appears unused. */
   GetAccessKeyLastUsed: async ({ accounts, caller, get }) => {
     const key = await accounts.store.findKey(get('AccessKeyId'));
     if (key === undefined || ownerId(key.account) !== ownerId(caller.account))

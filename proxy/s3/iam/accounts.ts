@@ -1,4 +1,4 @@
-/** The keys that this API gives out itself: those of its users, and those of sessions, which are kept nowhere but in their tokens. */
+/** The credentials of IAM users and STS sessions. A session exists only in its token. */
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Clock, Random } from '#common';
@@ -16,7 +16,7 @@ const SessionDocument = Type.Object({
   key: Type.String(),
   secret: Type.String(),
   untilMs: Type.Number(),
-  /** The key that asked for the session: with it the session ends. */
+  /** The access key that requested the session. Deleting it ends the session. */
   base: Type.String(),
   role: Type.Optional(
     Type.Object({ account: Type.String(), name: Type.String(), session: Type.String() }),
@@ -45,7 +45,7 @@ export interface AccountsOptions {
   readonly secret: Buffer;
   readonly clock: Clock;
   readonly random: Random;
-  /** One counter, where the workers of a process share it. */
+  /** A change counter that the workers of a process share. */
   readonly changes?: Int32Array | undefined;
 }
 
@@ -62,11 +62,11 @@ export class Accounts implements AccountKeys {
     string,
     { readonly key: AccessKey | undefined; readonly untilMs: number; readonly change: number }
   >();
-  /** Accounts whose numbers are noted. */
+  /** Accounts whose numbers are recorded. */
   private readonly numbered = new Set<string>();
-  /** What was loaded before somebody changed something must not be used after it. */
+  /** Invalidates cache entries that were loaded before a change. */
   private readonly changes: Int32Array;
-  /** Stops following what identity revokes. */
+  /** Unsubscribes from revocations. */
   readonly close: () => void;
 
   constructor(options: AccountsOptions) {
@@ -94,7 +94,7 @@ export class Accounts implements AccountKeys {
     return { id, secret };
   }
 
-  /** A changed user counts at once in this process, in others within seconds. */
+  /** A change takes effect immediately in this process, and within seconds in others. */
   forget(): void {
     Atomics.add(this.changes, 0, 1);
     this.known.clear();
@@ -122,7 +122,7 @@ export class Accounts implements AccountKeys {
     return { secret, identity: await this.identityOf(stored.account, user) };
   }
 
-  /** Lets the account's roles be found by its number, under which ARNs show it. */
+  /** Records the account number, so that roles can be found by their ARNs. */
   async noteNumber(account: string): Promise<void> {
     if (this.numbered.has(account)) return;
     await this.store.noteNumber(accountNumber(ownerId(account)), ownerId(account));
@@ -130,23 +130,22 @@ export class Accounts implements AccountKeys {
     this.numbered.add(account);
   }
 
-  /** The project of an ARN's account, which is its id or its number. */
+  /** `account` is a project ID or an account number. */
   async projectOf(account: string): Promise<string> {
     return (await this.store.findNumbered(account)) ?? account;
   }
 
-  /** A role that may be taken on. */
   async findRole(account: string, name: string): Promise<Role | undefined> {
     const role = await this.store.roles.find(account, name);
     return role !== undefined && (await this.isOpen(account)) ? role : undefined;
   }
 
-  /** Users and roles are good for as long as the project that made them is. */
+  /** Users and roles are valid only while their project is enabled. */
   private isOpen(account: string): Promise<boolean> {
     return this.options.authenticator.isProjectOpen(ownerId(account));
   }
 
-  /** Keys that are good for a while, with a token that carries all there is to know of them. */
+  /** Issues temporary keys, with a token that contains the whole session. */
   startSession({ base, lifeS, role, policy }: SessionRequest): SessionKeys {
     const untilMs = this.options.clock.nowUs() / 1000 + lifeS * 1000;
     const session: Session = {
@@ -203,7 +202,7 @@ export class Accounts implements AccountKeys {
     return { ...anonymousIn(projectId), userId, userName, userPath, policies };
   }
 
-  /** Inline ones, and those attached as they are now. */
+  /** The inline policies, and the current versions of the attached ones. */
   private async policiesOf(
     account: string,
     { policies, attached }: User | Group | Role,

@@ -1,4 +1,4 @@
-/** What the actions of IAM check before they do anything. */
+/** Authorization of IAM and STS actions. */
 
 import { isOwner } from '../../access/caller.ts';
 import { evaluatePolicy } from '../access/evaluate-policy.ts';
@@ -9,7 +9,7 @@ import { S3Failure } from '../reply/s3-failure.ts';
 import { IamFailure } from './iam-failure.ts';
 import type { Query } from './query.ts';
 
-/** Whether the caller's own policies let it; who has none may what an owner of the account may. */
+/** The caller's own policies decide. A caller without any must own the account. */
 function may(query: Query, action: string, resource: string): boolean {
   const { identity, account } = query.caller;
   const { isWithinSession, allowed, denied } = verdictsOf(query, action, resource);
@@ -33,7 +33,7 @@ function verdictsOf({ caller, context }: Query, action: string, resource: string
   };
 }
 
-/** Users and roles are managed by the caller who owns the project's account, or whose policies allow it. */
+/** Managing IAM requires owning the account, or a policy that allows it. */
 export async function checkMayManage(query: Query, action: string): Promise<void> {
   const { caller } = query;
   if (may(query, `iam:${action}`, await resourceOf(query, action))) return;
@@ -43,7 +43,7 @@ export async function checkMayManage(query: Query, action: string): Promise<void
   );
 }
 
-/** The ARN by which policies know what an action is about: so that users may be let do something with their own keys only. */
+/** The action's resource ARN, so that a policy can limit users to their own keys. */
 async function resourceOf({ accounts, caller, find }: Query, action: string): Promise<string> {
   const { account, identity } = caller;
   const own = /AccessKey|(Get|List)User/.test(action) ? userNameOf(caller) : undefined;
@@ -63,8 +63,8 @@ async function resourceOf({ accounts, caller, find }: Query, action: string): Pr
 }
 
 /**
- * A user whose policies say what it may needs one that lets it take on the role, where the role trusts its whole project or everybody. Where
- * the role names that very user, it is enough that its policies do not deny it.
+ * If the trust policy names a project or `*`, an IAM user also needs an Allow of its own. If it
+ * names the user, the absence of a Deny is enough.
  */
 export function mayAssume(query: Query, roleArn: string, isNamed: boolean): boolean {
   const { policies, sessionPolicy } = query.caller.identity;

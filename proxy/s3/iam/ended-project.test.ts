@@ -1,9 +1,9 @@
-/** Users, roles and sessions of this API's own are good for as long as their project is. */
+/** IAM users, roles and sessions are valid only while their project is. */
 import { expect, test } from 'vitest';
 import { startS3World } from '../testing/s3-world.ts';
 import { send } from '../testing/signed-client.ts';
 
-test('what IAM gave out ends with its project, at once', async () => {
+test('IAM credentials become invalid as soon as their project is disabled or deleted', async () => {
   let open = true;
   let revoked = () => {};
   const world = await startS3World({
@@ -62,7 +62,7 @@ test('what IAM gave out ends with its project, at once', async () => {
     const statuses = async () => [
       (await send(world, { path: '/bucket', key: ivy })).status,
       (await send(world, { path: '/bucket', key: role, headers })).status,
-      // The caller's own key is as good as identity says; the role is not.
+      // The caller's Keystone key is still valid, but the role is not.
       (await ask({ ...assume, RoleSessionName: 'two' })).status,
     ];
     expect(await statuses()).toEqual([200, 200, 200]);

@@ -1,4 +1,4 @@
-/** One kind of entity of a project (users, groups, roles, policies), by name: in whatever letters, a name is the same. */
+/** Stores a project's users, groups, roles or policies by case-insensitive name. */
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Page, Records } from '#objects';
@@ -7,21 +7,21 @@ import { IamFailure } from './iam-failure.ts';
 const pageRows = 1_000;
 
 export interface PageOptions {
-  /** As the page before told it. */
+  /** The `next` of the previous page. */
   readonly after?: string;
   readonly limit: number;
 }
 
 export interface EntityStoreOptions<S extends TSchema> {
   readonly records: Records;
-  /** What its records are kept under. */
+  /** The record kind. */
   readonly kind: string;
-  /** What refusals call it. */
+  /** The entity's name in error messages. */
   readonly word: string;
   readonly schema: S;
 }
 
-/** `next`: after what the page behind it begins. */
+/** `next` is the marker of the following page. */
 export interface EntityPage<E> extends Page<E> {
   readonly next?: string;
 }
@@ -48,7 +48,6 @@ export class EntityStore<S extends TSchema> {
     return { entries, more: page.more, ...(next === undefined ? {} : { next }) };
   }
 
-  /** Every one of a project, page by page. */
   async *all(owner: string): AsyncGenerator<Static<S>, void, undefined> {
     let after: string | undefined;
     for (;;) {
@@ -84,7 +83,7 @@ export class EntityStore<S extends TSchema> {
     );
   }
 
-  /** `check` may throw to keep it. */
+  /** `check` may throw to prevent the deletion. */
   async remove(account: string, name: string, check: (present: Static<S>) => void): Promise<void> {
     await this.update(account, name, (present) => {
       if (present === undefined) return this.missing(name);
@@ -112,7 +111,7 @@ export class EntityStore<S extends TSchema> {
     );
   }
 
-  /** Before names were the same in whatever letters, records were kept under them as they were: those stay where they are. */
+  /** Earlier releases keyed records by the exact name. Those records stay under that key. */
   private async recordKey(owner: string, name: string) {
     const { kind, records } = this.options;
     const lower = name.toLowerCase();

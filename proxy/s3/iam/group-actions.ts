@@ -1,4 +1,4 @@
-/** IAM: groups, whose policies count for every user in them. */
+/** IAM groups, whose policies apply to all their users. */
 import { shownArn } from '../access/account-number.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
@@ -31,7 +31,7 @@ const getGroup = ({ accounts, caller }: Query, name: string) =>
 const changeGroup = (query: Query, name: string, change: (present: Group) => Group) =>
   query.accounts.store.groups.change(query.caller.account, name, change);
 
-/** Under a new name it is another record: its members are told, then the old one goes. */
+/** The name is the record's key, so members are updated before the old record is deleted. */
 async function rename(query: Query, name: string, next: string): Promise<void> {
   const { account } = query.caller;
   const { users, groups } = query.accounts.store;
@@ -47,7 +47,7 @@ async function rename(query: Query, name: string, next: string): Promise<void> {
   if (!isSame) await groups.remove(account, name, () => undefined);
 }
 
-/** Its members are users that name it: a page of users, those of other groups left out. */
+/** Membership is stored with users, so this filters a page of users. */
 async function renderMembers(query: Query, group: string): Promise<string> {
   const { accounts, caller } = query;
   const { entries, more, next } = await accounts.store.users.list(caller.account, pageOf(query));

@@ -1,4 +1,4 @@
-/** Refusals of the query APIs, which have error documents of their own. */
+/** IAM and STS errors, whose documents differ from S3's. */
 import { Failure, type FailureKind } from '#common';
 
 const codes = {

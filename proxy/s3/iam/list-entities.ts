@@ -1,4 +1,4 @@
-/** `ListUsers`, `ListRoles` and their like: a page of at most `MaxItems`, and the `Marker` that the next one begins after. */
+/** Pagination of `ListUsers`, `ListRoles` and similar actions, by `MaxItems` and `Marker`. */
 import { element, optionalElement, wrap } from '../xml/write.ts';
 import type { EntityPage, PageOptions } from './entity-store.ts';
 import { IamFailure } from './iam-failure.ts';
@@ -21,7 +21,7 @@ export function pageOf(query: Query): PageOptions {
   return { limit, ...(after === undefined ? {} : { after }) };
 }
 
-/** A `PathPrefix` leaves out of a page what does not match: there may be more although a page is short. */
+/** `PathPrefix` filters each page, so a short page may not be the last. */
 export async function listEntities<E extends Entity>(
   query: Query,
   what: {

@@ -1,4 +1,4 @@
-/** The policies that every account has, under the names that people know. */
+/** The AWS managed policies, which every account has. */
 
 function document(actions: readonly string[]): string {
   const statement = { Effect: 'Allow', Action: actions, Resource: '*' };
@@ -21,5 +21,5 @@ export function managedPolicy(arn: string): string | undefined {
   return Object.hasOwn(policies, arn) ? policies[arn] : undefined;
 }
 
-/** Since when there are these. */
+/** Their creation date. */
 export const managedSinceMs = Date.UTC(2026, 0, 1);

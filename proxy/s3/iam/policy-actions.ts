@@ -116,7 +116,7 @@ export function policyActions<T extends HasPolicies>(
   return guarded(actions);
 }
 
-/** Every action asks first whether the caller may. */
+/** Adds authorization to every action. */
 export function guarded(
   actions: Readonly<Record<string, Action>>,
 ): Readonly<Record<string, Action>> {

@@ -1,4 +1,4 @@
-/** What a policy's ARN stands for: one that every account has, or one of the project's own. */
+/** Resolves a policy ARN to an AWS managed or a customer managed policy. */
 import { ownerId } from '../access/owner-id.ts';
 import { IamFailure } from './iam-failure.ts';
 import { managedPolicy } from './managed-policies.ts';
@@ -12,7 +12,6 @@ export function nameOfArn(arn: string): string {
   return arn.slice(arn.lastIndexOf('/') + 1);
 }
 
-/** The project's own policy of that ARN. */
 export async function findOwnPolicy(
   store: IamStore,
   account: string,
@@ -27,7 +26,7 @@ export function textInUse({ versions, used }: Policy): string {
   return versions.find(({ number }) => number === used)?.text ?? '';
 }
 
-/** The text that counts; undefined when there is no such policy. */
+/** The text of the default version; undefined if there is no such policy. */
 export async function findPolicyText(
   store: IamStore,
   account: string,

@@ -1,7 +1,4 @@
-/**
- * The query APIs at the service's root: sessions (STS) and users (IAM). A form names an action and its parameters; answers and refusals are
- * documents of another shape than S3's.
- */
+/** The IAM and STS query APIs, served at the root path. A form names the action and parameters. */
 
 import { Failure } from '#common';
 import { withProjectId } from '../access/account-number.ts';
@@ -61,11 +58,11 @@ export const queryApi: Operation = async (request, { accounts }) => {
     ({ namespace } = family);
     const query = queryOf(request, accounts, form);
     refuseRestrictions(form);
-    // Clients send back the ARNs that they were shown.
+    // Clients send ARNs back with the account number.
     await accounts.noteNumber(query.caller.account);
     const inner = await run(family.actions, action, query);
     const meta = wrap('ResponseMetadata', element('RequestId', request.requestId));
-    // Some actions have a result in which there is nothing, and clients miss it where it is not there.
+    // Clients expect the result element even if it is empty.
     const result = wrap(`${action}Result`, inner);
     return xmlReply(200, rendered(`${action}Response`, namespace, result + meta));
   } catch (error) {
@@ -84,7 +81,7 @@ async function run(
 
 function queryOf(request: S3Request, accounts: Accounts, form: URLSearchParams): Query {
   const { caller, nowMs } = request;
-  // A token of identity ends with its login. What is made here outlives that, so it wants a key.
+  // Credentials issued here would outlive a Keystone token, so an access key is required.
   if (caller === undefined || caller.accessKey === '')
     throw new IamFailure(
       'AccessDenied',
@@ -126,13 +123,13 @@ function rendered(root: string, namespace: string, inner: string): string {
   return `<?xml version="1.0" encoding="UTF-8"?>\n<${root} xmlns="${namespace}">${inner}</${root}>`;
 }
 
-/** What these APIs call S3's refusals of a key. */
+/** The IAM and STS names of S3's authentication errors. */
 const otherNames: Readonly<Record<string, string>> = {
   InvalidAccessKeyId: 'InvalidClientTokenId',
   InvalidToken: 'InvalidClientTokenId',
 };
 
-/** Whether a request is one of these APIs': what is refused before its action is known is refused in their way as well. */
+/** Recognizes IAM and STS requests early, so that all their errors have the right format. */
 export function isQueryRequest({ method, url }: { readonly method: string; readonly url: string }) {
   return method === 'POST' && /^\/?(\?|$)/.test(url);
 }

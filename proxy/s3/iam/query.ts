@@ -1,4 +1,4 @@
-/** One call of the query APIs, as its action sees it. */
+/** The input of an IAM or STS action. */
 import type { Caller } from '../request/request.ts';
 import type { Accounts } from './accounts.ts';
 
@@ -14,5 +14,5 @@ export interface Query {
   get(name: string): string;
 }
 
-/** Gives the inside of `ACTIONResult`. */
+/** Returns the content of the `ACTIONResult` element. */
 export type Action = (query: Query) => Promise<string> | string;

@@ -15,7 +15,7 @@ export function readForm(document: Buffer): URLSearchParams {
   return new URLSearchParams(text);
 }
 
-/** Parameters that narrow what a user, role or session may do. Ignoring one would grant more than was asked for. */
+/** Parameters that restrict permissions. Ignoring one would grant too much. */
 const restrictions = /^(PermissionsBoundary|PolicyArns)(\.|$)/;
 
 export function refuseRestrictions(form: URLSearchParams): void {

@@ -1,4 +1,4 @@
-/** IAM: roles that users of this and other projects take on for a while. */
+/** IAM roles, which users of any project can be allowed to assume. */
 import { shownArn } from '../access/account-number.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { element, wrap } from '../xml/write.ts';

@@ -1,4 +1,4 @@
-/** STS: who am I, keys for a while, and keys of a role. */
+/** STS: GetCallerIdentity, GetSessionToken and AssumeRole. */
 
 import { accountNumber, shownArn, withProjectId } from '../access/account-number.ts';
 import { evaluatePolicy, isItself } from '../access/evaluate-policy.ts';
@@ -62,7 +62,7 @@ async function assumeRole(query: Query): Promise<string> {
   const name = path.slice(path.lastIndexOf('/') + 1);
   const account = `AUTH_${project}`;
   const role = project === '' ? undefined : await accounts.findRole(account, name);
-  // Whether a role of somebody else exists is not told.
+  // The response must not reveal whether another project's role exists.
   const trust = role === undefined ? 'no' : trustOf(query, role.trust);
   if (
     role === undefined ||
@@ -86,7 +86,7 @@ async function assumeRole(query: Query): Promise<string> {
   return renderKeys(keys) + wrap('AssumedRoleUser', who);
 }
 
-/** The trust policy is a policy without resources. `by-name`: it names the caller itself, not just its project or everybody. */
+/** Evaluates the trust policy. `by-name`: it names the caller, not just its project or `*`. */
 function trustOf({ caller, context }: Query, trust: string): 'no' | 'yes' | 'by-name' {
   try {
     const principal = principalOf(caller);

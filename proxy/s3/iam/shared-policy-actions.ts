@@ -1,4 +1,4 @@
-/** IAM: policies of the project's own that several users, groups and roles share, in up to five versions. */
+/** IAM customer managed policies, with up to five versions each. */
 import { shownArn } from '../access/account-number.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
 import { checkName, checkPolicy, pathOf, timeText } from './checks.ts';
@@ -19,7 +19,7 @@ async function getPolicy({ accounts, caller }: Query, arn: string): Promise<Poli
   return policy;
 }
 
-/** Those that every account has can be read as well, and look like policies with one version. */
+/** An AWS managed policy is readable as a policy with one version. */
 function everybodys(arn: string): Policy | undefined {
   const text = managedPolicy(arn);
   if (text === undefined) return undefined;
@@ -40,7 +40,6 @@ function everybodys(arn: string): Policy | undefined {
 const readPolicy = async (query: Query, arn: string): Promise<Policy> =>
   everybodys(arn) ?? (await getPolicy(query, arn));
 
-/** How many users, groups and roles have each policy. */
 async function countAttachments({ accounts, caller }: Query): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>();
   const { users, groups, roles } = accounts.store;

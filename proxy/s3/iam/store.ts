@@ -16,7 +16,7 @@ const common = {
 const holder = {
   ...common,
   policies: Texts,
-  /** ARNs of policies that are shared. */
+  /** The ARNs of managed policies. */
   attached: Type.Array(Type.String()),
 };
 
@@ -25,7 +25,7 @@ const UserDocument = Type.Object({
   keys: Type.Array(
     Type.Object({ id: Type.String(), createdMs: Type.Number(), active: Type.Boolean() }),
   ),
-  /** Names. */
+  /** Group names. */
   groups: Type.Optional(Type.Array(Type.String())),
   tags: Type.Optional(Texts),
 });
@@ -47,9 +47,9 @@ const PolicyDocument = Type.Object({
   ...common,
   updatedMs: Type.Number(),
   description: Type.String(),
-  /** Number of the version that counts. */
+  /** The number of the default version. */
   used: Type.Number(),
-  /** Of the last version ever made: numbers do not come back. */
+  /** The highest version number ever assigned. Numbers are not reused. */
   last: Type.Number(),
   versions: Type.Array(
     Type.Object({ number: Type.Number(), createdMs: Type.Number(), text: Type.String() }),
@@ -96,7 +96,7 @@ export class IamStore {
       await this.records.update(recordKey, () => project);
   }
 
-  /** The project of that number; none where, by a rare chance, two have the same. */
+  /** Undefined also in the rare case that two projects have the same number. */
   async findNumbered(number: string): Promise<string | undefined> {
     if (!/^\d{12}$/.test(number)) return undefined;
     const of = { kind: 'iam-account-number', owner: number };
@@ -113,7 +113,7 @@ export class IamStore {
     await this.records.update(accessKeyRecord(accessKey), () => key && JSON.stringify(key));
   }
 
-  /** Whose the key is from now on: a user's name changed. */
+  /** Updates the key's owner after the user was renamed. */
   async renameKey(accessKey: string, user: string): Promise<void> {
     const key = await this.findKey(accessKey);
     if (key !== undefined) await this.putKey(accessKey, { ...key, user });

@@ -1,6 +1,6 @@
 /**
- * IAM: users of a project and their access keys. Where the name of a user is left out, the caller is meant. Those who call with keys of the
- * identity service's own are no users here, but can be asked for.
+ * IAM users and their access keys. An omitted user name means the caller, who may also be a
+ * Keystone user.
  */
 
 import { shownArn } from '../access/account-number.ts';
@@ -57,7 +57,7 @@ const changeUser = (query: Query, name: string, change: (present: User) => User)
 const getUser = ({ accounts, caller }: Query, name: string) =>
   accounts.store.users.get(caller.account, name);
 
-/** Who is asked for without a name and is no user of this API's: the caller as the identity service knows it. */
+/** Renders a Keystone caller as an IAM user. */
 function renderCaller({ caller }: Query): string {
   const { userId, userName } = caller.identity;
   return (
@@ -68,11 +68,11 @@ function renderCaller({ caller }: Query): string {
   );
 }
 
-/** Under a new name it is another record: its keys are told, then the old one goes. */
+/** The name is the record's key, so access keys are updated before the old record is deleted. */
 async function rename(query: Query, name: string, next: string): Promise<void> {
   const { accounts, caller } = query;
   const user = await getUser(query, name);
-  // The same name in other letters is the same record.
+  // A change of case keeps the same record.
   if (name.toLowerCase() === next.toLowerCase()) {
     await changeUser(query, name, (present) => ({ ...present, name: next }));
     for (const { id } of user.keys) await accounts.store.renameKey(id, next);

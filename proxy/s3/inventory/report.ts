@@ -22,7 +22,7 @@ export interface ReportContext {
 
 /** An inventory that is being written. */
 export interface Report {
-  /** Begins the names of its files. */
+  /** The prefix of its file names. */
   readonly id: string;
   readonly startedMs: number;
   readonly files: number;
@@ -36,7 +36,7 @@ const filePagesMax = 100;
 const fileBytesMax = 16 * 1024 * 1024;
 const readsInFlightMax = 32;
 
-/** Fields that the listing's rows do not show. */
+/** Fields that a listing does not include. */
 const ofTheRow: ReadonlySet<InventoryField> = new Set([
   'EncryptionStatus',
   'ReplicationStatus',
@@ -74,7 +74,7 @@ export async function continueReport(
   });
   if (after !== undefined) return { ...report, files: report.files + 1, after };
   const files = await listFiles(context, target, dataPrefix(writing));
-  // Somebody has deleted a file, and a manifest without it would hide objects.
+  // A file was deleted, and a manifest without it would omit objects.
   if (files.length !== report.files + 1) throw new IncompleteReport();
   await writeManifest(context, writing, { target, files });
   return undefined;

@@ -28,7 +28,7 @@ async function open() {
   const target = (await containers.create({ ...place, name: 'reports' })).container;
   await duties.ensure(inventoryDuty, place);
   for (const name of keys) await objects.put({ container, name, body: Buffer.alloc(1) });
-  // Pages of one entry make files of a hundred.
+  // With one entry per page, each file has 100 entries.
   const listVersions: ObjectService['containers']['listVersions'] = (of, request) =>
     containers.listVersions(of, { ...request, limit: 1 });
   const start = () =>
@@ -44,7 +44,7 @@ async function open() {
   return { start, written, read, remove };
 }
 
-test('an inventory goes on after each restart, and its files hold every key once', async () => {
+test('an inventory resumes after each restart, and its files hold every key once', async () => {
   const { start, written, read } = await open();
   for (let restarts = 0; restarts < 3; restarts++) await start().step(signal);
   const manifest = (await written()).find((name) => name.endsWith('manifest.json'));

@@ -1,4 +1,4 @@
-/** Writes inventories that are due: nightly or weekly, and at once when a configuration is put. One file a step. */
+/** Writes inventories daily, weekly and when they are configured, one file per step. */
 
 import { hash } from 'node:crypto';
 import { type BackgroundWork, isFailure, type Logger, messageOf, type StepOutcome } from '#common';

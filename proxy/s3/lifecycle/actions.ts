@@ -1,6 +1,6 @@
 /**
- * What lifecycle rules do to one object or version. A listing only nominates it: each action is decided again, atomically, by the object and the
- * rules as they are then.
+ * Lifecycle actions on one object or version. A listing only selects candidates: each action is
+ * decided again, atomically, from the current object and rules.
  */
 
 import { isFailure } from '#common';
@@ -28,7 +28,7 @@ export function hasSameRules(read: Container, now: Container): boolean {
   return read.id === now.id && read.system[field] === now.system[field];
 }
 
-/** Changed, gone or locked meanwhile: the next round finds it as it is then. A lock outlives every rule. */
+/** The object was changed, deleted or locked meanwhile. The next round checks it again. */
 export function isOvertaken(error: unknown): boolean {
   return isFailure(error) && ['missing', 'conflict', 'denied'].includes(error.kind);
 }
@@ -68,7 +68,10 @@ export async function expire(
   }
 }
 
-/** `classFor` says where the object belongs, if it is to move. A move needs space, so one that fails must not hold up the deletions behind it. */
+/**
+ * `classFor` returns the target class, if any. A transition needs space, so its failure must not
+ * block later deletions.
+ */
 export async function transition(
   context: LifecycleContext,
   { container, name, ...version }: Nominee,

@@ -1,4 +1,4 @@
-/** What the lifecycle's phases share. */
+/** The context shared by the lifecycle phases. */
 import type { Clock, Gate, Logger } from '#common';
 import type { ObjectService } from '#objects';
 import type { Notifier } from '../notify/notifier.ts';
@@ -13,7 +13,7 @@ export interface LifecycleParts {
 }
 
 export interface LifecycleContext extends LifecycleParts {
-  /** The round goes on without this object or bucket, and is reported as failing. */
+  /** Skips an object or bucket. The round continues, and is reported as failing. */
   readonly skipped: (what: string, error: unknown) => void;
   /** Transitions copy bodies, so fewer run at once than deletions. */
   readonly transitions: Gate;

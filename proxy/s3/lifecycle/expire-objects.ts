@@ -1,4 +1,4 @@
-/** Current objects: expired by age, date, tag and size; or moved to another storage class. */
+/** Expires and transitions current objects. */
 import { inParallel } from '#common';
 import { type Container, type ObjectInfo, type ObjectSummary, storageClassField } from '#objects';
 import type { LifecycleRule } from '../config/lifecycle.ts';
@@ -31,7 +31,7 @@ export async function expireObjects(
   return page.more && last !== undefined ? [last] : undefined;
 }
 
-/** By what the listing shows; tags are looked at later, for the few that are due. */
+/** Uses only the listing. Tags are read later, for the few objects that are due. */
 function mayBeDue(
   context: LifecycleContext,
   container: Container,

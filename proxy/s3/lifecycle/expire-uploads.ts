@@ -1,4 +1,4 @@
-/** Uploads that were begun and neither completed nor aborted. */
+/** Aborts incomplete multipart uploads. */
 import { inParallel } from '#common';
 import { hasSameRules, isOvertaken } from './actions.ts';
 import { dayMsOf, type LifecycleContext, nowMsOf, pageMax } from './context.ts';

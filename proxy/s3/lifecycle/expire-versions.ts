@@ -1,4 +1,4 @@
-/** Older versions, counted from when they were superseded; and delete markers that hide nothing any more. */
+/** Expires and transitions noncurrent versions, and removes expired delete markers. */
 import { inParallel } from '#common';
 import {
   type Container,
@@ -14,10 +14,10 @@ import { dayMsOf, inFlightMax, type LifecycleContext, nowMsOf, pageMax } from '.
 import { commonPrefix, dueMs, isAboutObject, mayMove } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
 
-/** What is carried over a page's end: the name, when its last seen version was made, and how many older ones were seen. */
+/** State across pages: the key, the time of its last listed version, and its noncurrent count. */
 interface Run {
   readonly name: string;
-  /** When the newer neighbour was made: since then the version is not current any more. */
+  /** When the next newer version was created, which made this one noncurrent. */
   readonly supersededUs: number;
   readonly older: number;
 }

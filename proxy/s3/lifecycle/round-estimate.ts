@@ -1,4 +1,4 @@
-/** How far a lifecycle round is. Each bucket is an equal share, which a large one fills page by page. */
+/** Estimates the progress of a lifecycle round. Buckets count equally, and large ones by page. */
 import type { RoundProgress } from '#common';
 import type { Container, ObjectService } from '#objects';
 import { pageMax } from './context.ts';

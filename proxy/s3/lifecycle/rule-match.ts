@@ -1,4 +1,4 @@
-/** Whether a lifecycle rule is about an object, and when its time has come. Pure. */
+/** Whether a lifecycle rule matches an object, and when it is due. */
 import type { Container, Fields } from '#objects';
 import {
   type LifecycleFilter,
@@ -27,7 +27,7 @@ export function isAboutObject(filter: LifecycleFilter, object: Matched): boolean
 const smallBytes = 131_072;
 const archives: ReadonlySet<string> = new Set(['GLACIER', 'DEEP_ARCHIVE']);
 
-/** Small objects stay where they are, unless the rule names sizes or the bucket's rules are from before that was so. */
+/** Small objects are not transitioned, unless the rule has a size filter or predates that. */
 export function mayMove(
   { system }: Container,
   { filter }: LifecycleRule,
@@ -39,14 +39,14 @@ export function mayMove(
   return minimum === 'varies_by_storage_class' && archives.has(to);
 }
 
-/** S3 counts whole days and acts at the midnight after; with shortened days, for trying rules, from the moment itself. */
+/** S3 rounds up to the next midnight. Shortened days, used for testing, are not rounded. */
 export function dueMs(when: When, fromMs: number, dayMs: number): number {
   if (when.dateMs !== undefined) return when.dateMs;
   const due = fromMs + (when.days ?? 0) * dayMs;
   return dayMs === 86_400_000 ? Math.ceil(due / dayMs) * dayMs : due;
 }
 
-/** The prefix that all keys of these rules have. No more than that needs to be listed. */
+/** The common prefix of the rules, which limits the listing. */
 export function commonPrefix(rules: readonly LifecycleRule[]): { readonly prefix?: string } {
   const characters = [...(rules[0]?.filter.prefix ?? '')];
   while (!rules.every(({ filter }) => filter.prefix.startsWith(characters.join(''))))

@@ -1,4 +1,4 @@
-/** A user acts between the worker's listing and its deletion: what the rule no longer covers stays. */
+/** Races between the worker's listing and its deletion: objects that no longer match are kept. */
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -93,7 +93,7 @@ async function bucket(versioning: string | undefined, action: string, filter = '
   };
 }
 
-test('left alone, the rules delete what is due', async () => {
+test('without concurrent writes, the rules delete what is due', async () => {
   const { put, round, listed } = await bucket('enabled', expiration + noncurrent());
   await put('first');
   await put('second');
@@ -123,7 +123,7 @@ test('a version that is current again stays', async () => {
   expect(await listed()).toEqual(['back']);
 });
 
-test('a version that was current again for a moment is noncurrent since then', async () => {
+test('a version that was briefly current again counts as noncurrent from then', async () => {
   const { put, remove, round, listed } = await bucket('enabled', noncurrent());
   await put('back');
   const versionId = await remove();
@@ -131,7 +131,7 @@ test('a version that was current again for a moment is noncurrent since then', a
   expect(await listed()).toEqual(['new', 'back']);
 });
 
-test('a version stays when the newer ones that were to be kept have gone', async () => {
+test('a version stays if the newer versions to be retained were deleted', async () => {
   const keepOne = noncurrent('<NewerNoncurrentVersions>1</NewerNoncurrentVersions>');
   const { put, remove, round, listed } = await bucket('enabled', keepOne);
   await put('1');
@@ -182,7 +182,7 @@ test.each([undefined, 'enabled'])(
   },
 );
 
-test('a transition that fails is reported, and holds up no deletion', async () => {
+test('a failed transition is reported, and blocks no deletion', async () => {
   const moves = '<Transition><Days>1</Days><StorageClass>GLACIER_IR</StorageClass></Transition>';
   const { put, round, service, cluster, ref } = await bucket('enabled', moves + noncurrent());
   await put('old');

@@ -1,4 +1,4 @@
-/** What a round costs, and that it survives a restart. */
+/** The cost of a lifecycle round, and its resumption after a restart. */
 import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService, type ObjectService, objectSettings } from '#objects';
@@ -44,7 +44,7 @@ function open() {
   return { clock, cluster, deletions, start, bucket };
 }
 
-test('a large bucket expires many objects at once, and goes on after a restart', async () => {
+test('a large bucket expires many objects at once, and resumes after a restart', async () => {
   const { clock, deletions, start, bucket } = open();
   const usage = await bucket('large', expiration, 1_100);
   await clock.advance(3_000);

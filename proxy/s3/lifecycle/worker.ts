@@ -1,8 +1,8 @@
 /**
- * Carries out lifecycle rules: one page of a large bucket or many small buckets a step, the place noted in a row after each, so that another process, or this one
- * after a restart, goes on where it was. What a step does may be done twice.
+ * Applies lifecycle rules. Each step handles one page of a large bucket or many small buckets, is
+ * idempotent, and saves a checkpoint from which any process can resume.
  *
- * A round: for each bucket with rules its current objects, then older versions and markers, then unfinished uploads.
+ * A round visits each bucket with rules: current objects, noncurrent versions, then uploads.
  */
 
 import { type BackgroundWork, Gate, isFailure, messageOf, type RoundProgress } from '#common';
@@ -29,7 +29,7 @@ type Phase = (typeof phases)[number];
 interface Position {
   readonly place: DutyPlace;
   readonly phase: Phase;
-  /** Where the phase's listing goes on; empty at its beginning. */
+  /** The marker of the phase's listing; empty at the start. */
   readonly marker: readonly string[];
   /** For the progress: the buckets before this one in the round, and the pages done in this one. */
   readonly buckets: number;
@@ -69,7 +69,7 @@ export function lifecycleWork(parts: LifecycleParts): BackgroundWork {
   };
 }
 
-/** Returns what comes next; undefined at the end of the round. */
+/** Returns the next position; undefined at the end of the round. */
 async function step(
   context: LifecycleContext,
   estimate: RoundEstimate,
@@ -87,7 +87,7 @@ async function step(
   return at;
 }
 
-/** Works on one bucket until a page is full or the bucket is done, and says what comes next. */
+/** Works on one bucket for at most a page, and returns the next position. */
 async function advance(
   context: LifecycleContext,
   at: Position,
@@ -99,7 +99,7 @@ async function advance(
     await context.objects.duties.drop(lifecycleDuty, at.place);
     return await nextEntry(context, at);
   }
-  // Its versions are not all here yet.
+  // An import has not copied all its versions yet.
   if (isImporting(container)) return await nextEntry(context, at);
   const active = rules.filter(({ enabled }) => enabled);
   for (const phase of phases.slice(phases.indexOf(at.phase))) {
@@ -125,7 +125,7 @@ export interface PhasePage {
   readonly marker: readonly string[];
 }
 
-/** Returns where the phase goes on; undefined when it is done. */
+/** Returns the phase's next marker; undefined when it is done. */
 async function runPhase(
   context: LifecycleContext,
   page: PhasePage,
@@ -150,7 +150,7 @@ async function findContainer(
   { objects }: LifecycleContext,
   { account, name }: DutyPlace,
 ): Promise<Container | undefined> {
-  // Rules may be newer than what is remembered of the container.
+  // The rules may be newer than the cached container.
   objects.containers.forget(account, name);
   try {
     return await objects.containers.open(account, name);

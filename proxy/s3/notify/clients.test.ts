@@ -1,4 +1,4 @@
-/** Notifications into a stream of a real Redis; and what happens while it is away. */
+/** Notifications to a Redis stream, including an outage of Redis. */
 // @needs redis-tools
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -18,7 +18,7 @@ let world: S3World;
 
 function startRedis(): ChildProcess {
   const args = ['--port', String(port), '--bind', '127.0.0.1', '--dir', folder, '--save', ''];
-  // Debian's redis-tools has the server under another name; which one it is, it tells by how it is called.
+  // Debian's redis-tools ships the server under another name; argv[0] selects its mode.
   return spawn('/usr/bin/redis-check-rdb', args, { argv0: 'redis-server', stdio: 'ignore' });
 }
 
@@ -57,7 +57,7 @@ async function streamed(): Promise<readonly string[]> {
 
 const put = (key: string) => send(world, { method: 'PUT', path: `/streamed/${key}`, body: 'x' });
 
-test('events lie in the stream in order, and one that waits for Redis comes later', async () => {
+test('events reach the stream in order, also after an outage of Redis', async () => {
   await send(world, { method: 'PUT', path: '/streamed' });
   const body =
     '<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:us-east-1::stream</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>';
@@ -73,7 +73,7 @@ test('events lie in the stream in order, and one that waits for Redis comes late
   );
   server.kill('SIGKILL');
   await new Promise((resolve) => server.once('exit', resolve));
-  // The request does not wait for whom it is told to.
+  // The request does not wait for delivery.
   expect((await put('third')).status).toBe(200);
   server = startRedis();
   await until(async () => expect(await streamed()).toEqual(['ObjectCreated:Put third']));

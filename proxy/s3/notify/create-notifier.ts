@@ -93,7 +93,7 @@ class Sender {
     this.running.add(run);
   }
 
-  /** What is being sent is waited for; what waits is lost. */
+  /** Waits for deliveries in progress. Queued notifications are lost. */
   async close(): Promise<void> {
     this.closing.abort();
     await Promise.all(this.running);

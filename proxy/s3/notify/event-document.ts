@@ -1,4 +1,4 @@
-/** A notification as S3 words it (version 2.1). Pure. */
+/** Renders an S3 event message, version 2.1. */
 
 import { ownerId } from '../access/owner-id.ts';
 import { regionName } from '../request/region.ts';

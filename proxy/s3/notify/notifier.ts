@@ -1,4 +1,4 @@
-/** Tells others what happened in buckets. */
+/** The interface for sending bucket event notifications. */
 import type { Container } from '#objects';
 import type { S3Request } from '../request/request.ts';
 
@@ -13,9 +13,9 @@ export interface Happened {
 }
 
 export interface Notifier {
-  /** Whether a name in a bucket's configuration is one of ours. */
+  /** Whether a target of this name is configured. */
   knows(target: string): boolean;
-  /** Returns at once; what does not fit the queue is counted and dropped. */
+  /** Returns immediately. If the queue is full, the event is dropped and counted. */
   tell(request: S3Request | undefined, happened: Happened): void;
   close(): Promise<void>;
 }

@@ -1,9 +1,9 @@
-/** Where notifications go: a webhook takes a POST, a Redis stream an entry. */
+/** Notification targets: webhooks and Redis streams. */
 import { dispatcherFor, Failure, systemTrust } from '#common';
 import { parseRetryAfterMs } from '#common/http/retry-after';
 
 export interface Target {
-  /** Rejects when it was not taken. */
+  /** Rejects unless the target accepted it. */
   send(document: string): Promise<void>;
   close(): Promise<void>;
 }
@@ -60,7 +60,7 @@ function webhook(url: string): Target {
 
 const streamEntriesMax = 1_000_000;
 
-/** The connection is made with the first entry, and the library loaded then. */
+/** The library is loaded and the connection opened on first use. */
 function stream(url: URL): Target {
   const name = decodeURIComponent(url.pathname.slice(1)) || 'pileus-notifications';
   const server = new URL(url);
@@ -79,7 +79,7 @@ function stream(url: URL): Target {
       // The notifier retries; a second retry here would add duplicates.
       autoResendUnfulfilledCommands: false,
     });
-    // Every command tells its own failure; without a listener the library would print them.
+    // Each command reports its own failure. Without a listener, the library would print them.
     client.on('error', () => undefined);
     return client;
   };

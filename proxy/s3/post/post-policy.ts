@@ -1,4 +1,4 @@
-/** The policy that a form's signer signed: until when, and what its fields may say. Pure. */
+/** The signed policy of a POST upload: its expiry, and the conditions on its fields. */
 import { repeatedKey } from '../../repeated-key.ts';
 import { textOf } from '../body/read-document.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -117,7 +117,7 @@ export function checkPostPolicy(
     if (!named.has(field) && !free.test(field)) throw refuse(`Extra input fields: ${field}`);
 }
 
-/** The file as it comes, within the policy's bounds. */
+/** Streams the file, enforcing the policy's `content-length-range`. */
 export async function* withinLengths(
   file: AsyncIterable<Buffer>,
   lengths: PostPolicy['lengths'],

@@ -1,4 +1,4 @@
-/** A browser's upload form, as a stream: the fields up to the file, and the file as it comes. What follows the file is dropped. */
+/** Parses a POST upload into its fields and a file stream. Fields after the file are ignored. */
 import { Readable } from 'node:stream';
 import type { BusboyHeaders } from '@fastify/busboy';
 import { Failure } from '#common';
@@ -6,7 +6,7 @@ import { S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
 
 export interface UploadForm {
-  /** Lower-case names; the first of repeated ones. */
+  /** By lowercase name. The first of repeated fields wins. */
   readonly fields: ReadonlyMap<string, string>;
   readonly filename: string;
   readonly contentType: string;
@@ -21,7 +21,7 @@ function malformed(cause?: unknown): S3Failure {
   return new S3Failure('MalformedPOSTRequest', { cause });
 }
 
-/** The parser's own complaints are about the form; what went wrong on the wire keeps its name. */
+/** Parser errors mean a malformed form. Transport errors pass through unchanged. */
 async function* whole(file: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
   try {
     yield* file;
@@ -30,7 +30,7 @@ async function* whole(file: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void,
   }
 }
 
-/** Some clients give every field a file name: what the field is called decides. */
+/** Some clients give every field a file name, so the field name decides. */
 const isFile = (name: string | undefined): boolean => name?.toLowerCase() === 'file';
 
 export async function readForm(request: S3Request): Promise<UploadForm> {
@@ -71,10 +71,10 @@ export async function readForm(request: S3Request): Promise<UploadForm> {
       if (!fields.has(key)) fields.set(key, value);
     });
     parser.on('file', (_name, file, filename, _encoding, mimetype) => {
-      // A form that ends inside the file is said by an event alone: without a listener it would end the process, and a
-      // reader that came later would take what there is for the whole file.
+      // A truncated file is reported only by this event. Unhandled, it would crash the process, and
+      // a later reader would take the file for complete.
       file.on('error', (error) => file.destroy(error));
-      // What goes wrong on the wire later is met by the caller who reads the file.
+      // Later transport errors reach the reader of the file.
       source.on('error', (error) => file.destroy(error));
       resolve({ fields, filename: filename ?? '', contentType: mimetype, file: whole(file) });
     });

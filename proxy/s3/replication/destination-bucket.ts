@@ -1,4 +1,4 @@
-/** Finds a rule's destination in this cloud, and checks that the source's project may replicate into it. */
+/** Finds a rule's local destination, and checks that the source's project may write to it. */
 import { Readable } from 'node:stream';
 import { isFailure } from '#common';
 import {
@@ -40,7 +40,7 @@ export async function getDestination(
   const action = request.isDeleteMarker === true ? 's3:ReplicateDelete' : 's3:ReplicateObject';
   checkMayReplicate(requestOfOwner(request), target, action, { key });
   const owner = ownerId(target.account);
-  // Without this, whoever takes the name of a deleted destination would receive the objects.
+  // Otherwise a project that reuses a deleted destination's name would receive the objects.
   if (![owner, accountNumber(owner)].includes(rule.account ?? ownerId(source.account)))
     throw invalidRequest(
       'The destination bucket belongs to another project. Set Destination.Account to the ID of that project.',
@@ -56,7 +56,7 @@ export async function getDestination(
   return target;
 }
 
-/** A lock binds the destination's owner, so replicating one takes the same permission as setting it. */
+/** A lock binds the destination's owner, so it needs the same permission as setting one. */
 export function checkMayLock(asked: Replicating, target: Container, system: Fields): void {
   const { key, nowMs } = asked;
   const request = { ...requestOfOwner(asked), requestLock: lockHeaders(system) };
@@ -78,7 +78,7 @@ export function checkMayReplicate(
   });
 }
 
-/** As from a member of the source's project whom no policy can name as a user. */
+/** A request from the source's project, with no user that a policy could name. */
 function requestOfOwner({ source, rule, key, nowMs }: Replicating): S3Request {
   const identity = {
     userId: '',

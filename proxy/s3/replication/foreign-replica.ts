@@ -99,7 +99,7 @@ function headersOf({ info, rule }: ReplicaSource, nowUs: number): Headers {
     'x-amz-object-lock-legal-hold': system[legalHoldField],
   };
   for (const [name, value] of Object.entries(optional)) if (value) fields[name] = value;
-  // Stores disagree on how to sign bytes beyond ASCII, so those travel as Amazon returns them (RFC 2047).
+  // Stores disagree on signing non-ASCII bytes, so they are encoded as at Amazon (RFC 2047).
   for (const [name, value] of Object.entries(fields))
     if (/[^ -~]/.test(value)) fields[name] = `=?UTF-8?B?${btoa(value)}?=`;
   return fields;
@@ -141,7 +141,7 @@ async function uploadParts(
     }
     return await send(upload, { method: 'POST', ...xml('CompleteMultipartUpload', listed) });
   } catch (error) {
-    // The first failure is the one to report. A store that is away keeps the parts until its own rules abort the upload.
+    // The first failure is reported. If the abort fails too, the store's own rules must clean up.
     await Promise.allSettled([
       send(upload, { method: 'DELETE', signal: AbortSignal.timeout(abortMs) }),
     ]);

@@ -1,4 +1,4 @@
-/** The S3 stores that the operator has named as replication targets. Users never give an address. */
+/** The external replication targets. Only the operator supplies their addresses. */
 
 export interface ForeignRequest {
   readonly method: 'PUT' | 'POST' | 'DELETE';

@@ -1,4 +1,4 @@
-/** Replicates a version to a bucket of this cloud. The replica keeps its version ID, and belongs to the destination's project. */
+/** Replicates a version, with its ID, to a local bucket, whose project owns the replica. */
 import {
   type Container,
   encryptionField,
@@ -73,7 +73,7 @@ async function fieldsOfReplica(
   return await encryption.wrap(await encryption.unwrap(fields), rule.kmsKey);
 }
 
-/** The source cannot release a legal hold, or shorten or weaken a retention, that is in force at the destination. */
+/** The source cannot release a legal hold or weaken a retention at the destination. */
 function updated(present: ObjectInfo, source: Fields, nowUs: number): Fields {
   if (present.system[replicaField] !== present.versionId) return present.system;
   const mode = lockInForce(present, nowUs);

@@ -1,4 +1,4 @@
-/** What the two kinds of destination are given. */
+/** The input of local and foreign replication. */
 import type { Clock } from '#common';
 import type { Container, ListedVersion, ObjectService } from '#objects';
 import type { Quotas } from '../access/quota.ts';
@@ -10,7 +10,7 @@ export interface ReplicationParts {
   readonly clock: Clock;
   readonly quotas: Quotas;
   readonly foreignStores?: ForeignStores | undefined;
-  /** Hears of each account that received a replica. */
+  /** Called for each account that received a replica. */
   readonly stored?: (account: string) => void;
 }
 

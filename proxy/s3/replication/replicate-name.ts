@@ -1,4 +1,4 @@
-/** Replicates the pending versions of one key to one bucket, oldest first, and gives each a receipt. */
+/** Replicates a key's pending versions to one bucket, oldest first, and records receipts. */
 import { isFailure } from '#common';
 import { encryptionField, type ObjectRef } from '#objects';
 import { writeForeignReplica } from './foreign-replica.ts';
@@ -18,7 +18,7 @@ export async function replicateName(
 ): Promise<void> {
   const sources = await openSources(parts, ref, sending);
   const newest = sources.findLast(isReplicable);
-  // A foreign store makes current what it receives last. So the newest version follows an older one that a rule has come to select.
+  // A foreign store makes the last upload current, so the newest version is sent again.
   if (newest?.rule.destination.target && newest.replicaId !== '')
     if (sources.some((source) => source.replicaId === '' && isReplicable(source))) {
       await note(parts, newest, { status: 'PENDING', replicaId: '' });

@@ -31,7 +31,7 @@ export interface Receipt {
   readonly replicaId: string;
 }
 
-/** Like a receipt it holds the version's ID, so that it means nothing in a copy of the object. */
+/** It holds the version's ID, like a receipt, so that it has no effect on a copy. */
 export const replicaField = 'replica';
 /** The system fields that can change after a version was replicated. */
 export const mutableFields: readonly string[] = [tagsField, ...lockFields];
@@ -46,7 +46,7 @@ export function startTimeUs({ system }: Container, rule: ReplicationRule): numbe
   return rule.takesExisting ? 0 : Number.parseInt(times.slice(at, at + 20), 10);
 }
 
-/** A rule that stays in force keeps its time. */
+/** An unchanged rule keeps its start time. */
 export function startTimes(
   container: Container,
   rules: readonly ReplicationRule[],
@@ -127,7 +127,7 @@ export function replicationStatus(
   return undefined;
 }
 
-/** In an asynchronous bucket, an object that no rule selects shows whether the other regions have it. */
+/** In an asynchronous bucket, an object without a rule shows whether other regions have it. */
 export function withReplicationStatus(
   headers: Fields,
   { regions }: ObjectService,

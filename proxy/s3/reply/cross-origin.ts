@@ -1,4 +1,4 @@
-/** What browsers are told about pages of other origins: preflight answers, and headers on every answer about a bucket with rules. */
+/** CORS: preflight responses, and the headers of other responses. */
 import { isFailure } from '#common';
 import type { Exchange } from '../../exchange.ts';
 import { documentOf } from '../config/bucket-document.ts';
@@ -9,7 +9,7 @@ import type { RequestHead } from '../request/request-head.ts';
 import { emptyReply } from './reply.ts';
 import { S3Failure } from './s3-failure.ts';
 
-/** `OPTIONS`: nobody signs it, and it tells nothing but the rules. */
+/** `OPTIONS` is unsigned, and reveals only the CORS rules. */
 export async function preflight(
   { headers }: RequestHead,
   bucket: string,
@@ -41,12 +41,11 @@ export async function preflight(
   return emptyReply(200, corsHeaders(rule, question));
 }
 
-/** Whether a page of another origin asks, as far as the request says. */
 export function asksAcross({ headers }: Exchange): boolean {
   return headers.origin !== undefined;
 }
 
-/** For an answer to a page of another origin; nothing where no rule allows it. */
+/** The CORS headers of a response; none if no rule matches. */
 export async function crossOrigin(
   exchange: Exchange,
   bucket: string | undefined,
@@ -56,7 +55,7 @@ export async function crossOrigin(
   if (origin === undefined || bucket === undefined || exchange.method === 'OPTIONS') return {};
   const rules = await rulesOf(bucket, services);
   if (rules === undefined) return {};
-  // A page may say what it is going to do, as if it asked first.
+  // This header overrides the method, as in a preflight request.
   const requested = exchange.headers['access-control-request-method'];
   const question = { origin, method: requested ?? exchange.method, headers: [] };
   const rule = findCorsRule(rules, question);

@@ -1,4 +1,4 @@
-/** Every error the dialect can answer with: its status, its sentence and what kind of failure it is. One total table. */
+/** The status, message and failure kind of every S3 error. */
 import type { FailureKind } from '#common';
 
 interface ErrorEntry {
@@ -13,7 +13,7 @@ const entry = (status: number, kind: FailureKind, message: string): ErrorEntry =
   message,
 });
 
-/** Names, statuses and sentences are those of the S3 API reference: clients compare the names and people search for the sentences. */
+/** From the S3 API reference: clients compare the codes, and users search for the messages. */
 export const errorTable = {
   AccessControlListNotSupported: entry(400, 'invalid', 'The bucket does not allow ACLs'),
   AccessForbidden: entry(403, 'denied', 'CORSResponse: This CORS request is not allowed.'),

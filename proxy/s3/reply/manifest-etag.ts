@@ -1,6 +1,6 @@
 /**
- * ETags of large objects that the other dialect made. Clients of S3 take an ETag without a dash for the MD5 of the bytes and check what they
- * read against it; so these get one, and what stands behind it, as with Swift's own S3 layer, counts no parts.
+ * ETags of Swift large objects. S3 clients take an ETag without a dash for the MD5 of the data, so
+ * these get a suffix, as in Swift's s3api. The suffix is not a part count.
  */
 const ending = '-N';
 
@@ -8,12 +8,11 @@ export function manifestEtag(etag: string): string {
   return `${etag}${ending}`;
 }
 
-/** The ETag that the object service knows. */
+/** Removes the suffix. */
 export function storedEtag(etag: string): string {
   return etag.endsWith(ending) ? etag.slice(0, -ending.length) : etag;
 }
 
-/** As listings show it. */
 export function listedEtag({ etag, sloEtag }: { etag: string; sloEtag?: string }): string {
   return sloEtag === undefined ? etag : manifestEtag(sloEtag);
 }

@@ -1,4 +1,4 @@
-/** Where an object that was made can be fetched: under the address that it was sent to. */
+/** The URL of a new object, at the address that the request used. */
 import type { S3Request } from '../request/request.ts';
 import { uriEncode } from '../sigv4/uri-encode.ts';
 

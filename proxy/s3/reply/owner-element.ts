@@ -12,7 +12,7 @@ async function innerOf(id: string, { findOwner }: S3Services): Promise<string> {
 
 export type OwnerOf = (entry: { readonly owner?: string }) => string;
 
-/** The `Owner` of a listing entry: the bucket's owner, unless another project uploaded the object. */
+/** An entry's `Owner`: the bucket's owner, unless another project uploaded the object. */
 export async function ownersOf(
   entries: readonly { readonly owner?: string }[],
   account: string,
@@ -25,7 +25,7 @@ export async function ownersOf(
   return ({ owner }) => (owner === undefined ? own : (known.get(owner) ?? own));
 }
 
-/** The same as a whole element. */
+/** Like `ownersOf`, with the enclosing element. */
 export async function ownerElementsOf(
   entries: readonly { readonly owner?: string }[],
   account: string,

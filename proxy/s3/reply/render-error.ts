@@ -1,4 +1,4 @@
-/** From anything thrown to S3's error document: one total table over every code that the service below can throw. */
+/** Maps any exception, and every failure code of the object service, to an S3 error. */
 import { Failure, type FailureKind } from '#common';
 import type { ClusterFailureCode, ObjectFailureCode } from '#objects';
 import { element, plainDocument } from '../xml/write.ts';
@@ -51,7 +51,7 @@ const ofService: Readonly<Record<ObjectFailureCode | ClusterFailureCode, S3Code>
   'too-many-waiting': 'SlowDown',
 };
 
-/** For codes that are nobody's promise (a disk's, a socket's): what the kind tells. */
+/** The fallback by failure kind, for internal codes such as those of disks and sockets. */
 const ofKind: Readonly<Record<FailureKind, S3Code>> = {
   invalid: 'InvalidRequest',
   denied: 'AccessDenied',
@@ -76,12 +76,12 @@ function isServiceCode(code: string): code is ObjectFailureCode | ClusterFailure
   return Object.hasOwn(ofService, code);
 }
 
-/** With every 503. */
+/** Sent with every 503. */
 export const retryLater = { 'retry-after': '1' };
 
 /**
- * Sentences of failures from below are for our log; clients get the table's. `hasCondition`: the request had one, and is told so when it could not be decided.
- * All others may simply ask again, and SDKs do that by themselves at a 503, never at a 409.
+ * Messages of lower layers are only logged. An undecided write is a 409 only if the request had a
+ * condition. Otherwise it is a 503, which SDKs retry.
  */
 export function renderedError(thrown: unknown, hasCondition = false): RenderedError {
   if (thrown instanceof S3Failure) {
@@ -96,7 +96,7 @@ export function renderedError(thrown: unknown, hasCondition = false): RenderedEr
   return { code, ...errorTable[code], details: detailsOf(thrown), headers };
 }
 
-/** Facts of failures from below that S3's document names: what the client said itself, or may know. */
+/** The failure details that are safe to include in an error document. */
 const shownDetails: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'upload-missing': { upload: 'UploadId' },
   'part-missing': { number: 'PartNumber', etag: 'ETag' },
@@ -126,7 +126,7 @@ function codeOf(thrown: unknown): S3Code {
 }
 
 export interface ErrorPlace {
-  /** The path that was asked for. */
+  /** The request path. */
   readonly resource: string;
   readonly requestId: string;
   readonly hostId: string;

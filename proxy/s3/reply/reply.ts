@@ -1,4 +1,4 @@
-/** Shapes of answers. */
+/** Constructors of S3 responses. */
 import type { Headers, S3Reply } from '../request/request.ts';
 
 export function xmlReply(

@@ -1,13 +1,12 @@
-/** A failure that already knows its S3 name; whatever parses a request throws it, and `render-error.ts` renders it. */
+/** A failure with an S3 error code, which `render-error.ts` renders. */
 import { Failure } from '#common';
 import { errorTable, type S3Code } from './error-table.ts';
 
 export interface S3FailureOptions {
-  /** Replaces the table's sentence. */
+  /** Replaces the default message. */
   readonly message?: string;
   /** Extra elements of the error document, in order. */
   readonly details?: Readonly<Record<string, string>>;
-  /** Extra response headers. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly cause?: unknown;
 }

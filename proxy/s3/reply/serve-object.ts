@@ -1,4 +1,4 @@
-/** What GetObject and HeadObject share: which part of the object is meant, and the headers that describe it. */
+/** Range selection and response headers for GetObject and HeadObject. */
 
 import { type ByteRange, parseSingleRange } from '#common';
 import type { Container, Fields, ObjectInfo } from '#objects';
@@ -23,7 +23,7 @@ export interface Serving {
   readonly range: ByteRange;
 }
 
-/** A cache updates its copy from a 304, which therefore repeats these headers (RFC 9110 §15.4.5). */
+/** A 304 repeats these headers, because caches update from it (RFC 9110 §15.4.5). */
 const ofCaches = new Set(['cache-control', 'expires']);
 
 /** Conditions first, then the range, as RFC 9110 §13.2.2 orders them. */
@@ -63,7 +63,7 @@ export function planServing(request: S3Request, container: Container, info: Obje
   return { status: range === undefined ? 200 : 206, headers, range: range ?? wholeRange };
 }
 
-/** Clients compare the checksum with the bytes that they receive, so only the whole object or exactly one part has one. */
+/** Clients verify the bytes received, so only the whole object or one part has a checksum. */
 function checksumOfRange(
   info: ObjectInfo,
   range: ByteRange | undefined,
@@ -86,12 +86,12 @@ export function versionHeader({ versionId }: ObjectInfo): Record<string, string>
   return versionId === undefined ? {} : { 'x-amz-version-id': versionId };
 }
 
-/** Of an object just written: while versioning is suspended there is none to speak of. */
+/** A write returns no version ID while versioning is suspended. */
 export function writtenVersion(info: ObjectInfo): Record<string, string> {
   return info.versionId === 'null' ? {} : versionHeader(info);
 }
 
-/** What only S3 tells of an object. */
+/** The headers that are specific to S3. */
 function ownHeaders(
   request: S3Request,
   container: Container,

@@ -1,7 +1,4 @@
-/**
- * A bucket as a web site, under a host name of its own: unsigned GET and HEAD, index pages, redirects, and pages instead of error
- * documents.
- */
+/** Website endpoints: anonymous GET and HEAD, index documents, redirects and error pages. */
 import { isFailure } from '#common';
 import type { Container } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
@@ -143,7 +140,7 @@ function redirect(location: string, status: number): S3Reply {
   return { status, headers: { location } };
 }
 
-/** For people, not for programs: HTML. */
+/** Renders an error as HTML. */
 async function page(request: S3Request, error: unknown): Promise<S3Reply> {
   const { code, status, message } = renderedError(error);
   const headers = { 'content-type': 'text/html; charset=utf-8' };

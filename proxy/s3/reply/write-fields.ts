@@ -1,4 +1,4 @@
-/** Everything that a writing request says about the object it makes: fields, tags, class, lock, access list, redirect. */
+/** Parses a write's metadata, tags, storage class, lock, ACL and redirect. */
 import { type Container, type ObjectFields, ownerField } from '#objects';
 import { mayTagNew, ownerId } from '../access/access.ts';
 import { aclField, encodeAcl, isPublicAcl } from '../access/acl.ts';
@@ -25,7 +25,7 @@ export async function fieldsOfWrite(
   };
 }
 
-/** The part that is kept among the object's own fields; also what a copy takes from its own request rather than from its source. */
+/** The system fields. A copy takes these from its request, not from its source. */
 export async function systemOfWrite(
   request: S3Request,
   container: Container,
@@ -57,7 +57,7 @@ function redirectOf(location: string | undefined): Readonly<Record<string, strin
   return { [redirectField]: location };
 }
 
-/** Nothing where the object is the bucket owner's alone; its owner too where that is somebody else. */
+/** Empty for a private object of the bucket's owner. Otherwise it includes the owner. */
 async function aclOfWrite(
   request: S3Request,
   container: Container,

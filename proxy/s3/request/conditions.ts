@@ -1,4 +1,6 @@
-/** Conditional requests (RFC 9110 §13): on reads decided here, on writes handed to the service, which decides atomically. */
+/**
+ * Conditional requests (RFC 9110 §13). The object service evaluates write conditions atomically.
+ */
 import { isFailure } from '#common';
 import type { ObjectInfo, WriteConditions } from '#objects';
 import { trimBlanks } from '../../header-text.ts';
@@ -24,7 +26,7 @@ export function readConditions(head: RequestHead, prefix = ''): ReadConditions {
   };
 }
 
-/** What a read's conditions say of an object: go on, 412 or 304. */
+/** Evaluates the conditions of a read: proceed, 412 or 304. */
 export function judge(
   conditions: ReadConditions,
   info: Pick<ObjectInfo, 'etag' | 'modifiedUs'>,
@@ -40,10 +42,7 @@ export function judge(
   return ifModifiedSinceS !== undefined && modifiedS <= ifModifiedSinceS ? 'not-modified' : 'go';
 }
 
-/**
- * Whether `If-Range` leaves the range in force (RFC 9110 §13.1.5): who goes on with a download that has changed since gets all of it again.
- * A date has to be the very one that was told, and a weak ETag vouches for no bytes.
- */
+/** Evaluates `If-Range` (RFC 9110 §13.1.5). A date must match exactly; a weak ETag never does. */
 export function rangeApplies(
   head: RequestHead,
   info: Pick<ObjectInfo, 'etag' | 'modifiedUs'>,
@@ -80,7 +79,7 @@ function matches(etags: readonly string[], etag: string): boolean {
 
 const etagsMax = 100;
 
-/** ETags without quotes and weakness; undefined for no header. */
+/** Strips quotes and `W/`; undefined without a header. */
 export function parseEtags(header: string | undefined): readonly string[] | undefined {
   if (header === undefined) return undefined;
   const etags = header.split(',', etagsMax).map(bareEtag);
@@ -144,7 +143,7 @@ export function writeConditions(head: RequestHead): WriteConditions | undefined 
   };
 }
 
-/** Runs a write and names the condition that it failed on. `If-Match` on nothing is the service's `object-missing`: 404. */
+/** Runs a write, and names the condition that failed. `If-Match` on a missing key is a 404. */
 export async function conditionally<T>(
   write: () => Promise<T>,
   conditions: WriteConditions | undefined,

@@ -1,10 +1,10 @@
-/** Continuation tokens: where a listing goes on. Opaque to clients, versioned, and refused when they are not ours. */
+/** Continuation tokens of listings: opaque, versioned and validated. */
 import { invalidArgument } from '../reply/s3-failure.ts';
 
 export interface ListPosition {
-  /** The last name or collapsed prefix of the page before. */
+  /** The last key or common prefix of the previous page. */
   readonly after: string;
-  /** It was a collapsed prefix: everything under it has been told. */
+  /** `after` is a common prefix, so all keys under it are skipped. */
   readonly collapsed?: boolean;
 }
 

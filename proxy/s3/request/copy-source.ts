@@ -17,7 +17,7 @@ export interface OpenedSource extends CopySource {
   readonly object: StoredObject;
 }
 
-/** The source may be read by the caller, and its conditions hold. */
+/** Authorizes reading the source, and checks its conditions. */
 export async function openCopySource(
   request: S3Request,
   services: S3Services,
@@ -36,7 +36,7 @@ export async function openCopySource(
   return { ...source, object };
 }
 
-/** `/bucket/key` or `bucket/key`, percent-encoded (a question mark of the key as well), perhaps with `?versionId=`. */
+/** Parses a percent-encoded `/bucket/key` or `bucket/key`, with an optional `?versionId=`. */
 export function parseCopySource(header: string): CopySource {
   const question = header.indexOf('?');
   const path = question < 0 ? header : header.slice(0, question);
@@ -57,7 +57,7 @@ function versionOfQuery(header: string, question: number): string {
   return decodePercent(version[1] ?? '');
 }
 
-/** Amazon decodes the header like a form value, so `+` is a space. A percent sign that begins no escape is literal. */
+/** As at Amazon, `+` is a space, and a percent sign that starts no escape is literal. */
 function wellEncoded(path: string): string {
   return path.replace(/%(?![0-9A-Fa-f]{2})/g, '%25').replaceAll('+', '%20');
 }
@@ -66,7 +66,7 @@ function malformed(header: string, message: string): S3Failure {
   return invalidArgument('x-amz-copy-source', header, message);
 }
 
-/** The request as one that reads the source: `x-amz-expected-bucket-owner` is about the target, the source has a header of its own. */
+/** The request as a read of the source, which has its own expected-owner header. */
 function asReader(request: S3Request, { bucket, key }: CopySource): S3Request {
   const headers = new Map(request.head.headers);
   headers.delete('x-amz-expected-bucket-owner');

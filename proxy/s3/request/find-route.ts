@@ -1,4 +1,4 @@
-/** Finds a request's route: by method and level first, which leaves a handful, then by query and headers. */
+/** Finds a request's route by method and level, then by query and headers. */
 
 import { invalidArgument } from '../reply/s3-failure.ts';
 import { type Level, type Route, routes } from '../routes.ts';
@@ -20,7 +20,7 @@ const candidates: Readonly<Record<Level, Map<string, Candidate[]>>> = {
   bucket: new Map(),
   object: new Map(),
 };
-/** Parameters that name what a request is about. */
+/** Subresources, such as `acl` and `uploads`. */
 const subjects = new Set<string>();
 for (const route of routes) {
   const conditions = (route.query ?? '').split('&').flatMap((text): QueryCondition[] => {
@@ -34,12 +34,11 @@ for (const route of routes) {
   ofLevel.set(route.method, list);
 }
 
-/** Whether a parameter names what a request is about. */
 export function isSubject(name: string): boolean {
   return subjects.has(name);
 }
 
-/** The methods that something on a level answers to, for `Allow`. */
+/** The methods of a level, for `Allow`. */
 export function methodsOf(level: Level): string {
   return [...new Set(routes.filter(({ on }) => on === level).map(({ method }) => method))].join(
     ', ',
@@ -70,8 +69,8 @@ function matchesQuery(
 }
 
 /**
- * A bare parameter that names nothing known. An operation that came into the API later looks like this, and must not be taken for the one
- * without a parameter: that would make or delete a bucket, or replace an object, where only a setting was meant.
+ * An unknown parameter without a value, which may be a newer subresource. Ignoring it could create
+ * or delete a bucket, or replace an object, when only a setting was meant.
  */
 export function unknownSubject(query: ReadonlyMap<string, string>): string | undefined {
   for (const [name, value] of query)
@@ -80,7 +79,7 @@ export function unknownSubject(query: ReadonlyMap<string, string>): string | und
   return undefined;
 }
 
-/** Parameters of operations that may well be empty. */
+/** Ordinary parameters that may be empty. */
 const plain: ReadonlySet<string> = new Set([
   ...['prefix', 'delimiter', 'marker', 'key-marker', 'version-id-marker', 'upload-id-marker'],
   ...['encoding-type', 'continuation-token', 'start-after', 'fetch-owner', 'max-keys', 'versionId'],
@@ -90,7 +89,7 @@ const plain: ReadonlySet<string> = new Set([
 const lettersOf = (name: string): string => name.toLowerCase().replace(/[-_]/g, '');
 const spellings = new Map(['versionId', ...subjects].map((name) => [lettersOf(name), name]));
 
-/** Without its `?versionid=…` or `?Lifecycle`, a DELETE would be that of the current version, or of the bucket. */
+/** Ignoring `?versionid=` or `?Lifecycle` would delete the current version or the bucket. */
 export function refuseMisspelt(query: ReadonlyMap<string, string>): void {
   for (const [name, value] of query) {
     const meant = spellings.get(lettersOf(name));

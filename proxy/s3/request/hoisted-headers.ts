@@ -1,6 +1,6 @@
 /**
- * Headers that a presigner moved into the query: SDKs put `x-amz-*` there, so that who uses the URL need not send them. They are
- * part of what was signed. Checksums are left where they are: they are of the presigner's empty body, not of what is sent.
+ * Restores the signed `x-amz-*` headers that a presigner moved into the query. Checksums are
+ * excluded, because they describe the presigner's empty body.
  */
 import type { RequestHead } from './request-head.ts';
 
@@ -8,7 +8,7 @@ const ofSignature =
   /^x-amz-(algorithm|credential|date|expires|signature|signedheaders|security-token)$/;
 const ofChecksum = /^x-amz-(checksum-|sdk-checksum|content-sha256)/;
 
-/** The same head, with the hoisted headers that it does not carry itself. */
+/** Headers that the request carries itself take precedence. */
 export function withHoistedHeaders(
   head: RequestHead,
   query: ReadonlyMap<string, string>,

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { httpDate, listingDate } from './http-date.ts';
 
-test('both forms show the second that a time lies in', () => {
+test('both date formats truncate to the second', () => {
   const times = fc
     .integer({ min: 0, max: 4_102_444_800 })
     .chain((seconds) =>

@@ -1,11 +1,11 @@
-/** Times as S3 shows them. Both forms say whole seconds, so that a header and a listing of one object agree. */
+/** S3's date formats. Both use whole seconds, so that headers and listings agree. */
 
 const secondsPerDay = 86_400;
 const twoDigits = Array.from({ length: 60 }, (_, number) => String(number).padStart(2, '0'));
 let headerDay = Number.NaN;
 let headerText = '';
 
-/** `Sun, 06 Nov 1994 08:49:37 GMT`. Only the day needs a calendar, and what is read lately was often written on one. */
+/** `Sun, 06 Nov 1994 08:49:37 GMT`. The day is cached, since many objects share it. */
 export function httpDate(us: number): string {
   const seconds = Math.floor(us / 1_000_000);
   const day = Math.floor(seconds / secondsPerDay);
@@ -21,7 +21,7 @@ export function httpDate(us: number): string {
 let rememberedDay = Number.NaN;
 let rememberedText = '';
 
-/** `1994-11-06T08:49:37.000Z`. Listings show thousands, so the day is rendered once for all that share it. */
+/** `1994-11-06T08:49:37.000Z`. The day is cached, since many entries share it. */
 export function listingDate(us: number): string {
   const seconds = Math.floor(us / 1_000_000);
   const day = Math.floor(seconds / secondsPerDay);

@@ -1,10 +1,10 @@
-/** Requests that name something which is elsewhere, or nowhere: refused with the words that tell what was meant. */
+/** Rejects parameters and headers that belong to a different operation. */
 
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import type { Level } from '../routes.ts';
 import type { RequestHead } from './request-head.ts';
 
-/** 405, with the methods that there are. */
+/** 405 with `Allow`. */
 export function methodNotAllowed(method: string, resource: string, allow: string): S3Failure {
   return new S3Failure('MethodNotAllowed', {
     details: { Method: method, ResourceType: resource.toUpperCase() },
@@ -16,13 +16,13 @@ export function isMethodRefusal(error: unknown): boolean {
   return error instanceof S3Failure && error.s3Code === 'MethodNotAllowed';
 }
 
-/** Listings of a bucket that are asked of a key. */
+/** Bucket listings, which are invalid with a key. */
 const ofBuckets: ReadonlyMap<string, string> = new Map([
   ['uploads', 'Key is not expected for the GET method ?uploads subresource'],
   ['versions', 'There is no such thing as the ?versions sub-resource for a key'],
 ]);
 
-/** Taken for the operation without what is misplaced, each of these would do something that nobody meant. */
+/** Ignoring any of these would run an operation that the client did not intend. */
 export function refuseMisplaced(
   { method, headers }: RequestHead,
   level: Level,

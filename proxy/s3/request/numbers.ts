@@ -1,4 +1,4 @@
-/** Whole numbers in queries. */
+/** Integer query parameters. */
 import { invalidArgument } from '../reply/s3-failure.ts';
 
 export interface NumberBounds {
@@ -7,7 +7,7 @@ export interface NumberBounds {
   readonly max: number;
 }
 
-/** The parameter's value; undefined when it is absent or empty; `InvalidArgument` when it is no number within the bounds. */
+/** Undefined if absent or empty. Throws `InvalidArgument` if malformed or out of range. */
 export function numberParameter(
   query: ReadonlyMap<string, string>,
   { name, min, max }: NumberBounds,
@@ -26,7 +26,7 @@ export function numberParameter(
   return value;
 }
 
-/** `max-keys` and its like: at most 2^31-1 may be asked for, at most 1,000 are given. */
+/** Accepts up to 2^31-1 for `max-keys` and similar parameters, and caps it at 1,000. */
 export function pageLimit(query: ReadonlyMap<string, string>, name: string): number {
   return Math.min(numberParameter(query, { name, min: 0, max: 2_147_483_647 }) ?? 1000, 1000);
 }

@@ -1,4 +1,4 @@
-/** What a client is told when its request was refused before the dialect saw it: too many in flight, too many headers. */
+/** Renders the pipeline's refusals, such as too many requests or headers, as S3 errors. */
 import { type Random, randomHex } from '#common';
 import type { Reply } from '../../exchange.ts';
 import { errorTable, type S3Code } from '../reply/error-table.ts';
@@ -12,7 +12,6 @@ function codeOf(status: number): S3Code {
   return status >= 500 ? 'InternalError' : 'BadRequest';
 }
 
-/** For the pipeline's `refuse`. */
 export function createS3Refusal(
   random: Random,
 ): (status: number, reason: string) => Promise<Reply> {

@@ -1,4 +1,4 @@
-/** The name of the region that this endpoint is. */
+/** The region name of this endpoint. */
 
 const unnamed = 'us-east-1';
 
@@ -6,7 +6,7 @@ export function regionName(setting: string): string {
   return setting === '' ? unnamed : setting;
 }
 
-/** As GetBucketLocation tells it: the oldest region has no name there. */
+/** GetBucketLocation returns an empty name for us-east-1. */
 export function locationConstraint(setting: string): string {
   const region = regionName(setting);
   return region === unnamed ? '' : region;

@@ -1,4 +1,4 @@
-/** The head of a request as it was sent: nothing decoded, since signatures cover the bytes on the wire. */
+/** The undecoded head of a request, since signatures cover the bytes as sent. */
 
 export interface RequestHead {
   readonly method: string;
@@ -6,7 +6,7 @@ export interface RequestHead {
   readonly path: string;
   /** The query after `?`, still encoded; empty for none. */
   readonly query: string;
-  /** Lower-case name → value as bytes (latin1); values of a repeated header joined by commas, in order. */
+  /** Lowercase names to latin1 values. Repeated headers are joined by commas, in order. */
   readonly headers: ReadonlyMap<string, string>;
 }
 

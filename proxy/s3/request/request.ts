@@ -1,4 +1,4 @@
-/** What came in and what goes out, in the words of this API; knows none of the services behind it. */
+/** The request and response types of the S3 API. */
 
 import type { BodySource, Container } from '#objects';
 import type { Identity } from '../../authenticator.ts';
@@ -23,23 +23,22 @@ export interface S3Request {
   readonly payload: PayloadPlan;
   /** How it was signed; undefined for an unsigned request. */
   readonly signature: SignatureFacts | undefined;
-  /** The lock that a document asks for, by the names of the headers that would. */
+  /** The lock in a request document, keyed by the equivalent header names. */
   readonly requestLock?: Readonly<Record<string, string>>;
   /** Tags that come in a form rather than in a header. */
   readonly requestTags?: readonly (readonly [string, string])[];
-  /** When it came, in milliseconds since 1970. */
+  /** The arrival time, in milliseconds since 1970. */
   readonly nowMs: number;
   readonly clientIp: string;
-  /** Came over TLS. */
   readonly secure: boolean;
-  /** Of the path, where this API is one of several under one address; else empty. */
+  /** The path prefix if one address serves several APIs; otherwise empty. */
   readonly prefix: string;
   readonly requestId: string;
-  /** For what is added around an operation: the log and cross-origin headers. */
+  /** For the access log and CORS headers. */
   readonly trace: RequestTrace;
   /** How long a day of lifecycle rules lasts. */
   readonly dayMs: number;
-  /** The body as it comes off the wire; read it through `openBody` or `readDocument`. */
+  /** The raw body. Read it through `openBody` or `readDocument`. */
   readonly wire: BodySource;
 }
 
@@ -60,6 +59,6 @@ export type Headers = Readonly<Record<string, string>>;
 export interface S3Reply {
   readonly status: number;
   readonly headers: Headers;
-  /** Absent for none; a stream's length is in `headers`. */
+  /** A stream's length is in `headers`. */
   readonly body?: string | Buffer | AsyncIterable<Buffer>;
 }

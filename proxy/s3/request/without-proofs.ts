@@ -1,4 +1,4 @@
-/** Removes signatures from a URL. Otherwise anyone who reads the log could replay a presigned URL. */
+/** Removes signatures from a URL, so that readers of the log cannot replay it. */
 
 import { S3Failure } from '../reply/s3-failure.ts';
 import { decodePercent } from './query.ts';
@@ -27,7 +27,7 @@ function nameOf(raw: string): string {
   try {
     return decodePercent(raw).toLowerCase();
   } catch (error) {
-    // What cannot be read is no signature either.
+    // An undecodable name cannot be a signature parameter.
     if (error instanceof S3Failure) return '';
     throw error;
   }

@@ -1,4 +1,4 @@
-/** Who signed a request by version 2: in the query, or in the `Authorization` header. */
+/** Authenticates Signature Version 2, in the query or the `Authorization` header. */
 
 import { equalSignatures } from '../body/chunk-signature.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -18,10 +18,10 @@ import {
   stringToSignV2,
 } from './signature-v2.ts';
 
-/** The last second that S3 takes: in 2038. */
+/** The latest expiry that S3 accepts, in 2038. */
 const expiresSMax = 2 ** 31 - 1;
 
-/** A presigned request of version 2: nothing tells the region, and the body is unsigned. */
+/** A presigned request. It has no region, and its body is unsigned. */
 export async function authenticateV2(
   head: RequestHead,
   query: ReadonlyMap<string, string>,
@@ -43,7 +43,7 @@ export async function authenticateV2(
   const token = query.get('x-amz-security-token');
   const headers = new Map(hoisted.headers);
   if (token !== undefined) headers.set('x-amz-security-token', token);
-  // Presigners of this version put these two there as well, by their lower-case names.
+  // Version 2 presigners also move these two headers into the query.
   for (const name of ['content-md5', 'content-type']) {
     const value = query.get(name);
     if (value !== undefined && !headers.has(name)) headers.set(name, value);
@@ -59,7 +59,7 @@ export async function authenticateV2(
   };
 }
 
-/** `Authorization: AWS KEY:SIGNATURE`, of the tools that never learnt better. */
+/** `Authorization: AWS KEY:SIGNATURE`. */
 export async function authenticateV2Header(
   head: RequestHead,
   authorization: string,

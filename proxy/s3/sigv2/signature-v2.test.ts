@@ -15,7 +15,7 @@ test('a parameter without a value is signed as it stands, or by its bare name', 
   expect(hasEmptySubresource('policy&prefix=')).toBe(false);
 });
 
-test('of a header only blanks are cut off, not the last byte of a letter', () => {
+test('trimming a header keeps the last byte of a multibyte character', () => {
   const value = Buffer.from(' voil\u00e0 ').toString('latin1');
   const head = readHead('PUT', '/b/k', ['x-amz-meta-place', value]);
   const signed = stringToSignV2(head, '', { virtualBucket: undefined });
@@ -28,16 +28,16 @@ test('parameters are sorted by their names alone', () => {
   );
 });
 
-test('a parameter is signed by the name that it is read by', () => {
+test('a parameter is signed under its decoded name', () => {
   expect(resourceOf('/b/k?%61cl', false)).toBe('/b/k?acl');
   expect(resourceOf('/b/k?%76ersion%49d=7', false)).toBe('/b/k?versionId=7');
 });
 
-test('every parameter that makes another operation of a request is signed', () => {
+test('every parameter that selects an operation is signed', () => {
   const named = routes.flatMap(({ query = '' }) =>
     query.split('&').map((word) => word.split('=')[0]),
   );
-  // These choose among listings that show the same.
+  // These select among listings of the same data.
   const harmless = new Set(['', 'id', 'list-type']);
   const unsigned = named.filter((name = '') => !harmless.has(name) && !subresources.has(name));
   expect(unsigned).toEqual([]);

@@ -1,6 +1,6 @@
 /**
- * Signature version 2: HMAC-SHA1 over method, three headers, `x-amz-*` headers and resource. boto3 still makes such URLs by default
- * for endpoints of its oldest region, and old tools sign every request so.
+ * Signature Version 2: HMAC-SHA1 over the method, three headers, `x-amz-*` and the resource. boto3
+ * still presigns with it by default for us-east-1, and older tools always use it.
  */
 import { createHmac } from 'node:crypto';
 import { trimBlanks } from '../../header-text.ts';
@@ -15,7 +15,7 @@ export interface V2Claim {
   readonly signature: string;
 }
 
-/** Undefined when the parameters are not all there or not of their form. */
+/** Undefined if a parameter is missing or malformed. */
 export function parseV2Claim(query: ReadonlyMap<string, string>): V2Claim | undefined {
   const accessKey = query.get('AWSAccessKeyId') ?? '';
   const expires = query.get('Expires') ?? '';
@@ -24,7 +24,7 @@ export function parseV2Claim(query: ReadonlyMap<string, string>): V2Claim | unde
   return right ? { accessKey, expiresS: Number(expires), signature } : undefined;
 }
 
-/** Query parameters that name what the request is about, and so are part of the resource. */
+/** The query parameters that are part of the signed resource. */
 export const subresources: ReadonlySet<string> = new Set([
   ...[
     'abac',
@@ -50,15 +50,15 @@ export const subresources: ReadonlySet<string> = new Set([
 ]);
 
 export interface V2Place {
-  /** The bucket when it stands in the host name: it is part of the resource, and not of the path. */
+  /** A virtual-hosted bucket, which is part of the resource but not of the path. */
   readonly virtualBucket: string | undefined;
-  /** Whether `?policy=` is signed as `policy`, as Go's clients do, and not with its sign, as Python's do. */
+  /** Signs `?policy=` as `policy`, like Go clients, instead of `policy=`, like Python ones. */
   readonly bareWhenEmpty?: boolean;
-  /** Whether a bucket is signed with the other ending than it is asked for: `/bucket/` for `/bucket`, as boto does, or the reverse. */
+  /** Signs `/bucket` as `/bucket/`, as boto does, or the reverse. */
   readonly otherEnding?: boolean;
 }
 
-/** `date`: the `Date` header, or the expiry of a presigned URL. Its characters are bytes (latin1). */
+/** `date` is the `Date` header or a presigned URL's expiry. The result is latin1. */
 export function stringToSignV2(head: RequestHead, date: string, target: V2Place): string {
   const header = (name: string) => head.headers.get(name) ?? '';
   const lines = [head.method, header('content-md5'), header('content-type'), date];
@@ -75,12 +75,12 @@ function withOtherEnding(path: string): string {
   return path.endsWith('/') ? path.slice(0, -1) : `${path}/`;
 }
 
-/** Whether a resource is a bucket itself, which is the same with a slash behind it and without. */
+/** Whether the path names a bucket, where a trailing slash is optional. */
 export function isBucketPath(path: string, virtualBucket: string | undefined): boolean {
   return virtualBucket === undefined ? /^\/[^/]+\/?$/.test(path) : path === '/';
 }
 
-/** Whether a parameter that names the resource has a sign and nothing behind it: clients disagree on how to sign that. */
+/** Whether a subresource has `=` and no value. Clients disagree on how to sign that. */
 export function hasEmptySubresource(rawQuery: string): boolean {
   return rawQuery
     .split('&')
@@ -92,7 +92,7 @@ function canonicalSubresources(rawQuery: string, bareWhenEmpty: boolean): string
   const entries: { readonly name: string; readonly text: string }[] = [];
   for (const piece of rawQuery.split('&')) {
     const equals = piece.indexOf('=');
-    // As it is read later: `%61cl` is `acl`, and must not be left unsigned.
+    // Decoded as for routing: `%61cl` is `acl`, and must be signed.
     const name = decodePercent(equals < 0 ? piece : piece.slice(0, equals));
     if (!subresources.has(name)) continue;
     const value = equals < 0 ? '' : decodePercent(piece.slice(equals + 1));

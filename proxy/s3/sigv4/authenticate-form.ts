@@ -1,4 +1,4 @@
-/** Who signed a form's policy: signature version 4, or version 2 for old pages. */
+/** Authenticates a POST policy with Signature Version 4 or 2. */
 import { createHmac } from 'node:crypto';
 import { equalSignatures } from '../body/chunk-signature.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -13,7 +13,7 @@ export interface FormProof {
   readonly signature: SignatureFacts;
 }
 
-/** Undefined for a form without a policy, which nobody signed. */
+/** Undefined for an anonymous form, which has no policy. */
 export async function authenticateForm(
   fields: ReadonlyMap<string, string>,
   options: AuthenticateOptions,

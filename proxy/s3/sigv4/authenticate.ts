@@ -1,12 +1,10 @@
 /**
- * Who signed a request (signature version 4, in the Authorization header or in a presigned query).
+ * Authenticates Signature Version 4 in the header or a presigned query, or a Keystone token.
  *
- * 1. Read what the request claims: key, scope, signed headers, signature.
- * 2. Its time must agree with the scope's day and be near ours, or within a presigned URL's life.
- * 3. Every `x-amz-*` header must be among the signed ones, so that nobody adds meaning on the way.
- * 4. Look the secret up, sign the canonical request ourselves, compare in constant time.
- *
- * Or whose token of identity it brings instead, as every other service here takes it.
+ * 1. Parse the access key, scope, signed headers and signature.
+ * 2. Check the time against the scope's date, and the clock or the presigned lifetime.
+ * 3. Require every `x-amz-*` header to be signed, so that none can be added in transit.
+ * 4. Look up the secret, sign the canonical request, and compare in constant time.
  */
 import { hash } from 'node:crypto';
 import type { Clock } from '#common';
@@ -42,11 +40,11 @@ export interface AuthenticateOptions extends KeySources {
 }
 
 export interface Authenticated {
-  /** Undefined for a request that claims nothing. */
+  /** Undefined for an anonymous request. */
   readonly caller: Caller | undefined;
   readonly payload: PayloadPlan;
   readonly signature: SignatureFacts | undefined;
-  /** The head to go by: with the headers that a presigner moved into the query. */
+  /** Includes the headers that a presigner moved into the query. */
   readonly head: RequestHead;
 }
 
@@ -55,7 +53,7 @@ export async function authenticate(
   query: ReadonlyMap<string, string>,
   options: AuthenticateOptions,
 ): Promise<Authenticated> {
-  // An empty header claims nothing.
+  // An empty header counts as absent.
   const authorization = head.headers.get('authorization') || undefined;
   const presigned = query.has('X-Amz-Signature') || query.has('X-Amz-Algorithm');
   if (authorization !== undefined) {
@@ -76,7 +74,7 @@ export async function authenticate(
   return { caller, payload: anonymousPayload(head), head, signature: undefined };
 }
 
-/** Whose a token of identity is, for programs that have logged in and hold no key. One that is confined to some requests is good for none here. */
+/** Authenticates a Keystone token. A token with access rules is rejected. */
 async function callerWith(token: string, { authenticator }: AuthenticateOptions): Promise<Caller> {
   const identity = await authenticator.validateToken?.(token);
   if (identity?.projectId === undefined) throw new S3Failure('InvalidToken');
@@ -126,7 +124,7 @@ async function authenticateHeader(
 
 interface ReadClaim {
   readonly claim: SignatureClaim;
-  /** What is remembered of requests that began alike. */
+  /** The cached result of an earlier header with the same prefix. */
   readonly proven?: ProvenClaim | undefined;
   readonly beginning?: string;
 }
@@ -223,7 +221,7 @@ function checkScope(credential: CredentialScope, region: string): void {
 
 function checkAmzHeadersSigned(head: RequestHead, signedHeaders: readonly string[]): void {
   let unsigned: string[] | undefined;
-  // The body's hash is the canonical request's last line, and so is covered without being a signed header.
+  // The body's hash ends the canonical request, so its header need not be signed.
   for (const name of head.headers.keys())
     if (
       name.startsWith('x-amz-') &&

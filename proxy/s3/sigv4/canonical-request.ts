@@ -1,4 +1,4 @@
-/** The canonical request of AWS signature version 4, in S3's flavour: the path is encoded once and never normalized. */
+/** Signature Version 4's canonical request. For S3, the path is encoded once and not normalized. */
 import { trimBlanks } from '../../header-text.ts';
 import type { RequestHead } from '../request/request-head.ts';
 import { canonicalizePath, canonicalizeQueryWord } from './uri-encode.ts';
@@ -9,7 +9,7 @@ export interface CanonicalOptions {
   /** The same, joined by `;`. */
   readonly signedText?: string;
   readonly payloadHash: string;
-  /** A query parameter left out: the signature itself of a presigned request. */
+  /** The query parameter to omit: the signature of a presigned request. */
   readonly withoutQuery?: string | undefined;
 }
 

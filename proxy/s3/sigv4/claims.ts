@@ -1,11 +1,11 @@
-/** What both versions of signatures say about a request besides who signed it. */
+/** Checks and request details that both signature versions share. */
 import { type PayloadPlan, planPayload } from '../body/payload.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { SignatureFacts } from '../request/request.ts';
 import type { RequestHead } from '../request/request-head.ts';
 import { isoTime } from './request-time.ts';
 
-/** A body that no signature covers, unless the request says its hash. */
+/** The body is unverified unless the request declares its hash. */
 export function anonymousPayload(head: RequestHead): PayloadPlan {
   return planPayload(head.headers.get('x-amz-content-sha256') ?? 'UNSIGNED-PAYLOAD', undefined);
 }

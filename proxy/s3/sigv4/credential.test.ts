@@ -31,7 +31,7 @@ test.each([
   expect(() => parseAuthorization(header)).toThrow(S3Failure);
 });
 
-test('whatever is thrown at it, it answers or refuses', () => {
+test('arbitrary headers are parsed or rejected with an S3 error', () => {
   const piece = fc.oneof(
     fc.string({ maxLength: 30 }),
     fc.constantFrom('Credential=', 'SignedHeaders=', 'Signature=', ',', ', ', ';', scope, 'host'),
@@ -54,7 +54,7 @@ test('whatever is thrown at it, it answers or refuses', () => {
   );
 });
 
-test('presigned parameters in any state are read or refused', () => {
+test('arbitrary presigned parameters are parsed or rejected with an S3 error', () => {
   const value = fc.oneof(
     fc.string({ maxLength: 20 }),
     fc.constantFrom('AWS4-HMAC-SHA256', scope, 'host', '20260101T000000Z', '600', '-1', '1e3'),

@@ -1,4 +1,4 @@
-/** What a request claims about its signature, from the `Authorization` header or from a presigned query. */
+/** Parses the signature parameters of an `Authorization` header or a presigned query. */
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 
 export interface CredentialScope {
@@ -9,7 +9,6 @@ export interface CredentialScope {
   readonly service: Service;
 }
 
-/** Object storage; and, at the service's root, sessions and users. */
 export type Service = 's3' | 'sts' | 'iam';
 
 export interface SignatureClaim {
@@ -17,7 +16,7 @@ export interface SignatureClaim {
   /** `DATE/REGION/SERVICE/aws4_request`. */
   readonly scope: string;
   readonly signedHeaders: readonly string[];
-  /** The same as said: joined by `;`. */
+  /** The signed headers as sent, joined by `;`. */
   readonly signedText: string;
   /** 64 lower-case hex digits. */
   readonly signature: string;
@@ -93,7 +92,7 @@ function claimOf(texts: ClaimTexts, refuse: Refuse, refuseRest = refuse): Signat
   };
 }
 
-/** A header that is not even of the form of one, or of another kind than signatures, as S3 tells them apart. */
+/** Like S3, distinguishes a malformed header from an unsupported authorization type. */
 function checkIsKnownKind(header: string): void {
   const [kind = '', rest, ...more] = header.trim().split(' ');
   if (rest === undefined || (more.length > 0 && !kind.startsWith('AWS')))
@@ -109,7 +108,7 @@ function checkIsKnownKind(header: string): void {
 const signatureMark = 'Signature=';
 const signatureLength = 64;
 
-/** The header in two: what stands in front of a signature of the right form at its end, and that; undefined where it ends otherwise. */
+/** Splits off the signature at the end of the header; undefined if there is none. */
 export function splitAuthorization(
   header: string,
 ): { readonly beginning: string; readonly signature: string } | undefined {
@@ -134,7 +133,7 @@ export function parseCredential(text: string, refuse: Refuse): CredentialScope {
     throw refuse(
       `incorrect date format "${date ?? ''}". This date in the credential must be in the format "yyyyMMdd".`,
     );
-  // Some clients that were told of no region sign for one without a name.
+  // Some clients without a configured region sign for an empty one.
   if (region === undefined || region.length > 64) throw refuse('the region is too long.');
   if (service !== 's3' && service !== 'sts' && service !== 'iam')
     throw refuse(`incorrect service "${service ?? ''}". This endpoint belongs to "s3".`);
@@ -161,7 +160,7 @@ export function parseSignature(text: string, refuse: Refuse): string {
 export interface PresignedClaim extends SignatureClaim {
   readonly amzDate: string;
   readonly expiresS: number;
-  /** The hash of the body that the signer bound it to, if any. */
+  /** The signed hash of the body, if any. */
   readonly payloadHash: string | undefined;
 }
 

@@ -1,9 +1,9 @@
-/** Whose an access key is: a user's of identity, one of IAM's, or a session's. */
+/** Looks up the access key of a Keystone user, an IAM user or an STS session. */
 import { type AccessKey, type Authenticator, accountOf } from '../../authenticator.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { Caller } from '../request/request.ts';
 
-/** What IAM and STS gave out. */
+/** The keys of IAM and STS. */
 export interface AccountKeys {
   findUserKey(accessKey: string): Promise<AccessKey | undefined>;
   /** Fails `InvalidToken` or `ExpiredToken`. */
@@ -13,7 +13,6 @@ export interface AccountKeys {
 export interface KeySources {
   readonly authenticator: Pick<Authenticator, 's3Secret'> &
     Partial<Pick<Authenticator, 'validateToken'>>;
-  /** Keys and sessions of this API's own users, which the authenticator does not know. */
   readonly accounts?: AccountKeys;
 }
 
@@ -22,10 +21,10 @@ export interface FoundKey {
   readonly caller: Caller;
 }
 
-/** Keys as they were found: the authenticator remembers them for a moment, and so is what was made of them. */
+/** Cached for as long as the authenticator caches the key. */
 const derived = new WeakMap<AccessKey, FoundKey>();
 
-/** The secret of an access key, and whose it is; at once where the authenticator remembers it. */
+/** Returns the key's secret and owner, synchronously if they are cached. */
 export function findKey(
   accessKey: string,
   token: string | undefined,

@@ -1,11 +1,11 @@
-/** The three ways a request says when it was signed, as milliseconds since 1970. */
+/** Parses and formats signing times, which are milliseconds since 1970. */
 
 const basicIso = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 
 let lastText = '';
 let lastMs: number | undefined;
 
-/** `20150830T123600Z`; undefined when it is not such a time. Requests of one second say the same, so the last one is remembered. */
+/** Parses `20150830T123600Z`. The last result is cached, since a second's requests share it. */
 export function parseAmzDate(text: string): number | undefined {
   if (text !== lastText) {
     lastMs = parseBasic(text);

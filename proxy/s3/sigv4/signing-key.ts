@@ -1,4 +1,4 @@
-/** Signing keys: derived once per (access key, day, region) and remembered, since the derivation costs four HMACs. */
+/** Signing keys, cached by access key, day and region because deriving one costs four HMACs. */
 import { createHmac, hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import type { SignatureClaim } from './credential.ts';
@@ -21,13 +21,13 @@ const digestBytes = 32;
 const cachedTextMax = 1024;
 
 /**
- * A key whose HMAC-SHA256 is two calls of the one-shot hash over buffers that are laid out once (RFC 2104 §2: the key's pads, then what is
- * hashed): half of what an `Hmac` object costs for the short texts that are signed here.
+ * HMAC-SHA256 (RFC 2104 §2) as two one-shot hashes over prepared buffers. For short texts that
+ * costs half as much as an `Hmac` object.
  */
 export class SigningKey {
   private readonly innerPad = Buffer.alloc(blockBytes, 0x36);
   private readonly outer = Buffer.alloc(blockBytes + digestBytes, 0x5c);
-  /** The inner pad and room for a text as long as the last one: most have the same length. */
+  /** The inner pad plus space for the text. It is reused, since most texts have one length. */
   private inner: Buffer = this.innerPad;
 
   constructor(raw: Buffer) {
@@ -68,7 +68,7 @@ export function deriveSigningKey(
   return new SigningKey(hmac(serviceKey, 'aws4_request'));
 }
 
-/** What a proven `Authorization` header said in front of its signature, and the key that proved it. */
+/** A verified `Authorization` header without its signature, and the key that verified it. */
 export interface ProvenClaim extends Remembered {
   readonly claim: Omit<SignatureClaim, 'signature'>;
 }
@@ -84,17 +84,17 @@ export class SigningKeys {
     this.proven = new LRUCache({ max: keysMax });
   }
 
-  /** A client says the same in all its requests of a day but for the signature, so that need not be read again. */
+  /** A client's headers differ only in the signature within a day, so parsing is cached. */
   findProven(beginning: string): ProvenClaim | undefined {
     return this.proven.get(beginning);
   }
 
-  /** Only what was proven, so that nobody fills this with what he likes. */
+  /** Only verified headers are cached, so that an attacker cannot fill the cache. */
   rememberProven(beginning: string, proven: ProvenClaim): void {
     if (beginning.length <= beginningMax) this.proven.set(beginning, proven);
   }
 
-  /** The secret is compared too, so that a changed one is never answered from memory. */
+  /** The secret is compared too, so that a changed one never hits the cache. */
   get(scope: SigningScope, secret: string): SigningKey {
     const name = `${scope.accessKey}/${scope.date}/${scope.region}/${scope.service}`;
     const known = this.known.get(name);

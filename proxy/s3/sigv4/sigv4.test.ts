@@ -218,7 +218,7 @@ describe('requests that another implementation signed', () => {
   });
 });
 
-describe('what a request claims', () => {
+describe('signature parameters', () => {
   const plain: Draft = { method: 'GET', path: '/bucket/key', headers: {} };
 
   test('an x-amz header that is not signed is refused, whatever the signature', async () => {
@@ -230,14 +230,14 @@ describe('what a request claims', () => {
     expect(await codeOf(prove({ ...presigned, headers: more }))).toBe('AccessDenied');
   });
 
-  test('the time must be near', async () => {
+  test('the request time must be within the allowed skew', async () => {
     const at = (ms: number) => ({ clock: new VirtualClock((nowMs + ms) * 1000) });
     expect(await codeOf(prove(signedHead(plain), at(899_000)))).toBe('accepted');
     expect(await codeOf(prove(signedHead(plain), at(901_000)))).toBe('RequestTimeTooSkewed');
     expect(await codeOf(prove(signedHead(plain), at(-901_000)))).toBe('RequestTimeTooSkewed');
   });
 
-  test('a presigned request lives as long as it says', async () => {
+  test('a presigned request is valid until it expires', async () => {
     const at = (ms: number) => ({ clock: new VirtualClock((nowMs + ms) * 1000) });
     const head = signedHead({ ...plain, presign: true });
     expect(await codeOf(prove(head, at(599_000)))).toBe('accepted');
@@ -249,7 +249,7 @@ describe('what a request claims', () => {
     expect(await codeOf(prove(stretched))).toBe('SignatureDoesNotMatch');
   });
 
-  test('a configured region is the only one', async () => {
+  test('only the configured region is accepted', async () => {
     const head = signedHead(plain, 'mars-1');
     expect(await codeOf(prove(head))).toBe('accepted');
     expect(await codeOf(prove(head, { region: 'mars-1' }))).toBe('accepted');
@@ -257,7 +257,7 @@ describe('what a request claims', () => {
     expect(wrong).toBe('AuthorizationHeaderMalformed');
   });
 
-  test('an unknown key, no hash, two signatures at once', async () => {
+  test('an unknown key, a missing hash and two signatures are rejected', async () => {
     const head = signedHead(plain);
     const edit = (from: string, to: string): RequestHead => ({
       ...head,
@@ -274,7 +274,7 @@ describe('what a request claims', () => {
     expect(aged).toBe('AuthorizationHeaderMalformed');
   });
 
-  test('a changed secret is not answered from memory', () => {
+  test('a changed secret bypasses the cached signing key', () => {
     const keys = new SigningKeys(2);
     const scope = { accessKey: 'A', date: '20260304', region: 'r', service: 's3' };
     const first = keys.get(scope, 'one').sign('x');
@@ -284,7 +284,7 @@ describe('what a request claims', () => {
 });
 
 describe('canonical forms', () => {
-  test('paths are decoded and encoded once, never tidied', () => {
+  test('paths are decoded and encoded once, and never normalized', () => {
     expect(canonicalizePath('/a/../b//c/.')).toBe('/a/../b//c/.');
     expect(canonicalizePath('/a+b%20c%2b~%7e')).toBe('/a%2Bb%20c%2B~~');
     expect(canonicalizePath('/%zz')).toBe('/%25zz');
@@ -297,7 +297,7 @@ describe('canonical forms', () => {
     expect(canonicalQuery('x=1&X-Amz-Signature=abc', 'X-Amz-Signature')).toBe('x=1');
   });
 
-  test('only real times are times', () => {
+  test('invalid dates are rejected', () => {
     expect(parseAmzDate('20130524T000000Z')).toBe(Date.parse('2013-05-24T00:00:00Z'));
     for (const bad of ['20131324T000000Z', '20130524T250000Z', '2013-05-24T00:00:00Z', ''])
       expect(parseAmzDate(bad)).toBeUndefined();
@@ -305,7 +305,7 @@ describe('canonical forms', () => {
 });
 
 describe('signing keys', () => {
-  test('sign as HMAC-SHA256 does, whatever the lengths that follow each other', () => {
+  test('match HMAC-SHA256 for any sequence of text lengths', () => {
     const raw = seededRandom(3).bytes(32);
     const key = new SigningKey(raw);
     for (const length of [0, 143, 143, 64, 5000, 143, 1]) {
@@ -314,7 +314,7 @@ describe('signing keys', () => {
     }
   });
 
-  test('what was proven once proves nothing else', async () => {
+  test('a cached header does not authenticate a different request', async () => {
     const keys = new SigningKeys(10);
     const head = signedHead({ method: 'GET', path: '/bucket/key', headers: {} });
     const authorization = head.headers.get('authorization') ?? '';

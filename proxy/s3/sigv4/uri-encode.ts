@@ -1,4 +1,4 @@
-/** Percent-encoding as signature version 4 has it: every byte but the unreserved characters of RFC 3986 §2.3. */
+/** Signature Version 4's percent-encoding, which spares only RFC 3986's unreserved characters. */
 
 const unreserved = /[A-Za-z0-9\-._~]/;
 const encodedByte: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
@@ -11,7 +11,7 @@ const encodedByte: readonly string[] = Array.from({ length: 256 }, (_, byte) => 
 const canonicalPath = /^[A-Za-z0-9\-._~/]*$/;
 const canonicalComponent = /^[A-Za-z0-9\-._~]*$/;
 
-/** Decodes what the client encoded and encodes it again, so that `%7e`, `~` and `%7E` agree. A `/` stays, and so does `%2F` become one. */
+/** Decodes and re-encodes, so that `%7e`, `~` and `%7E` agree. `%2F` becomes `/`. */
 export function canonicalizePath(rawPath: string): string {
   return canonicalPath.test(rawPath) ? rawPath : recode(rawPath, { slash: '/', plus: '%2B' });
 }

@@ -1,4 +1,4 @@
-/** Runs other people's clients against a server under test, away from the user's own configuration. */
+/** Runs S3 clients against a test server, isolated from the user's configuration. */
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import * as path from 'node:path';
@@ -12,7 +12,7 @@ export interface Ran {
   readonly err: string;
 }
 
-/** Every program of this name on the search path, different ones only. */
+/** Every distinct program of this name on the search path. */
 export function programs(name: string): string[] {
   const folders = (process.env.PATH ?? '').split(':');
   const found = folders
@@ -59,7 +59,7 @@ export function clientEnvironment(world: S3World): NodeJS.ProcessEnv {
   };
 }
 
-/** Runs to its end within `timeoutMs`; a failing exit is an answer, not an exception. */
+/** A nonzero exit status is returned, not thrown. */
 export async function run(
   world: S3World,
   command: readonly [string, ...string[]],

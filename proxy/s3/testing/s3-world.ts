@@ -1,4 +1,4 @@
-/** The dialect on a real listening server over the object service in memory, with two projects that have keys. */
+/** An S3 test server over an in-memory object service, with keys for two projects. */
 
 import {
   createMetrics,
@@ -78,7 +78,6 @@ export interface S3World {
   readonly swift: string;
   readonly objects: ObjectService;
   readonly cluster: MemoryCluster;
-  /** What both listeners count. */
   readonly traffic: TrafficCounts;
   /** Writes gathered access log lines at once. */
   flushLogs(): Promise<void>;
@@ -93,7 +92,7 @@ export interface WorldOptions {
   readonly random?: Random;
   readonly foreignStores?: ForeignStores;
   readonly log?: Logger;
-  /** What identity answers otherwise than in every test. */
+  /** Overrides of the test authenticator. */
   readonly authenticator?: Partial<Authenticator>;
 }
 

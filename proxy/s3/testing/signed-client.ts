@@ -1,4 +1,4 @@
-/** A small S3 client for tests: signs with `aws4`, sends what it is told, byte for byte. */
+/** A small S3 client for tests, which signs with `aws4` and sends requests unaltered. */
 import * as http from 'node:http';
 import aws4 from 'aws4';
 import { blueKey, type S3World, type TestKey } from './s3-world.ts';
@@ -25,7 +25,7 @@ export interface Answer {
   readonly code: string | undefined;
 }
 
-/** The headers and path of a signed request, for those who send it themselves. */
+/** Signs a request without sending it. */
 export function signCall(world: S3World, call: Call) {
   const { accessKey, secret } = call.key ?? blueKey;
   const host = `127.0.0.1:${world.port}`;

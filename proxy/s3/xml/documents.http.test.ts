@@ -1,4 +1,6 @@
-/** Every XML document of a request: accepted as clients send it, refused with the element's name when one is mistyped. */
+/**
+ * Every request document is accepted as clients send it, and rejected if an element is mistyped.
+ */
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type S3World, startS3World } from '../testing/s3-world.ts';

@@ -1,6 +1,6 @@
 /**
- * The one reader of XML. What a client sends is parsed within bounds (no document types, no entities but the predefined ones,
- * little depth) and checked against its schema, so the code that takes values from it cannot overlook an element.
+ * The XML parser. Input is bounded (no DTD, only predefined entities, limited depth) and validated
+ * against its schema, so that no element can be silently ignored.
  */
 import { XMLParser, XMLValidator } from 'fast-xml-parser';
 import { decodeText, messageOf } from '#common';
@@ -11,9 +11,7 @@ export interface XmlNode {
   readonly text: string;
   readonly elements: readonly XmlElement[];
   children(name: string): readonly XmlNode[];
-  /** The first child of that name. */
   child(name: string): XmlNode | undefined;
-  /** The text of the first child of that name. */
   childText(name: string): string | undefined;
 }
 
@@ -26,7 +24,7 @@ const parser = new XMLParser({
   parseTagValue: false,
   // Keys may begin and end with spaces.
   trimValues: false,
-  // Done below, for the predefined ones alone.
+  // Only the predefined entities are expanded, below.
   processEntities: false,
   cdataPropName: '#cdata',
   ignoreDeclaration: true,
@@ -46,7 +44,7 @@ export function parseXml(document: Buffer, schema: XmlSchema): XmlNode {
   return nodeOf(root);
 }
 
-/** The content of a document that this server rendered and stored. No schema applies: an earlier version may have allowed more. */
+/** Parses without a schema, because an earlier release may have stored more. */
 export function parseStoredXml(inner: string): XmlNode {
   return nodeOf(parseRoot(`<Stored>${inner}</Stored>`));
 }

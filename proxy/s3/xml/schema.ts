@@ -1,4 +1,4 @@
-/** The language in which `documents.ts` describes S3's XML documents, and the check of a parsed document against it. Pure. */
+/** The schema language of `documents.ts`, and its validator. */
 import { errorTable } from '../reply/error-table.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 
@@ -15,7 +15,7 @@ export interface Shape {
   /** The child elements, in any order. Undefined for an element that holds text. */
   readonly children?: Readonly<Record<string, Shape>>;
   readonly attributes?: readonly string[];
-  /** The only values of its text, in any case. */
+  /** The allowed values of its text, ignoring case. */
   readonly words?: readonly string[];
   readonly isRepeated?: boolean;
   readonly isRequired?: boolean;
@@ -26,7 +26,7 @@ export interface Shape {
 export interface XmlSchema {
   /** The name of the root element, then other names that clients give it. */
   readonly roots: readonly [string, ...string[]];
-  /** Opening and closing tags together: parsing costs some 3 µs each, and nothing else runs meanwhile. */
+  /** Counts opening and closing tags. Each blocks the event loop for about 3 µs. */
   readonly tagsMax: number;
   readonly shape: Shape;
   /** `MalformedXML` unless the document has an error code of its own. */
@@ -45,7 +45,7 @@ export function isTrue(value: string | undefined): boolean {
   return value !== undefined && /^(true|1)$/i.test(value.trim());
 }
 
-/** S3's own sentence, followed by the cause. */
+/** S3's own message, followed by the cause. */
 export function malformedXml(
   cause: string,
   code: 'MalformedXML' | 'MalformedACLError' = 'MalformedXML',

@@ -1,4 +1,4 @@
-/** XML by hand: elements of text, escaped. Nothing else is ever needed here. */
+/** Renders and escapes XML. */
 import type { ListingFrame } from '../../render-listing.ts';
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be escaped.
@@ -13,10 +13,7 @@ const named: Readonly<Record<string, string>> = {
   "'": '&apos;',
 };
 
-/**
- * Characters that XML 1.0 forbids become references all the same, as S3 writes them: a client that wants such keys
- * asks for `encoding-type=url`.
- */
+/** As in S3, characters that XML 1.0 forbids become references; `encoding-type=url` avoids that. */
 export function escapeXml(text: string): string {
   if (!special.test(text)) return text;
   return text.replace(
@@ -45,7 +42,7 @@ const declaration = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
 const s3Namespace = 'http://s3.amazonaws.com/doc/2006-03-01/';
 
-/** What surrounds the entries of a listing; `facts` is the XML that precedes them. */
+/** The XML around a listing's entries. `elements` precedes them. */
 export function s3Frame(root: string, elements: string): ListingFrame {
   const open = `${declaration}<${root} xmlns="${s3Namespace}">${elements}`;
   return { open, separator: '', close: `</${root}>` };

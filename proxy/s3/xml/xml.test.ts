@@ -56,7 +56,7 @@ test.each([
   expect(parseXml(document, bounds).childText('K')).toBe('Grün \u{1f600}');
 });
 
-test('half a letter of UTF-16 is malformed', () => {
+test('a truncated UTF-16 character is malformed', () => {
   const bytes = Buffer.from('\ufeff<Root><K>x</K></Root>', 'utf16le');
   expect(() => parseXml(bytes.subarray(0, -1), bounds)).toThrow(S3Failure);
 });
@@ -66,8 +66,8 @@ test('bytes that are not UTF-8 are malformed', () => {
   expect(() => parseXml(bytes, bounds)).toThrow(S3Failure);
 });
 
-describe('what is written can be read', () => {
-  test('any text that XML can hold, and references for what it cannot', () => {
+describe('rendered XML', () => {
+  test('round-trips valid text, and uses references for forbidden characters', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 30 }), (text) => {
         const document = s3Document('Root', element('K', text));
@@ -77,7 +77,7 @@ describe('what is written can be read', () => {
     );
   });
 
-  test('nothing unescaped gets out', () => {
+  test('never contains unescaped markup', () => {
     expect(escapeXml('<a b="c">&\'\u0000\r')).toBe(
       '&lt;a b=&quot;c&quot;&gt;&amp;&apos;&#x0;&#xd;',
     );
@@ -85,7 +85,7 @@ describe('what is written can be read', () => {
   });
 });
 
-test('noise is parsed or refused', () => {
+test('random input is parsed or rejected', () => {
   const piece = fc.oneof(
     fc.string({ maxLength: 8 }),
     fc.constantFrom(

@@ -1,4 +1,4 @@
-/** Who may do what: account ACLs, service tokens, reseller prefixes, projects in ACLs; and what owners alone are told. */
+/** Authorization: account and container ACLs, service tokens, reseller prefixes and domains. */
 import { createHmac } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SwiftClient } from '../../testing/swift-client.ts';
@@ -19,7 +19,7 @@ describe('account ACLs', () => {
   const grant = (acl: unknown) =>
     client.ask('POST', '', { headers: { 'X-Account-Access-Control': JSON.stringify(acl) } });
 
-  test('let others read, write, or own', async () => {
+  test('grant read-only, read-write or admin access', async () => {
     const path = await client.container();
     await client.put(`${path}/o`, 'x');
     expect(await client.status('GET', '', bob)).toBe(403);
@@ -43,7 +43,7 @@ describe('account ACLs', () => {
     expect(await client.status('GET', '', bob)).toBe(403);
   });
 
-  test('that mean nothing are refused with what is wrong', async () => {
+  test('are rejected with the cause if invalid', async () => {
     for (const acl of [
       '{"admin":["a"],"admin":[]}',
       'nonsense',
@@ -85,14 +85,14 @@ describe('service accounts', () => {
     expect(await client.status('PUT', '/images', wrong)).toBe(403);
     expect(await client.status('PUT', '/images', both)).toBe(201);
     expect(await client.status('GET', '/images', { account, as: 'ron' })).toBe(403);
-    // The user's own account needs no service, and another's is not reached by one.
+    // A service token is not needed for the user's own account, and opens no other user's.
     expect(await client.status('PUT', '/plain')).toBe(201);
     expect(await client.status('GET', '', { ...both, account: 'SERVICE_id-other' })).toBe(403);
   });
 });
 
 describe('container ACLs', () => {
-  test('name projects, as TempAuth has it, and accounts; secrets stay with owners', async () => {
+  test('can name projects and accounts, and do not reveal privileged headers', async () => {
     const path = await client.container({
       'X-Container-Read': 'other',
       'X-Container-Meta-Temp-Url-Key': 'secret',
@@ -110,7 +110,7 @@ describe('container ACLs', () => {
     expect(own.headers.get('x-container-meta-temp-url-key')).toBe('secret');
   });
 
-  test('let nobody change the container itself', async () => {
+  test('never allow changing the container itself', async () => {
     const path = await client.container({ 'X-Container-Write': 'other:bob' });
     expect(await client.status('PUT', `${path}/o`, { ...bob, body: 'x' })).toBe(201);
     for (const header of ['X-Container-Read', 'X-Container-Sync-To', 'X-Versions-Location']) {
@@ -123,7 +123,7 @@ describe('container ACLs', () => {
 });
 
 describe('/info for administrators', () => {
-  test('is signed, for a method and a time', async () => {
+  test('requires a signature over the method and expiry', async () => {
     const expires = String(Math.floor(Date.now() / 1000) + 3600);
     const sign = (method: string, key = 'info-key', until = expires) => {
       const text = `${method}\n${until}\n/info`;
@@ -136,7 +136,7 @@ describe('/info for administrators', () => {
     for (const path of [sign('PUT'), sign('GET', 'other'), sign('GET', 'info-key', '1')])
       expect(await client.status('GET', path)).toBe(401);
     expect(await client.status('HEAD', sign('GET'), { as: null })).toBe(200);
-    // Parameters without a value ask for nothing; any page may read what everybody may.
+    // Empty parameters are ignored, and any origin may read the public information.
     const headers = { Origin: 'http://pages.example' };
     const plain = await client.ask('GET', '/info?swiftinfo_sig=&swiftinfo_expires=', { headers });
     expect(plain.status).toBe(200);
@@ -144,7 +144,7 @@ describe('/info for administrators', () => {
     expect(plain.headers.get('access-control-allow-origin')).toBe('http://pages.example');
   });
 
-  test('facts for operators, and the policy page of old browsers', async () => {
+  test('recon and crossdomain.xml are served', async () => {
     const load = await client.ask('GET', '/recon/load', { as: null });
     expect(JSON.parse(load.text)).toHaveProperty('1m');
     expect(await client.status('GET', '/recon/secrets')).toBe(404);
@@ -154,7 +154,7 @@ describe('/info for administrators', () => {
 });
 
 describe('a pipeline without a stage', () => {
-  test('does not offer it, and one with an unknown name does not start', async () => {
+  test('does not advertise it, and an unknown stage fails at startup', async () => {
     const bare = await SwiftClient.open({ pipeline: 'bulk copy' });
     const info = JSON.parse((await bare.ask('GET', '/info')).text);
     expect(Object.keys(info).sort()).toEqual(
@@ -176,7 +176,7 @@ describe('domains', () => {
     return (await client.status('GET', '/domains', { account, as })) === 204;
   };
 
-  test('names mean nobody unless user, project and account are of the default one', async () => {
+  test('ACL names match only if user, project and account are in the default domain', async () => {
     expect(await allowed('AUTH_id-demo', 'alice', 'other:bob', 'bob')).toBe(true);
     expect(await allowed('AUTH_id-far', 'fay', 'other:bob', 'bob')).toBe(false);
     expect(await allowed('AUTH_id-far', 'fay', 'other', 'bob')).toBe(false);
@@ -184,12 +184,12 @@ describe('domains', () => {
     expect(await allowed('AUTH_id-demo', 'alice', 'far', 'fay')).toBe(false);
   });
 
-  test('ids mean the same everywhere', async () => {
+  test('ACL IDs match in every domain', async () => {
     expect(await allowed('AUTH_id-far', 'fay', 'id-other:id-bob', 'bob')).toBe(true);
     expect(await allowed('AUTH_id-demo', 'alice', 'id-far:*', 'fay')).toBe(true);
   });
 
-  test('an account tells whose it is', async () => {
+  test("an account reports its project's domain", async () => {
     const seen = await client.ask('HEAD', '', { account: 'AUTH_id-far', as: 'root' });
     expect(seen.headers.get('x-account-project-domain-id')).toBe('abroad');
   });

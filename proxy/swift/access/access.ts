@@ -1,4 +1,4 @@
-/** Who may do what: a bucket's policy may deny it, then roles and lists decide (`proxy/access/lists.ts`). */
+/** Swift authorization: a bucket policy's Deny, then roles and ACLs (`proxy/access/lists.ts`). */
 
 import type { Container } from '#objects';
 import type { Caller } from '../../access/caller.ts';
@@ -7,13 +7,13 @@ import { rightsOf } from '../../s3/access/bucket-rights.ts';
 import { refusal, type SwiftRefusal } from '../refusal.ts';
 import { isDenied } from './bucket-policy.ts';
 
-/** The object that is meant, by which a bucket's policy may deny it. */
+/** The addressed object, for the bucket policy. */
 export interface Subject {
   readonly object?: string;
   readonly deletes?: boolean;
 }
 
-/** Throws the refusal that tells the least: 401 to the anonymous, 403 to everyone else. */
+/** Throws 401 for anonymous callers and 403 for others, without details. */
 export function authorize(
   caller: Caller,
   account: string,
@@ -40,18 +40,17 @@ function isDeniedByPolicy(
   if (need !== 'object' && need !== 'write') return false;
   const action =
     need === 'object' ? 's3:GetObject' : deletes === true ? 's3:DeleteObject' : 's3:PutObject';
-  // Where no object is named, what is denied for all of them is.
+  // Without an object, a Deny on all objects applies.
   return isDenied(caller, container, { action, object: object ?? '' });
 }
 
-/** Whether the account may be looked at: containers of others are only found through their ACLs. */
 export function denial(caller: Caller, account: string): SwiftRefusal {
   if (caller.identity !== undefined && caller.grant === undefined) return refusal('forbidden');
   const realm = encodeURIComponent(account);
   return refusal('unauthorized', '', { 'WWW-Authenticate': `Swift realm="${realm}"` });
 }
 
-/** Told to owners only. */
+/** Privileged headers, which only owners receive. */
 export const ownersHeaders: ReadonlySet<string> = new Set([
   'x-container-read',
   'x-container-write',

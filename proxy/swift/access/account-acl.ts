@@ -1,4 +1,4 @@
-/** Account ACLs (`X-Account-Access-Control`): checked when they are set, and what they give a caller. */
+/** Validates and evaluates account ACLs (`X-Account-Access-Control`). */
 
 import type { Account } from '#objects';
 import type { AccountRight } from '../../access/caller.ts';
@@ -11,12 +11,11 @@ import { jsonText } from '../text.ts';
 
 const rights: readonly AccountRight[] = ['admin', 'read-write', 'read-only'];
 
-/** The system field of an account. */
 export const accountAclField = 'access-control';
 
 type Acl = Readonly<Partial<Record<AccountRight, readonly string[]>>>;
 
-/** The ACL as it is kept; empty for one that grants nothing. */
+/** Returns the stored form; empty for an ACL that grants nothing. */
 export function cleanAccountAcl(text: string): string {
   const problem = (what: string) =>
     refusal('bad-request', `X-Account-Access-Control invalid: ${what}\n\nInput: ${text}\n`, {
@@ -83,7 +82,7 @@ function rightOf(caller: Caller, account: string, acl: Acl): AccountRight | unde
 
 type RightServices = Pick<SwiftServices, 'objects' | 'authenticator'>;
 
-/** Asks once per request and account what its ACL gives a caller who does not own it. */
+/** Loads a non-owner's right from the account ACL, once per request and account. */
 export async function learnRight(
   caller: Caller,
   account: string,
@@ -100,7 +99,7 @@ export async function learnRight(
   caller.rights.set(account, rightOf(caller, account, readAcl(found)));
 }
 
-/** The domain of the account's project, where anybody knows it. */
+/** The domain of the account's project, if it is known. */
 export async function domainOf(
   caller: Caller,
   account: string,

@@ -1,4 +1,4 @@
-/** What a bucket's policy denies it denies by this dialect too; what the policy allows is S3's to give. */
+/** Applies a bucket policy's Deny to Swift requests. An Allow applies only to S3. */
 
 import type { Container } from '#objects';
 import type { Caller } from '../../access/caller.ts';
@@ -20,10 +20,10 @@ export function isDenied(
   container: Container,
   { action, object }: PolicyQuestion,
 ): boolean {
-  // Nearly no container has one.
+  // The common case.
   if (container.system[policyField] === undefined) return false;
   const context = askingOf(caller, container, object);
-  // The requests that a bulk request makes have its origin.
+  // The subrequests of a bulk request share its origin, and so its budget.
   const effort = caller.origin && effortOf(caller.origin);
   const verdict = evaluatePolicy(
     rightsOf(container).policy,
@@ -38,7 +38,7 @@ export function isDenied(
   return verdict === 'deny';
 }
 
-/** Headers of S3's own (`x-amz-…`) mean nothing here, so no condition is met by sending them. */
+/** `x-amz-…` headers have no effect in Swift, so they must not satisfy a condition. */
 const sharedHeaders = ['referer', 'user-agent'] as const;
 
 function askingOf(
@@ -62,7 +62,7 @@ function askingOf(
     if (value !== undefined) query.set(theirs, value);
   }
   return {
-    // A signed address speaks for the account, and for nobody by name.
+    // A signed URL acts for the account, not for a named user.
     caller:
       identity === undefined || grant !== undefined
         ? undefined

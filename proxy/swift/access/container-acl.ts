@@ -1,9 +1,9 @@
-/** Container ACLs are cleaned when they are set. */
+/** Validates and normalizes container ACLs. */
 import { refusal } from '../refusal.ts';
 
 const designators = new Set(['.r', '.ref', '.referer', '.referrer']);
 
-/** An ACL as it is kept: blanks gone, referrer rules in one form; refuses what means nothing. */
+/** Returns the stored form, without whitespace and with normalized referrer rules. */
 export function cleanAcl(header: string, value: string): string {
   const entries: string[] = [];
   for (const raw of value.split(',')) {

@@ -15,7 +15,7 @@ export interface ObjectReader {
   readonly identity: Identity;
 }
 
-/** What a GET would be told. Without a container: whether everything in the account may be read. */
+/** Authorizes like a GET. Without a container, checks read access to the whole account. */
 export async function mayReadObject(
   { objects, settings, authenticator, identity }: ObjectReader,
   account: string,

@@ -1,4 +1,4 @@
-/** Signatures as clients write them: hex, or `sha256:` and base64 in either alphabet. Pure. */
+/** Parses signatures: hex, or a prefix such as `sha256:` and base64 in either alphabet. */
 import { Buffer } from 'node:buffer';
 import { timingSafeEqual } from 'node:crypto';
 
@@ -28,7 +28,7 @@ export function isSignature({ bytes }: Signature, expected: Buffer): boolean {
   return bytes.length === expected.length && timingSafeEqual(bytes, expected);
 }
 
-/** Undefined if the digest is allowed. `/info` publishes the list, so the message reveals nothing. */
+/** Undefined if the digest is allowed. The message reveals only what `/info` publishes. */
 export function digestProblem({ digest }: Signature, allowed: string): string | undefined {
   if (allowed.includes(digest)) return undefined;
   return `the digest ${digest} is disabled by swift.digests; sign with one of: ${allowed.trim()}`;

@@ -1,4 +1,4 @@
-/** The keys that accounts and containers keep for signed requests, and what a signature by each of them gives. */
+/** The temporary URL keys of accounts and containers, and the access that each grants. */
 import { isFailure } from '#common';
 import type { Fields } from '#objects';
 import type { Grant } from '../../access/caller.ts';

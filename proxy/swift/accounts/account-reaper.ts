@@ -1,8 +1,8 @@
 /**
- * Empties deleted accounts: every version of every object, then the containers, then the account's own row.
+ * The account reaper: deletes all object versions, then the containers, then the account.
  *
- * A note says only where to look. The account's mark says whether it is deleted, and when: nothing written after that moment is
- * deleted, whether it came through S3, or after another process had finished and the account was created again.
+ * A queue entry only names an account. The account's own mark decides whether and when it was
+ * deleted. Later writes are kept, whether they came through S3 or after the account was recreated.
  */
 
 import {
@@ -50,7 +50,6 @@ class Reaper implements BackgroundWork {
     this.services = services;
   }
 
-  /** Looks at all deleted accounts. */
   async step(signal: AbortSignal): Promise<StepOutcome> {
     const { objects, log } = this.services;
     this.lastError = undefined;
@@ -71,7 +70,7 @@ class Reaper implements BackgroundWork {
     return 'idle';
   }
 
-  /** Fails when it is interrupted or something could not be deleted; the next step goes on. */
+  /** Fails if it is interrupted or a deletion fails. The next step resumes. */
   private async reap(account: string, signal: AbortSignal): Promise<void> {
     const { accounts, containers } = this.services.objects;
     const mark = (await accounts.get(account)).system[deletedField];
@@ -116,7 +115,7 @@ class Reaper implements BackgroundWork {
         : await containers.list(container, { limit: pageMax, marker: after?.name ?? '' });
       const entries = page.entries.flatMap((entry) => (entry.name === undefined ? [] : [entry]));
       const startedMs = clock.monotonicMs();
-      // The versions of one name go one after the other, the oldest first, so that none becomes current.
+      // A name's versions are deleted oldest first, so that none becomes current.
       const byName = Map.groupBy(entries.toReversed(), ({ name }) => name);
       await inParallel([...byName.values()], inFlightMax, async (versions) => {
         for (const entry of versions) {
@@ -126,7 +125,7 @@ class Reaper implements BackgroundWork {
       });
       if (!page.more) return isEmpty;
       after = entries.at(-1) ?? after;
-      // One step may last for days, so it rests as the worker does between steps.
+      // One step can last for days, so it pauses as the worker does between steps.
       await clock.sleep(restRatio * (clock.monotonicMs() - startedMs), signal);
     }
   }

@@ -1,4 +1,4 @@
-/** Accounts: GET, HEAD, POST; and, where that is allowed, PUT and DELETE by resellers. */
+/** Account operations. PUT and DELETE are optional, and only for reseller admins. */
 
 import type { Account } from '#objects';
 import { isOwner, isReseller } from '../../access/caller.ts';
@@ -129,7 +129,7 @@ function isDeleted(account: Account): boolean {
   return account.system[deletedField] !== undefined;
 }
 
-/** A deleted account, until the reaper is through with it. */
+/** The response for a deleted account, until the reaper has removed it. */
 function gone(): Reply {
   return {
     status: 410,
@@ -138,7 +138,7 @@ function gone(): Reply {
   };
 }
 
-/** Only those who run the cloud make and delete accounts, and only where the settings let them. */
+/** Creating and deleting accounts requires a reseller admin, and must be enabled. */
 function checkManagement(request: SwiftRequest, services: SwiftServices): Reply | undefined {
   const { caller, path, exchange } = request;
   const isAllowed =

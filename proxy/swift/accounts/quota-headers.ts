@@ -1,6 +1,6 @@
 /**
- * The limits of an account, which resellers set: `X-Account-Meta-Quota-Bytes` (Swift's first form, kept as metadata), and
- * `X-Account-Quota-{Bytes,Count}`, each also for one storage policy (`…-Policy-NAME`), kept as system fields.
+ * Account quotas, which reseller admins set. The legacy `X-Account-Meta-Quota-Bytes` is stored as
+ * metadata; `X-Account-Quota-{Bytes,Count}[-Policy-NAME]` are stored as system fields.
  */
 
 import type { Account, Fields } from '#objects';
@@ -30,7 +30,6 @@ export function quotaHeaders({ headers }: Exchange): readonly QuotaHeader[] {
   return found;
 }
 
-/** The system fields after the request's headers. */
 export function applyQuotas(exchange: Exchange, system: Fields): Fields {
   const own = quotaHeaders(exchange).filter(({ isMetadata }) => !isMetadata);
   if (own.length === 0) return system;

@@ -14,12 +14,12 @@ export class RateBook {
     this.settings = settings;
   }
 
-  /** Takes one turn: how long to wait for it, or undefined (nothing taken) when that is too long. */
+  /** Reserves a slot and returns the wait; undefined, with no reservation, if that is too long. */
   take(key: string, perSecond: number): number | undefined {
     const nowMs = this.clock.monotonicMs();
     const stepMs = 1000 / perSecond;
     const before = this.dueMs.get(key) ?? 0;
-    // Unused turns are kept for a while, and no longer.
+    // Unused slots accumulate for at most `rateBufferSeconds`.
     const dueMs = nowMs - before > this.settings.rateBufferSeconds * 1000 ? nowMs : before;
     const waitMs = Math.max(0, dueMs - nowMs);
     if (waitMs > this.settings.rateSleepMaxMs) return undefined;

@@ -1,4 +1,4 @@
-/** What a container keeps in its system fields, and the headers by which clients set, remove and see it. */
+/** A container's system fields, and the headers that set, remove and return them. */
 
 import type { Container, Fields } from '#objects';
 import { isPublicEntry } from '../../access/entries.ts';
@@ -22,7 +22,7 @@ interface Rule {
   readonly header: string;
   readonly shown: string;
   readonly field: string;
-  /** The stage without which the header means nothing, so that it is refused. */
+  /** The header is rejected unless this stage is in the pipeline. */
   readonly stage?: string;
   readonly clean: (text: string, services: SwiftServices) => string;
 }
@@ -56,7 +56,6 @@ const rules: readonly Rule[] = [
   },
 ];
 
-/** The system fields after the request's headers. */
 export function applyFields(exchange: Exchange, present: Fields, services: SwiftServices): Fields {
   const next = new Map(Object.entries(present));
   for (const { header, field, clean, stage } of rules) {

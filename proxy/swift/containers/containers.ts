@@ -32,7 +32,7 @@ import { writeLocation } from './versions-location.ts';
 
 const nameBytesMax = 256;
 
-/** A container that has lost its copies in other regions must not show the policy that it was created with. */
+/** A container that is no longer in other regions must not show its original policy. */
 function policyOf(container: Container, { objects, policies }: SwiftServices): string {
   const isRegional = objects.regions.joined?.policyNames().includes(container.policy);
   return regionsOf(container)?.policy ?? (isRegional ? policies.byDefault.name : container.policy);
@@ -61,7 +61,7 @@ async function containerHeaders(
   return headers;
 }
 
-/** What only owners are told is taken out of an answer for others. */
+/** Removes the privileged headers from a response to a non-owner. */
 export function dropOwners(headers: Record<string, string | number>): void {
   for (const name of Object.keys(headers))
     if (ownersHeaders.has(name.toLowerCase())) delete headers[name];
@@ -96,7 +96,6 @@ async function listed(
   return (await objects.containers.list(container, range)).entries;
 }
 
-/** The policy that the request asks for; undefined for none. */
 function requestedPolicy(exchange: Exchange, { policies }: SwiftServices): string | undefined {
   const name = headerOf(exchange, 'x-storage-policy');
   if (!name) return undefined;
@@ -138,7 +137,6 @@ export const putContainer: Operation<ContainerRequest> = async (request, service
   return page(202);
 };
 
-/** Refuses one container too many, where their number is limited. */
 async function checkContainerLimit(
   { path }: ContainerRequest,
   { objects, swift }: SwiftServices,
@@ -208,7 +206,7 @@ export const deleteContainer: Operation<ContainerRequest> = async (request, serv
   return reply;
 };
 
-/** What is still in it: objects, or only what was in it once. */
+/** The error distinguishes current objects from noncurrent versions. */
 async function notEmpty({ path }: ContainerRequest, { objects }: SwiftServices): Promise<Error> {
   const container = await objects.containers.open(path.account, path.container);
   const usage = await objects.containers.usage(container);

@@ -1,4 +1,4 @@
-/** Listings by `path=`: what is directly in a folder. Folders in it are there only as objects of their own, whose names end with a slash. */
+/** `path=` listings: a folder's direct children. Subfolders appear only as marker objects. */
 import type { Container, ObjectListEntry, ObjectService } from '#objects';
 import type { ListingRange } from './listing.ts';
 
@@ -11,7 +11,7 @@ export async function listFolder(
 ): Promise<readonly ObjectListEntry[]> {
   const entries: ObjectListEntry[] = [];
   const folder = range.prefix ?? '';
-  /** The object that a collapsed name stands for, unless the listing begins behind it. */
+  /** The marker object of a common prefix, unless the listing starts after it. */
   const itself = async (prefix: string): Promise<readonly ObjectListEntry[]> => {
     const lowest = range.reverse === true ? range.endMarker : range.marker;
     if (lowest?.startsWith(prefix) === true) return [];

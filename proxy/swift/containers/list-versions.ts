@@ -1,4 +1,4 @@
-/** `GET container?versions`: every version of every object, deletions too, as JSON. */
+/** `GET container?versions`: all object versions and delete markers, as JSON. */
 
 import { Buffer } from 'node:buffer';
 import {
@@ -14,7 +14,7 @@ import type { ContainerRequest, SwiftServices } from '../swift-request.ts';
 import { isoTime, jsonText } from '../text.ts';
 import { bestOf, type ListingRange, listingMax } from './listing.ts';
 
-/** A reversed listing is read forwards first; beyond this it is refused. */
+/** A reversed listing is read forward first, and is rejected beyond this size. */
 const reversedMax = 100_000;
 
 export async function versionsReply(
@@ -100,7 +100,7 @@ async function* listForward(
   }
 }
 
-/** Where versions were never kept, every object is the one version that there is. */
+/** In a container that was never versioned, each object is its only version. */
 async function* listUnversioned(
   { objects }: Pick<SwiftServices, 'objects'>,
   container: Container,

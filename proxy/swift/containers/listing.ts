@@ -1,4 +1,4 @@
-/** Listings: parameters in, text, JSON or XML out. */
+/** Parses listing parameters, and renders listings as text, JSON or XML. */
 import type { Buffer } from 'node:buffer';
 import type { Clock } from '#common';
 import {
@@ -87,7 +87,7 @@ export function readFormat(exchange: Exchange, query: Query): ListingFormat {
 
 const acceptEntriesMax = 32;
 
-/** The first offer of the highest quality; hand-written and linear, since this header has been used to stall servers. */
+/** The first offer of the highest quality. Linear, since `Accept` is a known ReDoS vector. */
 export function bestOf<T extends string>(accept: string, offers: readonly T[]): T | undefined {
   let best: T | undefined;
   let bestQuality = 0;
@@ -133,7 +133,7 @@ function objectJson(
   return `{"bytes": ${entry.size}, "hash": "${entry.etag}", "name": ${jsonText(entry.name)}, "content_type": ${jsonText(entry.contentType)}, "last_modified": "${isoTime(entry.modifiedUs)}"${slo}${link}${version}}`;
 }
 
-/** Where versions are kept, a name stands for its newest one. */
+/** In a versioned container, an entry describes the newest version. */
 function versionJson(
   { name, versionId }: Pick<ObjectSummary, 'name' | 'versionId'>,
   container: Pick<Container, 'account' | 'name'>,

@@ -5,8 +5,8 @@ import { denial } from '../access/access.ts';
 import type { SwiftRequest, SwiftServices } from '../swift-request.ts';
 
 /**
- * The container, if the caller may know of it: who has no right to the account learns nothing from whether it exists. That of the request's
- * own object is looked up once.
+ * A caller without access to the account must not learn whether the container exists. The request's
+ * own container is looked up only once.
  */
 export async function openContainer(
   request: Pick<SwiftRequest, 'caller' | 'found' | 'path'>,

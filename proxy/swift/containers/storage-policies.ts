@@ -1,4 +1,4 @@
-/** The storage policies that containers may be made with. */
+/** The storage policies available to new containers. */
 import { parseCodingPolicies } from '#objects';
 import type { SwiftSettings } from '../settings.ts';
 
@@ -10,20 +10,19 @@ export interface StoragePolicy {
 
 export interface StoragePolicies {
   readonly all: readonly StoragePolicy[];
-  /** What a container gets that asks for none. */
   readonly byDefault: StoragePolicy;
   /** By name or alias, in any case. */
   find(name: string): StoragePolicy | undefined;
 }
 
 /**
- * `gold silver=argent old=deprecated`; the first that is not deprecated is the default. Those that keep fragments (`erasure`)
- * need not be named again.
+ * Parses `gold silver=argent old=deprecated`. The first policy that is not deprecated is the
+ * default. Erasure-coded policies (`erasure`) need not be listed.
  */
 export function parsePolicies(
   settings: Pick<SwiftSettings, 'policies'>,
   erasure = '',
-  /** Policies of several regions, which come and go at run time. */
+  /** Multi-region policies, which can change at run time. */
   regionalNames: () => readonly string[] = () => [],
 ): StoragePolicies {
   const named = settings.policies

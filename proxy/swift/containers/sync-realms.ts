@@ -1,4 +1,4 @@
-/** Container sync: the clusters that trust each other with a key per realm, and where a container may be synced to. Pure. */
+/** Container sync realms: clusters that share a key, and the valid sync targets. */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { refusal } from '../refusal.ts';
 import type { SwiftSettings } from '../settings.ts';
@@ -11,7 +11,7 @@ export interface SyncRealms {
   endpoint(realm: string, cluster: string): string | undefined;
 }
 
-/** `REALM=KEY` and `REALM/CLUSTER=URL`, by blanks. */
+/** Parses space-separated `REALM=KEY` and `REALM/CLUSTER=URL`. */
 export function parseRealms({ syncRealms }: SyncSettings): SyncRealms {
   const values = new Map<string, string>();
   for (const word of syncRealms.split(/\s+/)) {
@@ -25,7 +25,7 @@ export function parseRealms({ syncRealms }: SyncSettings): SyncRealms {
   };
 }
 
-/** A container elsewhere, with what proves to its cluster who writes into it. */
+/** A remote container, and the key that authenticates writes to its cluster. */
 export interface SyncTarget {
   readonly realm: string;
   /** `/v1/account/container` there. */
@@ -53,7 +53,7 @@ export function parseSyncTo(value: string, settings: SyncSettings): SyncTarget |
   };
 }
 
-/** The value as a container keeps it; refuses what no cluster of ours stands for. */
+/** Returns the stored form. Rejects unknown realms and clusters. */
 export function checkSyncTo(value: string, settings: SyncSettings): string {
   if (value === '') return '';
   const target = parseSyncTo(value, settings);

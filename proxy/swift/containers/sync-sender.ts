@@ -1,4 +1,4 @@
-/** Sends one name of a synced container. Times travel along and the other end keeps what is newer, so two containers may sync to each other. */
+/** Syncs one object. The target keeps the newer timestamp, so two containers can sync both ways. */
 import { Readable } from 'node:stream';
 import {
   dispatcherFor,
@@ -31,7 +31,7 @@ export interface SyncJob extends Pick<SwiftServices, 'objects'> {
   readonly target: SyncTarget;
   readonly userKey: string;
   readonly realmKey: string;
-  /** How long to leave a failing cluster alone, unless it sends `Retry-After`. */
+  /** The pause after a cluster fails, unless it sends `Retry-After`. */
   readonly pauseMs: number;
   readonly signal: AbortSignal;
 }
@@ -111,7 +111,7 @@ async function send(job: SyncJob, name: string, what: Sending): Promise<number |
   if (statusCode < 300) return Number(headers['x-timestamp']);
   // Swift's rate limiter answers 498 or 529.
   const isThrottled = [429, 498, 503, 529].includes(statusCode);
-  // What is newer over there (409), or gone already (404), is as it should be.
+  // A newer object at the target (409), or one already deleted (404), counts as success.
   if (statusCode === 409 || (statusCode === 404 && method === 'DELETE')) return undefined;
   if (method === 'HEAD' && !isThrottled) return undefined;
   throw failure(

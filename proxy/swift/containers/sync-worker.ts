@@ -29,7 +29,7 @@ const upkeepMs = 600_000;
 const remedy =
   "correct the container's X-Container-Sync-To and X-Container-Sync-Key, or make the target cluster reachable";
 
-/** Undefined when no realm is set: then there is nobody to sync with. */
+/** Undefined if no realm is configured. */
 export function startSyncWorker(
   services: SwiftServices,
   random: Random,
@@ -81,7 +81,7 @@ function jobOf(
   return { objects, random, container, target, userKey, realmKey, pauseMs };
 }
 
-/** The noted deletions, then the objects. A position is `d` or `o`, and the last name. */
+/** Scans recorded deletions, then objects. A position is `d` or `o`, and the last name. */
 async function scan(
   { objects }: SwiftServices,
   container: Container,

@@ -1,4 +1,4 @@
-/** Writes that another cluster's container sync sends: what is there and newer stays, and times are kept. */
+/** Incoming container sync writes, which keep their timestamps and never replace newer data. */
 
 import { isFailure } from '#common';
 import type { Container, ObjectRef, ObjectService } from '#objects';
@@ -10,12 +10,12 @@ import { syncToField } from './container-fields.ts';
 
 export const syncedSet = 'synced-container';
 
-/** The set of what was deleted in a container and is to be told to the other one. */
+/** The set of a container's deletions that have yet to be synced. */
 export function deletionSet(container: Container): string {
   return `sync-deletion/${container.id}`;
 }
 
-/** The time at which the write happened over there; undefined for a request of our own clients. */
+/** The source cluster's timestamp; undefined for an ordinary request. */
 export function writtenUs({ exchange, internal }: SwiftRequest): number | undefined {
   if (internal?.synced !== true) return undefined;
   const text = headerOf(exchange, 'x-timestamp') ?? '';
@@ -24,7 +24,7 @@ export function writtenUs({ exchange, internal }: SwiftRequest): number | undefi
   return Number(match[1]) * 1_000_000 + Number((match[2] ?? '').padEnd(6, '0'));
 }
 
-/** The same as a field of a put. */
+/** `writtenUs` as a field of a put. */
 export function writtenAt(request: SwiftRequest): { readonly modifiedUs?: number } {
   const modifiedUs = writtenUs(request);
   return modifiedUs === undefined ? {} : { modifiedUs };
@@ -76,13 +76,13 @@ async function noteIfCurrent(
   });
   if (present === undefined) return;
   if (versionId !== undefined && versionId !== (present.versionId ?? 'null')) return;
-  // Times travel in steps of 10 µs. A note of a synced request's own time would refuse its retry.
+  // Timestamps have a resolution of 10 µs. Recording a synced request's own would reject its retry.
   const timeUs =
     syncedUs === undefined ? Math.max(clock.nowUs(), present.modifiedUs + 10) : syncedUs - 1;
   await writeDeletionNote(objects, ref, timeUs);
 }
 
-/** The answer when something newer happened here already. */
+/** The response if a newer write or deletion exists here. */
 export async function refuseOlder(
   { objects }: SwiftServices,
   ref: ObjectRef,
@@ -92,7 +92,7 @@ export async function refuseOlder(
   if (deleted !== undefined && Number.parseInt(deleted, 10) >= timeUs) return page(202);
   try {
     const { modifiedUs } = await objects.objects.head(ref);
-    // Times travel with five decimals.
+    // Timestamps have five decimals.
     return Math.floor(modifiedUs / 10) * 10 >= timeUs ? page(202) : undefined;
   } catch (error) {
     if (isFailure(error, 'missing')) return undefined;

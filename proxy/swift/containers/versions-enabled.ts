@@ -14,7 +14,7 @@ const enabledHeader = 'x-versions-enabled';
 export const namesVersioning = (exchange: Exchange): boolean =>
   headerOf(exchange, enabledHeader) !== undefined;
 
-/** The system fields with what the request says of versions; refuses what does not go together. */
+/** Applies the request's versioning headers to the system fields, and rejects conflicts. */
 export function applyVersioning(
   exchange: Exchange,
   fields: ReadonlyMap<string, string>,
@@ -30,7 +30,7 @@ export function applyVersioning(
     throw refusal('precondition-failed', 'Object versioning is disabled');
   refuseBeside(fields);
   const on = isTrue(header);
-  // What never kept versions has none to suspend.
+  // A container that was never versioned cannot be suspended.
   if (!on && !isVersioned) return fields;
   if (!on && keepsLocks(toFields(fields)))
     throw refusal(

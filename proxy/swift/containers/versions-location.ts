@@ -1,4 +1,4 @@
-/** The legacy kind of versioning as containers say it: `X-Versions-Location` (a stack) or `X-History-Location`. */
+/** The headers of legacy versioning: `X-Versions-Location` and `X-History-Location`. */
 
 import type { Container, Fields } from '#objects';
 import type { Exchange } from '../../exchange.ts';
@@ -13,7 +13,7 @@ export const locationHeaders = ['x-versions-location', 'x-history-location'] as 
 
 export type LocationMode = 'stack' | 'history';
 
-/** The fields to have, none for its removal; undefined when the request does not speak of it. */
+/** The new fields; empty to disable versioning, and undefined without a header. */
 export function readVersionsLocation(
   exchange: Exchange,
   services: SwiftServices,
@@ -40,7 +40,7 @@ export function readVersionsLocation(
   return removed || stack !== undefined || history !== undefined ? {} : undefined;
 }
 
-/** Where the container's older versions go; undefined when it keeps none that way. */
+/** The archive container; undefined without legacy versioning. */
 export function versionsLocation({
   system,
 }: Container): { readonly container: string; readonly mode: LocationMode } | undefined {

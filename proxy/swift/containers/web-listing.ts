@@ -1,4 +1,4 @@
-/** A folder of a static site as a page, in the markup that style sheets for Swift's listings know. Pure. */
+/** Renders a static web listing in Swift's markup, so that existing style sheets work. */
 import { encodePercent } from '../text.ts';
 
 export interface ListingAbout {
@@ -12,9 +12,9 @@ export interface ListingAbout {
 export interface ListingPage extends ListingAbout {
   /** As a JSON listing has them. */
   readonly entries: readonly Readonly<Record<string, unknown>>[];
-  /** Stands behind every link: empty, or from its question mark on. */
+  /** Appended to every link: empty, or starting with `?`. */
   readonly query: string;
-  /** What may be seen begins so: no link leads above it. */
+  /** The visible prefix. No link leads above it. */
   readonly top: string;
 }
 
@@ -48,7 +48,7 @@ function head({ label, css, prefix }: ListingAbout): string {
   return `${doctype}\n<html>\n <head>\n  <title>Listing of ${html(label)}</title>\n${style}\n </head>\n`;
 }
 
-/** Seen from the page: absolute as it is, or else from the container's top. */
+/** A relative path is resolved from the container's root. */
 function cssPath(css: string, prefix: string): string {
   if (/^(?:\/|https?:\/\/)/.test(css)) return encodePercent(css).replaceAll('%3A', ':');
   return '../'.repeat(prefix.split('/').length - 1) + encodePercent(css);

@@ -18,7 +18,7 @@ export const inFlightMax = 16;
 const lineBytesMax = 1024 + 256 + 2;
 const listBytesMax = deletesMax * 3 * 300;
 
-/** `POST /v1/account?bulk-delete`: names in the body, one a line, percent-encoded. Objects go before containers. */
+/** `POST /v1/account?bulk-delete`: one percent-encoded name per line. Objects are deleted first. */
 export async function bulkDelete(request: SwiftRequest, next: SwiftHandler): Promise<Reply> {
   const tally = new DeleteTally();
   try {
@@ -64,13 +64,13 @@ async function readNames({ exchange }: SwiftRequest): Promise<readonly Target[]>
   });
 }
 
-/** A list with a byte order mark or in UTF-16 is decoded. In any other, a name that is not UTF-8 is reported by itself. */
+/** Decodes UTF-16 and byte order marks. Otherwise, invalid names are reported individually. */
 function asUtf8(list: Buffer): Buffer {
   const isMarked = /^(efbbbf|fffe|feff|00|..00)/.test(list.toString('hex', 0, 3));
   return isMarked ? Buffer.from(textOfBody(list, 'The list')) : list;
 }
 
-/** How a name that is no UTF-8 is reported: its bytes, percent-encoded. */
+/** Percent-encodes a name that is not UTF-8, for the report. */
 function reencode(name: string): string {
   const bytes = Buffer.from(
     name.replace(/%([0-9a-fA-F]{2})/g, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16))),
@@ -92,7 +92,7 @@ export interface Target {
   /** `container[/object]`; undefined when it cannot be decoded. */
   readonly path: string | undefined;
   readonly query?: Query;
-  /** The ETags that it may have. With another one it is a different object of the same name: it stays, and counts as not found. */
+  /** The expected ETags. An object with another one is kept, and counts as not found. */
   readonly ifMatch?: readonly string[];
 }
 
@@ -122,7 +122,7 @@ export class DeleteTally {
     return this.render(request, nothing ? 400 : 200, nothing ? 'Invalid bulk delete.' : '');
   }
 
-  /** Something that ended the whole request; what was done until then is told all the same. */
+  /** Reports a failure of the whole request, along with the deletions so far. */
   stopped(request: SwiftRequest, error: unknown): Reply {
     const reply = renderFailure(error);
     if (reply.status === 500) throw error;
@@ -151,7 +151,7 @@ export async function deleteAll(
 ): Promise<void> {
   for (let at = 0; at < targets.length; at += inFlightMax) {
     if (tally.failed >= failuresMax) throw refusal('bad-request', 'Max delete failures exceeded');
-    // Deletions that a policy denies never wait for the store, so other requests need a turn here.
+    // Denied deletions never wait for I/O, so this yields to other requests.
     if (at > 0) await nextTurn();
     const batch = targets.slice(at, at + inFlightMax);
     await Promise.all(batch.map((target) => deleteOne(request, next, target, tally)));

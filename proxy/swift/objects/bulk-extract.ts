@@ -1,4 +1,4 @@
-/** `PUT …?extract-archive=tar|tar.gz|tar.bz2`: each file of the archive becomes an object, put as a request of its own. */
+/** `PUT …?extract-archive=tar|tar.gz|tar.bz2`: stores each file by a subrequest. */
 
 import { Buffer } from 'node:buffer';
 import { Readable, type Transform } from 'node:stream';
@@ -44,13 +44,13 @@ export async function extractArchive(
     unpacked === undefined
       ? pipeline(source, archive)
       : pipeline(source, unpacked as Transform, archive);
-  // Met below, where the archive's entries are awaited too.
+  // The failure surfaces below, where the entries are awaited.
   reading.catch(() => undefined);
   try {
     for await (const entry of archive) {
       await job.take(entry.header, chunksOf(entry));
       entry.resume();
-      // A file that a policy denies never waits for the store, so other requests need a turn here.
+      // A denied file never waits for I/O, so this yields to other requests.
       await nextTurn();
       if (job.isOver) break;
     }
@@ -69,7 +69,7 @@ async function* chunksOf(entry: AsyncIterable<unknown>): AsyncIterable<Buffer> {
   for await (const chunk of entry) if (Buffer.isBuffer(chunk)) yield chunk;
 }
 
-/** Headers that hold for every file, and what extended attributes add for one. */
+/** The headers common to all files, plus those from this file's extended attributes. */
 function fileHeaders({ exchange }: SwiftRequest, header: TarHeader): Record<string, string> {
   const own = Object.entries(headersOf(exchange)).filter(
     ([name]) => /^x-delete-(?:at|after)$/.test(name) || name.startsWith('x-object-meta-'),
@@ -163,7 +163,7 @@ class Extraction {
     return await settled(() => this.next(subRequest(this.request, sub)));
   }
 
-  /** Makes the container unless it is there; what to report when it cannot be had. */
+  /** Creates the container if needed. Returns the error to report if that fails. */
   private async ensureContainer({
     account,
     container,
@@ -191,7 +191,7 @@ class Extraction {
     return this.render(format, 400, 'Invalid Tar File: No Valid Files');
   }
 
-  /** Something that ends the whole request. */
+  /** Reports a failure of the whole request. */
   stopped(format: ReportFormat, error: Error): Reply {
     const reply = renderFailure(error);
     if (reply.status === 500) throw error;

@@ -17,7 +17,7 @@ export function reportFormat(exchange: Exchange): ReportFormat {
 }
 
 export type ReportFields = Readonly<Record<string, string | number>>;
-/** What went wrong: a (percent-encoded) name and a status line. */
+/** Pairs of a percent-encoded name and a status line. */
 export type ReportErrors = readonly (readonly [string, string])[];
 
 export function renderReport(

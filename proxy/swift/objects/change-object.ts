@@ -17,7 +17,7 @@ import { readDeleteAt, readKept, readManifest } from './object-fields.ts';
 import { locationOf } from './object-path.ts';
 import { readVersionId, refuseVersion } from './version-id.ts';
 
-/** Replaces all metadata of the object; what is not named is gone, except the content type. */
+/** Replaces all metadata. Only the content type is kept if it is omitted. */
 export const postObject: Operation<ObjectRequest> = async (request, services) => {
   const { exchange, path, caller } = request;
   const container = await openContainer(request, services, path.account, path.container);
@@ -88,7 +88,7 @@ export const deleteObject: Operation<ObjectRequest> = async (request, services) 
   const outcome = await services.objects.objects.delete(ref, {
     mode: 'available',
     ...(Object.keys(conditions).length === 0 ? {} : { conditions }),
-    // A marker is made where versions are kept, and not where that is suspended; none before it comes back.
+    // Adds a delete marker only while versioning is enabled. No older version becomes current.
     ...(versionId === undefined && versioningOf(container) === 'enabled'
       ? {}
       : { leaves: 'nothing' as const }),

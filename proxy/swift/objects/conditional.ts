@@ -1,4 +1,4 @@
-/** Conditional reads: what `If-…` headers make of an object's state. Pure. */
+/** Evaluates the `If-…` headers of reads. */
 import type { Exchange } from '../../exchange.ts';
 import { headerOf } from '../swift-request.ts';
 
@@ -8,7 +8,7 @@ export interface ObjectState {
   readonly modifiedUs: number;
 }
 
-/** ETags of a header without their quotes and weakness. */
+/** Strips quotes and `W/`. */
 export function parseEtags(header: string): string[] {
   return header.split(',').map((tag) => stripQuotes(tag.trim().replace(/^W\//, '')));
 }
@@ -17,7 +17,7 @@ export function stripQuotes(tag: string): string {
   return tag.length >= 2 && tag.startsWith('"') && tag.endsWith('"') ? tag.slice(1, -1) : tag;
 }
 
-/** Seconds, or undefined for no date: such a header is ignored. */
+/** Seconds; undefined for an invalid date, whose header is ignored. */
 function parseDate(header: string | undefined): number | undefined {
   if (header === undefined) return undefined;
   const ms = Date.parse(header);

@@ -1,4 +1,4 @@
-/** Content types by the ending of a name, for uploads that name none. */
+/** Guesses the content type from the file extension. */
 
 const byEnding: Readonly<Record<string, string>> = {
   avi: 'video/x-msvideo',

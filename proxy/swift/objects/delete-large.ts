@@ -1,7 +1,4 @@
-/**
- * Deleting a static large object with its segments. The manifest names each segment with its ETag: an object that has
- * replaced a segment since is no part of this one, and stays.
- */
+/** Deletes a static large object with its segments. A segment whose ETag has changed is kept. */
 import { isFailure, Pacer } from '#common';
 import { checkConditions, type ManifestSegment, publicEtag, readSegments } from '#objects';
 import type { Reply } from '../../exchange.ts';
@@ -33,7 +30,7 @@ interface Deletion {
   readonly order: Target[];
 }
 
-/** `DELETE …?multipart-manifest=delete`: the segments, those of nested manifests too, and then the manifest. */
+/** `DELETE …?multipart-manifest=delete`: all segments, also nested ones, then the manifest. */
 export async function deleteLarge(
   request: ObjectRequest,
   next: SwiftHandler,
@@ -53,7 +50,7 @@ export async function deleteLarge(
   }
 }
 
-/** `async=yes`: from now on the segments count as expired, and their bytes are given back in the background. */
+/** `async=yes`: marks the segments as expired, and frees them in the background. */
 async function deleteLater(
   request: ObjectRequest,
   next: SwiftHandler,

@@ -1,8 +1,8 @@
-/** What objects are encrypted with that this dialect writes. */
+/** Encryption of objects written through Swift. */
 import type { WriteKey } from '#objects';
 import type { SwiftServices } from '../swift-request.ts';
 
-/** A key for one object: for its bytes, and for its user metadata; undefined when nothing is to be encrypted. */
+/** A key for one object's data and user metadata; undefined if encryption is off. */
 export async function encryptionOf({
   swift,
   objects,

@@ -5,7 +5,7 @@ import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts'
 import { readNote } from '../notes.ts';
 import { Expirer, noteExpiry } from './expirer.ts';
 
-test('a round goes on after a restart, and leaves an empty hour behind', async () => {
+test('a round resumes after a restart, and advances past an empty hour', async () => {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
   const parts = { clock, random, log: silentLogger };
   const cluster = createMemoryCluster(random, clock);

@@ -1,11 +1,12 @@
 /**
- * Deletes objects whose time has come (`X-Delete-At`), so that their space is used again; nobody is served them since that second.
+ * The object expirer, which frees objects past their `X-Delete-At`. Reads already hide them.
  *
- * A write that sets a time notes the object first, in the set of the hour in which it is due (`stages/expirer.ts`). The worker goes
- * through the hours from where it was, deletes what really has expired (a compare-and-set on the object's row: one that was written
- * again since, without a time or with a later one, stays), and leaves an hour behind once it is empty.
+ * A write with an expiry first adds a note to the set of the hour when it is due
+ * (`stages/expirer.ts`). The worker processes the hours in order, and advances past empty ones.
+ * Each deletion is a compare-and-set, so an object that was rewritten meanwhile is kept.
  *
- * A step handles one page of notes and stores its position, so a round survives a restart. API nodes of earlier releases ignore that position.
+ * A step handles one page of notes and stores its position, so a round survives a restart. API
+ * nodes of earlier releases ignore that position.
  */
 import {
   type BackgroundWork,
@@ -23,7 +24,7 @@ import type { SwiftServices } from '../swift-request.ts';
 const hourS = 3_600;
 const pageMax = 1_000;
 const inFlightMax = 128;
-/** The total of a round's progress counts the notes of so many hours. */
+/** A round's progress counts the notes of at most this many hours. */
 const countedHoursMax = 168;
 const cursorSet = 'expirer';
 /** The first hour that may still have notes. */
@@ -52,14 +53,14 @@ function hourSet(hour: number): string {
   return `expiring/${hour}`;
 }
 
-/** To be done before the write that makes it so. `frees`: that write brings no new data, so it must work on full devices. */
+/** Call this before the write. `frees`: the write adds no data, so full devices must accept it. */
 export async function noteExpiry(
   { objects }: Pick<SwiftServices, 'objects'>,
   { account, container, object }: ExpiringObject,
   deleteAtS: number,
   options: { readonly frees: boolean },
 ): Promise<void> {
-  // The write itself may count the seconds from a moment later.
+  // The write may compute its expiry a moment later.
   const dueS = deleteAtS + 1;
   const key = `${account}/${container}/${object}`;
   await writeNote(
@@ -127,7 +128,7 @@ export class Expirer implements BackgroundWork {
   private async openRound(): Promise<Round> {
     const { objects } = this.services;
     const known = await readNote(objects, cursorSet, firstHourKey);
-    // A moment before the first start nothing was noted yet.
+    // No note can predate the first start.
     const firstHour = known === undefined ? this.nowHour() - 1 : Number(known);
     if (known === undefined) await this.write(firstHourKey, String(firstHour));
     const saved = (await readNote(objects, cursorSet, positionKey)) ?? '';
@@ -190,7 +191,7 @@ export class Expirer implements BackgroundWork {
     const container = await containers.open(noted.account, noted.container);
     const ref = { container, name: noted.object };
     try {
-      // For those whose time has come there is no object: any other one stays.
+      // An expired object counts as absent, so this condition protects any live one.
       await objects.delete(ref, { conditions: { ifNoneMatch: ['*'] }, leaves: 'nothing' });
     } catch (error) {
       if (!isFailure(error) || error.code !== 'condition-failed') throw error;

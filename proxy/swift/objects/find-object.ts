@@ -17,7 +17,7 @@ import { locationOf } from './object-path.ts';
 import { asDeleteMarker, readVersionId } from './version-id.ts';
 
 export interface FoundObject extends FollowedObject {
-  /** Of the object that was asked for. */
+  /** The container of the requested object, not of a symlink's target. */
   readonly container: Container;
 }
 
@@ -49,7 +49,7 @@ async function getVersion(
   }
 }
 
-/** What `stored`, found in the request's account, stands for. Failures tell where the links led. */
+/** Follows the symlinks from `stored`. Failures include the location reached. */
 export async function follow(
   { caller, path }: Pick<ObjectRequest, 'caller' | 'path'>,
   services: SwiftServices,
@@ -83,7 +83,6 @@ export async function follow(
   }
 }
 
-/** Failures of links in Swift's words. */
 function withSwiftMessage(error: Failure, { swift }: SwiftServices): Failure {
   const { etag, wanted } = error.facts;
   if (error.code === 'link-too-long')

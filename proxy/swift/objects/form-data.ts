@@ -1,4 +1,4 @@
-/** A `multipart/form-data` body, part by part, files as streams: parsed by busboy, read no faster than its files are taken. */
+/** Parses a `multipart/form-data` body with busboy, and streams its files with backpressure. */
 import { Readable } from 'node:stream';
 import { Busboy } from '@fastify/busboy';
 import { isFailure, messageOf } from '#common';
@@ -25,7 +25,7 @@ const fieldsMax = 100;
 
 type Event = FormPart | { readonly is: 'end' } | { readonly is: 'error'; readonly error: unknown };
 
-/** Parts in the order of the form. Each file's body is to be read, or left, before the next part is asked for. */
+/** Read or abandon each file's body before requesting the next part. */
 export async function* readForm(exchange: Exchange): AsyncIterable<FormPart> {
   const events: Event[] = [];
   let wake: (() => void) | undefined;
@@ -71,7 +71,7 @@ function openParser(exchange: Exchange, emit: (event: Event) => void): NodeJS.Wr
       stream.resume();
       return;
     }
-    // A form that ends inside the file is said by an event alone, which a reader that comes later would miss.
+    // A truncated file is reported only by this event, which a later reader would miss.
     stream.on('error', (error) => stream.destroy(error));
     emit({ is: 'file', filename, contentType, body: stream });
   });

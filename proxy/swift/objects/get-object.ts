@@ -69,8 +69,8 @@ function writeLink(headers: HeaderMap, { system }: ObjectInfo): void {
 }
 
 /**
- * Put together from parts by S3: clients of Swift must not take its ETag for the MD5 of its bytes, and they tell so by
- * its being a static large object, as what Swift's own S3 layer uploads in parts is.
+ * An S3 multipart object appears as a static large object, as with Swift's s3api, so that clients
+ * do not take its ETag for the MD5 of its data.
  */
 function isMultipart(info: ObjectInfo): boolean {
   return info.kind === 'multipart';
@@ -101,7 +101,7 @@ async function answer(
   else if (info.versionId !== undefined) headers['X-Object-Version-Id'] = info.versionId;
   const asManifest = query.get('multipart-manifest') === 'get';
   if (isMultipart(info) && asManifest) {
-    // Its parts are no objects: a client that wants to copy or delete segments has none to look after.
+    // Its parts are not objects, so the manifest lists no segments.
     headers['Content-Type'] = 'application/json; charset=utf-8';
     return { status: 200, headers: { ...headers, 'content-length': 2 }, body: Buffer.from('[]') };
   }
@@ -129,7 +129,7 @@ async function answer(
   });
 }
 
-/** What the object itself holds. */
+/** The object's own data. */
 function own(headers: HeaderMap, stored: StoredObject): SendOptions {
   return { headers, object: stored.info, source: stored, inline: stored.inline };
 }
@@ -153,7 +153,7 @@ export async function assembleFor(
   );
 }
 
-/** The manifest itself rather than what it stands for. */
+/** Sends the manifest instead of the assembled object. */
 async function sendManifest(
   { exchange, query }: ObjectRequest,
   headers: HeaderMap,
@@ -169,7 +169,7 @@ async function sendManifest(
   return { status: 200, headers: { ...headers, 'Content-Length': body.length }, body };
 }
 
-/** One segment of a static large object, or one part of an object that S3 put together, by its number. */
+/** Sends one segment of a static large object, or one part of an S3 multipart object. */
 async function sendPart(
   text: string,
   headers: HeaderMap,

@@ -1,4 +1,4 @@
-/** What requests say about an object beside its bytes, and the answer to one that was stored. */
+/** Parses the object metadata of requests, and builds the response to a PUT. */
 
 import type { Fields, ObjectFields, ObjectInfo, ObjectKind, PutObject } from '#objects';
 import type { Exchange, Reply } from '../../exchange.ts';
@@ -59,7 +59,7 @@ export function requireLength(exchange: Exchange, bytesMax: number): void {
     throw refusal('too-large', 'Your request is too large.');
 }
 
-/** `If-None-Match: *` is all that Swift knows for writes. A write of container sync replaces nothing newer than itself. */
+/** Swift writes support only `If-None-Match: *`. Container sync never replaces a newer object. */
 export function readPutConditions(request: SwiftRequest): PutObject['conditions'] {
   const timeUs = writtenUs(request);
   const noneMatch = headerOf(request.exchange, 'if-none-match');
@@ -73,7 +73,6 @@ export function kindOf(exchange: Exchange): ObjectKind {
   return headerOf(exchange, 'x-object-manifest') ? 'dlo' : 'plain';
 }
 
-/** Everything that a PUT says about the object beside its bytes. */
 export function readFields(exchange: Exchange, name: string, nowUs: number): ObjectFields {
   const metadata = readMetadata(exchange, 'object');
   const manifest = readManifest(exchange);
@@ -114,11 +113,11 @@ export function readManifest(exchange: Exchange): Fields | undefined {
   return manifest ? { 'x-object-manifest': checkDynamic(manifest) } : undefined;
 }
 
-// Ten digits: later than that is never.
+// The largest ten-digit time.
 const deleteAtMax = 9_999_999_999;
 const integerForm = /^\s*[-+]?\d+\s*$/;
 
-/** Seconds since 1970, from X-Delete-At or X-Delete-After (which comes first). */
+/** Seconds since 1970. `X-Delete-After` takes precedence over `X-Delete-At`. */
 export function readDeleteAt(exchange: Exchange, nowUs: number): number | undefined {
   const nowS = nowUs / 1_000_000;
   const after = headerOf(exchange, 'x-delete-after');

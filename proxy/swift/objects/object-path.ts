@@ -1,4 +1,4 @@
-/** `container/object` as headers have it: percent-encoded, with or without a slash in front. Pure. */
+/** `container/object` paths in headers: percent-encoded, with an optional leading slash. */
 import type { ObjectPlace } from '#objects';
 import { htmlType, refusal } from '../refusal.ts';
 import { decodePercent, encodePercent } from '../text.ts';
@@ -20,7 +20,7 @@ export function parseObjectPath(header: string, value: string): ContainerPath {
   return { container: path.slice(0, cut), object: path.slice(cut + 1) };
 }
 
-/** `front`: what stands before Swift's own path at a common address. */
+/** `front` is the path prefix if one address serves several APIs. */
 export function locationOf({ account, container, object }: ObjectPlace, front = ''): string {
   return `${front}/v1/${encodePercent(`${account}/${container}/${object}`)}`;
 }

@@ -1,4 +1,4 @@
-/** PUT of a static large object's manifest: every segment is looked at, and what was found is stored. */
+/** PUT of a static large object: verifies every segment, and stores the resolved manifest. */
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { isFailure, Pacer } from '#common';
@@ -94,7 +94,7 @@ async function storeManifest(
   return created(info, `"${etag}"`);
 }
 
-/** What came of it, as the end of an answer whose status was sent long before. */
+/** Renders the result as the end of a heartbeat response. */
 async function outcomeOf(store: () => Promise<Reply>, format: ReportFormat): Promise<string> {
   try {
     const { headers, status } = await store();
@@ -113,7 +113,7 @@ async function outcomeOf(store: () => Promise<Reply>, format: ReportFormat): Pro
   }
 }
 
-/** A manifest whose segments are not what it says. */
+/** The segments do not match the manifest. */
 class ManifestProblems extends SwiftRefusal {
   readonly problems: ReportErrors;
 

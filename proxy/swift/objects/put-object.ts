@@ -76,7 +76,7 @@ export const putObject: Operation<ObjectRequest> = async (request, services) => 
   return created(info, info.etag);
 };
 
-/** `PUT …?version-id=`: an older version becomes the newest once more. */
+/** `PUT …?version-id=` makes an older version current. */
 async function restore(
   request: ObjectRequest,
   services: SwiftServices,
@@ -95,7 +95,7 @@ async function restore(
   return created(info, info.etag);
 }
 
-/** Metadata (and an ETag to be checked) that came behind a chunked body. */
+/** Metadata and the expected ETag from the trailers of a chunked body. */
 function readTrailers({ exchange }: ObjectRequest, md5: string): ObjectFields | undefined {
   const trailers = exchange.body.trailers ?? [];
   const { set } = readMetadataFrom(trailers, 'object');

@@ -1,4 +1,4 @@
-/** PUT with `X-Symlink-Target`: an empty object that stands for another; with an ETag, for that very state of it. */
+/** PUT with `X-Symlink-Target` creates a symlink, which is static if it has an ETag. */
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import {
@@ -104,7 +104,7 @@ interface ResolvedTarget {
   readonly slo: Readonly<Record<string, string>>;
 }
 
-/** The target of a static link, which must be there and be what the link says. */
+/** The target of a static link must exist and match its ETag. */
 async function findTarget(
   request: ObjectRequest,
   services: SwiftServices,

@@ -7,7 +7,7 @@ export interface ByteRange {
   readonly last: number;
 }
 
-/** `undefined`: there is no (usable) Range, send it all. An empty list: none can be satisfied. */
+/** Undefined without a valid Range header; empty if no range is satisfiable. */
 export function parseRange(header: string | undefined, length: number): ByteRange[] | undefined {
   const ranges = parseRanges(header, length)?.map((range) => ({
     first: range.offset,

@@ -1,4 +1,4 @@
-/** An object as an answer: its state against the request's conditions, and the ranges that are asked for. */
+/** Builds an object's response from the request's conditions and ranges. */
 import { Buffer } from 'node:buffer';
 import type { Exchange, Reply } from '../../exchange.ts';
 import { page } from '../refusal.ts';
@@ -23,9 +23,9 @@ export interface SendOptions {
   readonly headers: HeaderMap;
   readonly object: Sendable;
   readonly source: Readable;
-  /** The whole of it, when it is at hand. */
+  /** The whole body, if it is in memory. */
   readonly inline?: Buffer | undefined;
-  /** Put together while it is read, so that several ranges at once are not to be had. */
+  /** A large object is assembled while it is read, and supports only one range. */
   readonly oneRange?: boolean;
 }
 
@@ -75,7 +75,7 @@ async function sendRanges(
   source: Readable,
 ): Promise<Reply> {
   const type = headers['Content-Type'] ?? '';
-  // Any string that a part is unlikely to hold does: parts are found by their lengths.
+  // Any unlikely string will do, because parts are delimited by their lengths.
   const boundary =
     `pileus-${size.toString(36)}-${ranges.map(({ first }) => first.toString(36)).join('-')}`.slice(
       0,
@@ -106,10 +106,7 @@ async function sendRanges(
   return { status: 206, headers, body: await primed(parts()) };
 }
 
-/**
- * The stream with its first chunk already read: what cannot be read at all is refused with a status, rather than
- * by cutting a started answer short.
- */
+/** Reads the first chunk ahead, so that an unreadable object gets an error status. */
 async function primed(source: AsyncIterable<Buffer>): Promise<AsyncIterable<Buffer>> {
   const iterator = source[Symbol.asyncIterator]();
   let next = await iterator.next();

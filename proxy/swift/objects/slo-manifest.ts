@@ -1,4 +1,4 @@
-/** The JSON that a client puts as the manifest of a static large object: checked, and turned back for `format=raw`. Pure. */
+/** Validates the JSON manifest of a static large object, and renders it for `format=raw`. */
 
 import { Buffer } from 'node:buffer';
 import type { ManifestSegment } from '#objects';
@@ -13,7 +13,7 @@ export type WantedSegment =
   | {
       /** `container/object`. */
       readonly path: string;
-      /** The path as the client wrote it, with a slash in front or without: so reports name it. */
+      /** The path as the client wrote it, for error reports. */
       readonly given: string;
       readonly etag: string | undefined;
       readonly sizeBytes: number | undefined;
@@ -123,7 +123,7 @@ function parseSize(value: unknown): number | undefined | 'invalid' {
   return typeof size === 'number' && Number.isSafeInteger(size) ? size : 'invalid';
 }
 
-/** What a range of the form means in so many bytes; undefined when nothing of it is there. */
+/** Resolves a range against a size; undefined if it is unsatisfiable. */
 export function resolveRange(
   range: string,
   size: number,

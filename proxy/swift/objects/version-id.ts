@@ -1,4 +1,4 @@
-/** `?version-id=`: which version of an object a request is about, and how answers tell versions. */
+/** The `?version-id=` parameter, and the version headers of responses. */
 import { isFailure } from '#common';
 import { type Container, hasImport, type ObjectInfo, versioningOf } from '#objects';
 import { authorize } from '../access/access.ts';
@@ -27,7 +27,7 @@ export function readVersionId(
       html,
     );
   if (!isVersionId(id, container)) throw refusal('bad-request', 'Invalid version parameter', html);
-  // ACLs of a container are for what it holds now; its past is its account's.
+  // Container ACLs cover current objects only. Older versions need access to the account.
   if (id !== 'null') authorize(caller, path.account, undefined, need);
   return id;
 }
@@ -40,7 +40,7 @@ export function refuseVersion({ query, exchange }: ObjectRequest): void {
     throw refusal('bad-request', `${exchange.method} to a specific version is not allowed`, html);
 }
 
-/** What answers of containers that keep (or kept) versions say besides. */
+/** Adds the version headers of a container that is or was versioned. */
 export function writeVersion(
   headers: HeaderMap,
   { path, query }: ObjectRequest,
@@ -49,14 +49,14 @@ export function writeVersion(
 ): void {
   if (versioningOf(container) === 'off' && !query.has('version-id')) return;
   headers['X-Object-Version-Id'] = versionId;
-  // When the current one is to go says nothing of the version.
+  // The expiry applies to the current object, not to a named version.
   if (versionId !== 'null' && query.has('version-id')) delete headers['X-Delete-At'];
   if (versionId === 'null' || query.has('version-id')) return;
   const location = `/v1/${encodePercent(`${path.account}/${path.container}/${path.object}`)}`;
   headers['Content-Location'] ??= `${location}?version-id=${versionId}`;
 }
 
-/** A version that is a deletion: it is not there, and the answer says why. */
+/** Reports a delete marker as not found, with headers that identify it. */
 export function asDeleteMarker(error: unknown, versionId: string | undefined): unknown {
   if (!isFailure(error) || error.code !== 'delete-marker' || versionId === undefined) return error;
   const headers = { 'X-Object-Version-Id': versionId, 'Content-Type': deleteMarkerType };

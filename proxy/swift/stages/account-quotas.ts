@@ -1,4 +1,4 @@
-/** Holds accounts to their quotas, which only resellers may set. */
+/** Enforces account quotas, which only reseller admins can set. */
 
 import { isReseller } from '../../access/caller.ts';
 import { fits, quotasOf } from '../../access/quotas.ts';

@@ -1,4 +1,4 @@
-/** Deleted accounts: until the reaper is through with one, nothing in it is to be found any more. */
+/** Hides the contents of a deleted account until the reaper has removed it. */
 import { deletedField } from '../accounts/account-reaper.ts';
 import { page } from '../refusal.ts';
 import type { SwiftServices, SwiftStage } from '../swift-request.ts';

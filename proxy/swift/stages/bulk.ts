@@ -27,12 +27,12 @@ export function createBulk(services: SwiftServices): SwiftStage {
   };
 }
 
-/** Long deletions are heard of while they go on. */
+/** Long deletions send heartbeats. */
 function reported(services: SwiftServices, { exchange }: SwiftRequest, work: Promise<Reply>) {
   return replyOrBlanks(services, reportFormat(exchange), work);
 }
 
-/** The readers of archives are loaded when the first one comes. */
+/** The archive libraries are loaded on first use. */
 async function extract(request: SwiftRequest, next: SwiftHandler, services: SwiftServices) {
   const { extractArchive } = await import('../objects/bulk-extract.ts');
   return await extractArchive(request, next, services);

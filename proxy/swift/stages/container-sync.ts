@@ -1,6 +1,6 @@
 /**
- * Container sync, both ends. What another cluster sends, proved by the realm's key and the container's own, may be written into that
- * container. And which containers are synced from here, and what is deleted in them, is noted for the worker (`sync-worker.ts`).
+ * The container sync middleware. It authenticates incoming writes by the realm's and the
+ * container's keys, and records synced containers and their deletions for `sync-worker.ts`.
  */
 
 import { isFailure } from '#common';
@@ -38,7 +38,7 @@ export function createContainerSync(services: SwiftServices): SwiftStage | undef
         return await noteSyncedDeletion(known, next, services);
       return await next(known);
     } catch (error) {
-      // Something newer was written here while the request was under way: as if it had been there before.
+      // A newer write won the race. The response is the same as if it had come first.
       const isOvertaken = isFailure(error) && error.code === 'condition-failed';
       if (isOvertaken && known.internal?.synced === true) return page(202);
       throw error;
@@ -81,7 +81,7 @@ function createAdmit(services: SwiftServices) {
   };
 }
 
-/** Keeps the list of synced containers as the containers themselves say. */
+/** Updates the set of synced containers from the container's own fields. */
 async function noteContainer(
   request: SwiftRequest & { readonly path: { readonly container: string } },
   next: SwiftHandler,
@@ -128,7 +128,7 @@ async function openIfThere(
   try {
     return await objects.containers.open(path.account, path.container);
   } catch {
-    // What is wrong with it is for the operation itself to say.
+    // The operation itself reports the error.
     return undefined;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * COPY, and PUT with X-Copy-From: what a GET of the source answers is put under the other name, as a request of its own that goes
- * through everything a PUT goes through; so quotas, versions and manifests hold for copies as well.
+ * COPY, and PUT with `X-Copy-From`: a GET subrequest feeds a PUT subrequest, so that quotas,
+ * versioning and manifests apply to copies too.
  */
 import { Buffer } from 'node:buffer';
 import type { Reply } from '../../exchange.ts';
@@ -104,7 +104,7 @@ async function copy(context: CopyContext, source: CopyPath, target: CopyPath): P
   return { ...stored, headers: { ...stored.headers, ...copiedFrom } };
 }
 
-/** The answer begins at once, and says at its end what came of it. */
+/** Sends heartbeats, and reports the result at the end of the body. */
 function withBlanks(
   { exchange }: ObjectRequest,
   { clock }: SwiftServices,
@@ -129,7 +129,6 @@ function withBlanks(
   return { status: 202, headers: { 'Content-Type': format }, body };
 }
 
-/** What a GET of the source answers, and whether it is a manifest. */
 interface Source {
   readonly reply: Reply;
   readonly isManifest: boolean;
@@ -145,7 +144,7 @@ async function readSource({ request, next }: CopyContext, source: CopyPath): Pro
   const reply = await read(new Map([...request.query, ['format', 'raw']]));
   const isHollow = Buffer.isBuffer(reply.body) && reply.body.equals(Buffer.from('[]'));
   if (!isHollow) return { reply, isManifest: true };
-  // Parts that S3 put together have no manifest to copy: its bytes are copied instead.
+  // An S3 multipart object has no manifest, so its data is copied instead.
   const whole = await read(without(request.query, 'multipart-manifest'));
   return { reply: whole, isManifest: false };
 }
@@ -162,7 +161,7 @@ function sinkQuery({ query }: ObjectRequest, { reply, isManifest }: Source): Swi
   return isManifest && isStatic ? new Map([...rest, ['multipart-manifest', 'put']]) : rest;
 }
 
-/** Never from the source: they tell of how it is stored or was sent. */
+/** These describe the source's storage or transfer, and are never copied. */
 const sourceOnly = new Set([
   'x-static-large-object',
   'x-object-manifest',
@@ -174,10 +173,10 @@ const sourceOnly = new Set([
   'last-modified',
 ]);
 
-/** Of the request, what was for the reading. */
+/** Request headers that apply only to reading the source. */
 const readOnly = ['range', 'if-match', 'if-none-match', 'trailer', 'expect'];
 
-/** The source's headers with the request's over them, or (X-Fresh-Metadata) the request's alone. */
+/** The request's headers override the source's, or replace them with `X-Fresh-Metadata`. */
 function sinkHeaders(
   { exchange }: ObjectRequest,
   { reply: sourceReply, isManifest }: Source,
@@ -203,7 +202,7 @@ function sinkHeaders(
   return headers;
 }
 
-/** What the answer tells of the source, and the metadata that the copy has. */
+/** The `X-Copied-From` headers, and the copy's metadata. */
 function copiedFromHeaders(
   source: CopyPath,
   sourceReply: Reply,

@@ -1,4 +1,4 @@
-/** Pages of other origins: what browsers are told of who may read an answer, by container and by the settings. */
+/** CORS, configured by container metadata and by settings. */
 import { isFailure } from '#common';
 import type { Reply, ReplyHeaders } from '../../exchange.ts';
 import { allowedMethods } from '../allowed-methods.ts';
@@ -105,7 +105,7 @@ export function createCors(services: SwiftServices): SwiftStage {
   };
 }
 
-/** What the container says; undefined outside of containers. */
+/** The container's rules; undefined for a path without a container. */
 async function rulesOf(
   { path }: SwiftRequest,
   { objects }: SwiftServices,

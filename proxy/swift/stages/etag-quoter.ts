@@ -1,4 +1,4 @@
-/** ETags of objects in quotes, as HTTP has them (RFC 9110 §8.8.3) and as some caches in front of us need them: by container, account or setting. */
+/** Quotes object ETags (RFC 9110 §8.8.3), which some caches require. */
 
 import type { Fields } from '#objects';
 import type { Exchange, Reply } from '../../exchange.ts';
@@ -14,7 +14,7 @@ import {
 } from '../swift-request.ts';
 import { isTrue } from '../text.ts';
 
-/** System field of an account or a container: `True` or `False`; absent, the next further out says it. */
+/** `True` or `False`. A container inherits it from its account, and that from the settings. */
 const quotedField = 'rfc-compliant-etags';
 
 export function createEtagQuoter(services: SwiftServices): SwiftStage {
@@ -47,7 +47,6 @@ async function wantsQuotes(request: ObjectRequest, services: SwiftServices): Pro
 
 type Owner = 'Account' | 'Container';
 
-/** The system fields after the request's headers. */
 export function applyQuoting(exchange: Exchange, owner: Owner, present: Fields): Fields {
   const { given, removed } = quotingHeaders(exchange, owner);
   if (given === undefined && !removed) return present;

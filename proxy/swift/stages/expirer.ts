@@ -1,4 +1,4 @@
-/** Notes objects that are written with a time at which they go, for the worker that deletes them (`expirer.ts`). */
+/** Queues objects that are written with an expiry time, for `objects/expirer.ts`. */
 import { authorize } from '../access/access.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { noteExpiry } from '../objects/expirer.ts';
@@ -21,7 +21,7 @@ export function createExpirer(services: SwiftServices): SwiftStage {
     authorize(caller, path.account, container, 'write', path);
     await noteExpiry(services, path, deleteAtS, { frees: exchange.method === 'POST' });
     const reply = await next(request);
-    // The upload outlasted its own time: the worker may have found nothing, and dropped the note.
+    // The upload outlasted its expiry, so the worker may have dropped the note already.
     const nowS = Math.floor(services.clock.nowUs() / 1_000_000);
     if (nowS > deleteAtS) await noteExpiry(services, path, nowS, { frees: true });
     return reply;

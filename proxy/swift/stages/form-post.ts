@@ -1,7 +1,4 @@
-/**
- * Forms: a browser posts files to a container (or below a prefix of it), and fields signed with a key of the account or the container
- * say how many, how large, until when and where to go then.
- */
+/** Swift's formpost: browser uploads. Signed fields set their count, size, expiry and redirect. */
 import { createHmac } from 'node:crypto';
 import type { Grant } from '../../access/caller.ts';
 import type { Reply } from '../../exchange.ts';
@@ -40,7 +37,7 @@ async function postForm(
 ): Promise<Reply> {
   const { account, container } = request.path;
   const keys = container === undefined ? [] : await signingKeys(services, account, container);
-  // The parser is loaded when the first form comes.
+  // The parser is loaded on first use.
   const { readForm } = await import('../objects/form-data.ts');
   const poster = new Poster(request, next, services, keys);
   const fields: Map<string, string> = new Map();
@@ -148,7 +145,7 @@ class Poster {
     return headers;
   }
 
-  /** What the form's signature gives; undefined when none of the keys made it. */
+  /** Undefined if no key matches the signature. */
   private grantOf(fields: Fields): Grant | undefined {
     const signature = readSignature(fields.get('signature') ?? '');
     if (signature === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** Quotas, rates, policies, the read-only switch: what stops a request that is otherwise allowed. */
+/** Quotas, rate limits, storage policies and read-only mode. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { VirtualClock } from '#common';
 import { until } from '#common/testing/until';
@@ -29,7 +29,7 @@ describe('quotas', () => {
     expect(await client.status('PUT', `${path}/c`, { body: '' })).toBe(413);
     const bad = { headers: { 'X-Container-Meta-Quota-Count': 'many' } };
     expect(await client.status('POST', path, bad)).toBe(400);
-    // Who may not write learns of no quota.
+    // A caller without write access learns nothing about the quota.
     expect(await client.status('PUT', `${path}/c`, { as: 'bob', body: '' })).toBe(403);
   });
 
@@ -54,7 +54,7 @@ describe('quotas', () => {
       headers: { ...total, 'X-Remove-Account-Quota-Bytes-Policy-silver': 'x' },
     });
     expect(await client.status('PUT', `${path}/c`, { ...other, body: '1' })).toBe(413);
-    // Who may not write learns of no quota.
+    // A caller without write access learns nothing about the quota.
     const stranger = { account: other.account, body: '1' };
     expect(await client.status('PUT', `${path}/c`, stranger)).toBe(403);
     expect(await client.status('PUT', `${path}/c`, { ...stranger, as: null })).toBe(401);
@@ -62,7 +62,7 @@ describe('quotas', () => {
 });
 
 describe('storage policies', () => {
-  test('are chosen at creation, and counted one by one', async () => {
+  test('are chosen at creation, and have separate usage totals', async () => {
     const byDefault = await client.container();
     const silver = await client.container({ 'X-Storage-Policy': 'Argent' });
     await client.put(`${silver}/o`, '12345');
@@ -86,7 +86,7 @@ describe('storage policies', () => {
   });
 });
 
-describe('the read-only switch', () => {
+describe('read-only mode', () => {
   test('of an account, by a reseller', async () => {
     const other = { account: 'AUTH_id-still' };
     const mark = (value: string) =>
@@ -99,19 +99,19 @@ describe('the read-only switch', () => {
     const refused = await client.ask('PUT', '/c', { ...other, ...root });
     expect([refused.status, refused.text]).toEqual([405, 'Writes are disabled for this account.']);
     expect(await client.status('GET', '', { ...other, ...root })).toBe(204);
-    // Who shut it can open it again, and nobody else can.
+    // Only a reseller admin can turn it off again.
     const open = { 'X-Account-Sysmeta-Read-Only': 'false' };
     const shut = { ...other, headers: open };
     expect(await client.status('POST', '', { ...shut, as: 'bob' })).toBe(405);
     expect(await client.status('POST', '/c', { ...shut, ...root })).toBe(405);
     expect(await client.status('POST', '', { ...shut, ...root })).toBe(204);
     expect(await client.status('PUT', '/c', { ...other, ...root })).toBe(201);
-    // Nobody else can say so, or see that it is said.
+    // Other callers can neither set nor see it.
     await client.ask('POST', '', { headers: { 'X-Account-Sysmeta-Read-Only': 'true' } });
     expect(await client.status('PUT', '/still-open')).toBe(201);
   });
 
-  test('of the whole cloud, with deletes let through where that is said', async () => {
+  test('of the whole cloud, optionally allowing deletes', async () => {
     const shut = await SwiftClient.open({ readOnly: true, readOnlyDeletes: true });
     expect(await shut.status('PUT', '/c')).toBe(405);
     expect(await shut.status('DELETE', '/c')).toBe(404);
@@ -120,8 +120,8 @@ describe('the read-only switch', () => {
   });
 });
 
-describe('rates', () => {
-  test('hold requests back, and refuse what would wait too long', async () => {
+describe('rate limits', () => {
+  test('delay requests, and reject those that would wait too long', async () => {
     const clock = new VirtualClock();
     const rates = { containerRates: '0=20', rateSleepMaxMs: 60, rateBufferSeconds: 0 };
     const slow = await SwiftClient.open({ ...rates, rateBlocked: 'AUTH_id-other' }, {}, clock);

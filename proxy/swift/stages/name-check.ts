@@ -1,4 +1,4 @@
-/** Refuses names that hold characters, are as long, or look as the operator will not have them. */
+/** Rejects names by forbidden character, length or pattern. */
 import { Failure } from '#common';
 import { refusal } from '../refusal.ts';
 import type { SwiftRequest, SwiftServices, SwiftStage } from '../swift-request.ts';
@@ -26,7 +26,7 @@ export function createNameCheck({ swift }: SwiftServices): SwiftStage {
   };
 }
 
-/** As it was asked for, with its version in front. */
+/** The request path, including the API version. */
 function pathOf({ exchange }: SwiftRequest): string {
   const path = exchange.url.split('?', 1)[0] ?? '';
   return decodePercent(path) ?? path;

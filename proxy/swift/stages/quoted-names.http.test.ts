@@ -1,4 +1,4 @@
-/** ETags in quotes, and names that the operator will not have. */
+/** The etag-quoter and name-check stages. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SwiftClient } from '../../testing/swift-client.ts';
 import { defaultPipeline } from '../settings.ts';
@@ -19,7 +19,7 @@ describe('ETags', () => {
   const say = (path: string, headers: Record<string, string>) =>
     client.status('POST', path, { headers });
 
-  test('are in quotes where the container says so, or else the account', async () => {
+  test('are quoted if the container, or else the account, enables it', async () => {
     const path = await client.container();
     await client.put(`${path}/o`, 'hello');
     expect(await etagOf(`${path}/o`)).toBe(bare);
@@ -40,7 +40,7 @@ describe('ETags', () => {
     expect(await etagOf(`${path}/o`)).toBe(bare);
   });
 
-  test('that hold conditions are taken with quotes and without', async () => {
+  test('in conditions are accepted with and without quotes', async () => {
     const path = await client.container({ 'X-Container-Rfc-Compliant-Etags': 'true' });
     await client.put(`${path}/o`, 'hello');
     for (const tag of [bare, `"${bare}"`]) {
@@ -64,7 +64,7 @@ describe('names', () => {
     expect(await refused('a%20b')).toMatch(/^201/);
   });
 
-  test('what must be a valid regular expression is refused at the start', async () => {
+  test('an invalid regular expression fails at startup', async () => {
     const pipeline = 'name-check';
     await expect(SwiftClient.open({ pipeline, nameForbiddenPattern: '(' })).rejects.toMatchObject({
       code: 'bad-settings',

@@ -1,6 +1,6 @@
 /**
- * Rates: of containers made and deleted in an account, of objects written in a container and of its listings, the last two by how
- * much the container holds. A request that is early waits; one that would wait too long is refused. Counted by each process for itself.
+ * Rate limits, per process: container creation and deletion per account, and writes and listings
+ * per container, by its size. A request is delayed, or rejected if the delay would be too long.
  */
 import type { Reply } from '../../exchange.ts';
 import { RateBook } from '../accounts/rate-book.ts';
@@ -28,7 +28,7 @@ export function parseRates(text: string): Rates {
   return pairs.sort(([a], [b]) => a - b);
 }
 
-/** The rate for a container of that size: on the line between two given ones; undefined below the first. */
+/** Interpolates linearly between the configured sizes; undefined below the first. */
 export function rateAt(rates: Rates, size: number): number | undefined {
   let rate: number | undefined;
   for (const [at, [from, base]] of rates.entries()) {
@@ -60,11 +60,11 @@ export function createRateLimit(services: SwiftServices): SwiftStage | undefined
       const found = await openContainer(request, services, account, container);
       return rateAt(rates, (await objects.containers.usage(found)).objects);
     } catch {
-      // What is wrong with the container is for the operation itself to say.
+      // The operation itself reports the error.
       return undefined;
     }
   };
-  /** What the request counts towards, and how often that may happen in a second. */
+  /** The request's rate limit key, and its rate per second. */
   const limitOf = async (request: SwiftRequest): Promise<readonly [string, number | undefined]> => {
     const { method } = request.exchange;
     const { account, container } = request.path;

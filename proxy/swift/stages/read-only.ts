@@ -1,4 +1,4 @@
-/** The read-only switch: of the whole cloud, or of one account (`X-Account-Sysmeta-Read-Only`, set by a reseller). */
+/** Read-only mode, for the cloud or for one account (`X-Account-Sysmeta-Read-Only`). */
 import { isReseller } from '../../access/caller.ts';
 import { textReply } from '../refusal.ts';
 import {
@@ -9,7 +9,7 @@ import {
 } from '../swift-request.ts';
 import { decodePercent, isTrue } from '../text.ts';
 
-/** System field of an account: `true` or `false` says it for this one, whatever holds for the cloud. */
+/** An account's system field, `true` or `false`, which overrides the cloud's setting. */
 export const readOnlyField = 'read-only';
 export const readOnlyHeader = 'x-account-sysmeta-read-only';
 
@@ -26,7 +26,7 @@ export function createReadOnly(services: SwiftServices): SwiftStage {
       exchange.method === 'COPY' ? headerOf(exchange, 'destination-account') : undefined;
     return header === undefined ? path.account : (decodePercent(header) ?? path.account);
   };
-  /** The switch itself stays within reach: or what was shut could not be opened again. */
+  /** The setting itself stays writable, or it could never be turned off. */
   const setsSwitch = ({ exchange, path, caller }: SwiftRequest) =>
     exchange.method === 'POST' &&
     path.container === undefined &&

@@ -1,4 +1,4 @@
-/** Temporary URLs and forms: what a signature gives, and that it gives nothing more. */
+/** Temporary URLs and form POSTs grant exactly the signed access. */
 
 import { createHmac } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -52,7 +52,7 @@ function signed(path: string, options: Signing = {}): string {
 const anyone = { as: null };
 
 describe('temporary URLs', () => {
-  test('one method on one object, until a time', async () => {
+  test('allow one method on one object until they expire', async () => {
     const url = signed(`${account}/box/o`);
     const answer = await client.ask('GET', url, anyone);
     expect([answer.status, answer.text]).toEqual([200, 'hello']);
@@ -100,7 +100,7 @@ describe('temporary URLs', () => {
       expect(await client.status('GET', signed(`${account}/box/o`, options), anyone)).toBe(401);
   });
 
-  test('a prefix, an address range, a name for the file, inline', async () => {
+  test('support a prefix, an IP range, a file name and inline display', async () => {
     const below = signed(`${account}/box/dir/p`, { prefix: 'dir/' });
     expect((await client.ask('GET', below, anyone)).text).toBe('below');
     expect(await client.status('GET', below.replace('/dir/p', '/o'), anyone)).toBe(401);
@@ -139,7 +139,7 @@ describe('temporary URLs', () => {
     const root = signed(`${account}/site/`, { prefix: '' });
     expect((await client.ask('GET', root, anyone)).text).toContain('>top</a>');
     expect(await client.status('GET', root.replace('/site/', '/site/top'), anyone)).toBe(200);
-    // The listing for programs stays closed, and so does a container that is no site.
+    // The JSON listing stays private, as does a container without static web.
     const vault = signed(`${account}/vault/`, { prefix: '' });
     expect(await client.status('GET', `${vault}&format=json`, anyone)).toBe(401);
     expect((await client.ask('GET', `${root}&format=json`, anyone)).text).toContain('<html>');
@@ -171,7 +171,7 @@ describe('temporary URLs', () => {
     const manifest = JSON.stringify([{ path: '/vault/o' }]);
     const slo = `${put}&multipart-manifest=put`;
     expect(await client.status('PUT', slo, { ...anyone, body: manifest })).toBe(201);
-    // It was stored as the bytes that it is: no other part of the query counts.
+    // The manifest was stored as plain data, because other query parameters are ignored.
     expect((await client.ask('GET', '/box/stolen')).text).toBe(manifest);
     const remove = `${signed(`${account}/box/stolen`, { method: 'DELETE' })}&multipart-manifest=delete`;
     expect(await client.status('DELETE', remove, anyone)).toBe(204);
@@ -221,13 +221,13 @@ describe('forms', () => {
     expect([two.text, two.headers.get('content-type')]).toEqual(['22', 'text/plain']);
   });
 
-  test('goes where it was told, with what came of it', async () => {
+  test('redirect with the result', async () => {
     const answer = await post({ fields: { redirect: 'http://example.com/?a=1' } });
     expect(answer.status).toBe(303);
     expect(answer.headers.get('location')).toBe('http://example.com/?a=1&status=201&message=');
   });
 
-  test('too many, too large, too late, badly signed, by a key of elsewhere', async () => {
+  test('reject too many or too large files, an expired form and a wrong signature', async () => {
     const many = [
       ['a', '1'],
       ['b', '2'],
@@ -255,7 +255,7 @@ describe('forms', () => {
     expect(await post({ fields: { max_file_size: 'x' } })).toMatchObject({ status: 400 });
   });
 
-  test('a form that is none, or ends in the middle, is refused and leaves nothing', async () => {
+  test('reject a malformed or truncated form, and store nothing', async () => {
     const headers = { 'Content-Type': 'multipart/form-data; boundary=b' };
     for (const body of [
       '',

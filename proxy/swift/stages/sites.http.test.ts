@@ -1,4 +1,4 @@
-/** Static sites, pages of other origins, host names. */
+/** Static web, CORS and domain remapping. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { request } from '#common/testing/http';
 import { SwiftClient } from '../../testing/swift-client.ts';
@@ -26,7 +26,7 @@ describe('static sites', () => {
       );
   });
 
-  test('an index stands for its folder, and folders end in a slash', async () => {
+  test('a folder serves its index, and its URL ends in a slash', async () => {
     expect((await client.ask('GET', `${site}/`, anyone)).text).toBe('page index.html');
     expect((await client.ask('GET', `${site}/sub/`, anyone)).text).toBe('page sub/index.html');
     for (const path of [site, `${site}/sub`]) {
@@ -36,12 +36,12 @@ describe('static sites', () => {
     }
   });
 
-  test('what is not there is answered by the site’s own page, with the status', async () => {
+  test("a missing object gets the site's error page with the original status", async () => {
     const missing = await client.ask('GET', `${site}/nowhere`, anyone);
     expect([missing.status, missing.text]).toEqual([404, 'page 404error.html']);
   });
 
-  test('folders are listed where the owner wants it, names escaped', async () => {
+  test('folder listings are optional, and escape names', async () => {
     const refused = await client.ask('GET', `${site}/files/`, anyone);
     expect(refused.status).toBe(404);
     await client.ask('POST', site, {
@@ -54,7 +54,7 @@ describe('static sites', () => {
     expect(listed.text).not.toContain('<b>');
   });
 
-  test('those who are known see the container, unless they ask for the site', async () => {
+  test('authenticated callers get the API unless they send X-Web-Mode', async () => {
     expect((await client.ask('GET', site)).text).toContain('index.html\n');
     const asked = await client.ask('GET', `${site}/`, { headers: { 'X-Web-Mode': 'true' } });
     expect(asked.text).toBe('page index.html');
@@ -68,18 +68,18 @@ describe('static sites', () => {
   });
 });
 
-describe('pages of other origins', () => {
+describe('cross-origin requests', () => {
   const origin = { Origin: 'https://app.example' };
   const asks = { ...origin, 'Access-Control-Request-Method': 'PUT' };
 
-  test('are told nothing unless the container lets them in', async () => {
+  test('get no CORS headers unless the container allows their origin', async () => {
     const shut = await client.container();
     const answer = await client.ask('GET', shut, { headers: origin });
     expect(answer.headers.get('access-control-allow-origin')).toBeNull();
     expect(await client.status('OPTIONS', `${shut}/o`, { headers: asks })).toBe(401);
   });
 
-  test('may ask before, and see what the container exposes', async () => {
+  test('can use preflight, and read the exposed headers', async () => {
     const open = await client.container({
       'X-Container-Meta-Access-Control-Allow-Origin': 'https://app.example https://b.example',
       'X-Container-Meta-Access-Control-Expose-Headers': 'x-more',
@@ -113,14 +113,14 @@ describe('host names', () => {
     return `${answer.statusCode} ${await answer.body.text()}`;
   }
 
-  test('stand for an account and a container', async () => {
+  test('map to an account and a container', async () => {
     const path = await client.container();
     await client.put(`${path}/o`, 'by name');
     const name = path.slice(1);
     expect(await at(`${name}.auth-id-demo.example.com:8080`, '/o')).toBe('200 by name');
     expect(await at('auth-id-demo.example.com', `/${name}/o`)).toBe('200 by name');
     expect(await at('a.b.c.example.com', '/o')).toBe('400 Bad domain in host header');
-    // Whether we are well is told by any name.
+    // The health check works under any host name.
     for (const host of ['a.b.c.example.com', 'c1.auth-id-demo.example.com'])
       expect(await at(host, '/healthcheck')).toBe('200 OK');
     expect(await at('unknown.example.com', '/o')).toMatch(/^404/);

@@ -1,5 +1,5 @@
-/** What every stage is made from. */
+/** The factory type of Swift stages. */
 import type { SwiftServices, SwiftStage } from '../swift-request.ts';
 
-/** Undefined when the settings leave the stage nothing to do: then it is not in anybody's way. */
+/** Returns undefined if the stage is not configured, which omits it from the pipeline. */
 export type CreateStage = (services: SwiftServices) => SwiftStage | undefined;

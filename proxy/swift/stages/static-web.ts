@@ -1,6 +1,6 @@
 /**
- * Static sites: a container's metadata says which object stands for a folder, which for an error, and whether folders are listed.
- * For anonymous readers, for the bearers of a temporary URL for a prefix, and for others who ask for it with `X-Web-Mode`.
+ * Swift's staticweb: index objects, error pages and listings, configured by container metadata. It
+ * serves anonymous requests, prefix-based temporary URLs, and requests with `X-Web-Mode`.
  */
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
@@ -25,7 +25,7 @@ import {
 } from '../swift-request.ts';
 import { encodePercent, isTrue } from '../text.ts';
 
-/** Tells `temp-url.ts`, which takes it away, that a reply is the page of a folder. */
+/** Marks a folder page for `temp-url.ts`, which removes the header. */
 export const folderPageHeader = 'X-Backend-Content-Generator';
 
 interface Site {
@@ -94,7 +94,7 @@ async function serveContainer(
   const { path, exchange, caller } = request;
   const denied = await settled(async () => {
     const container = await openContainer(request, services, path.account, path.container);
-    // Who may read objects sees a site's pages; a list of names needs more than that.
+    // Reading pages needs object access, but a listing needs listing access.
     if (site.index === '') authorize(caller, path.account, container, 'listing');
     else authorize(caller, path.account, container, 'object', { object: site.index });
     return { status: 200, headers: {} };
@@ -139,7 +139,7 @@ async function serveObject(
   return redirect(request, services);
 }
 
-/** An object that only stands for a folder. */
+/** Whether the object is a directory marker. */
 function isFolderMark({ headers }: Reply, { folderType }: Site): boolean {
   return headers['Content-Type'] === folderType && Number(headers['Content-Length'] ?? 0) <= 1;
 }
@@ -159,7 +159,7 @@ function forFolder({ request }: Context, reply: Reply): Reply {
 
 function redirect({ exchange, caller }: SwiftRequest, { swift }: SwiftServices): Reply {
   const [folder = '', query = ''] = exchange.url.split(/\?(.*)/s, 2);
-  // A signature is good for the folder as well.
+  // The redirect keeps the signature, which also covers the folder.
   const path = caller.grant === undefined || query === '' ? `${folder}/` : `${folder}/?${query}`;
   const base = swift.staticWebUrlBase.replace(/\/+$/, '');
   const host = headerOf(exchange, 'host');
@@ -183,7 +183,7 @@ async function getObject({ request, next }: Context, object: string): Promise<Re
   return await settled(() => next(inner));
 }
 
-/** The site's own page for the status, or else what there is. */
+/** The site's error page for the status, or else the original response. */
 async function errorReply(context: Context, reply: Reply): Promise<Reply> {
   const { site, request, next } = context;
   const { grant } = request.caller;
@@ -241,7 +241,7 @@ async function listing(context: Context, prefix: string): Promise<Reply> {
   });
 }
 
-/** What makes the links of a page as good as its own address. */
+/** The signature parameters to append to a page's links. */
 function signedQuery({ query }: SwiftRequest): string {
   const pairs = [...query].filter(([name]) => name.startsWith('temp_url_') || name === 'inline');
   return `?${pairs.map(([name, value]) => `${name}=${encodePercent(value)}`).join('&')}`;

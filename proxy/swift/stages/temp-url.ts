@@ -1,7 +1,7 @@
 /**
- * Temporary URLs: a signature in the query, made with a key of the account or the container, gives one method on one object (or
- * all under a prefix) until a time. Nothing else of the query counts then, and of the headers only what cannot reach further.
- * Folders under a signed prefix are shown as pages where the container is a static site, its root under the empty prefix.
+ * Temporary URLs: a signature by an account or container key allows one method on one object or
+ * prefix until it expires. Other query parameters, and headers that could reach other objects, have
+ * no effect. In a static site, folders under a signed prefix are served as pages.
  */
 import { createHmac } from 'node:crypto';
 import { BlockList, isIP } from 'node:net';
@@ -56,7 +56,7 @@ export function createTempUrl(services: SwiftServices): SwiftStage {
     if (grant === undefined) return invalid(request);
     if (exchange.method !== 'GET' && exchange.method !== 'HEAD') refuseDisallowed(request);
     const reply = await settled(() => next(narrowed(request, grant, dropIncoming)));
-    // A container's own listing is not what the signature gives.
+    // The signature does not grant the container's own listing.
     if (!isObjectRequest(request) && isSuccess(reply) && !isFolderPage(reply))
       return invalid(request);
     return dressed(request, signed, clean(reply, dropOutgoing));
@@ -114,14 +114,14 @@ function isFrom(address: string | undefined, range: string | undefined): boolean
   const length = bits === undefined ? most : /^\d{1,3}$/.test(bits) ? Number(bits) : -1;
   if (address === undefined || isIP(network) === 0 || length < 0 || length > most) return false;
   const client = address.startsWith('::ffff:') ? address.slice(7) : address;
-  // A BlockList takes IPv4 for a part of ::/96, which a range of IPv6 does not mean.
+  // A BlockList treats IPv4 as part of ::/96, which an IPv6 range must not match.
   if (isIP(client) !== isIP(network)) return false;
   const list = new BlockList();
   list.addSubnet(network, length, family);
   return list.check(client, family);
 }
 
-/** What the signature gives; undefined when none of the keys made it. */
+/** Undefined if no key matches the signature. */
 async function findGrant(
   { path, exchange }: TempUrlRequest,
   signed: Signed,
@@ -133,9 +133,9 @@ async function findGrant(
   const base = `/v1/${path.account}/${path.container}/`;
   const below = (front: string) =>
     prefix === undefined ? `${front}${base}${object}` : `prefix:${front}${base}${prefix}`;
-  // Behind a common address the client may sign the path that it sees, or Swift's own.
+  // Behind a shared address, the client may sign the path with or without the prefix.
   const targets = ['', exchange.prefix ?? ''].map(below);
-  // Who may get, put or post an object may also ask for its state.
+  // A signature for GET, PUT or POST also allows HEAD.
   const methods = exchange.method === 'HEAD' ? ['HEAD', 'GET', 'POST', 'PUT'] : [exchange.method];
   const keys = await signingKeys(services, path.account, path.container);
   for (const { key, grant } of keys)
@@ -166,13 +166,13 @@ function refuseDisallowed({ exchange }: SwiftRequest): void {
     }
 }
 
-/** What a page of a folder says again in its links, and the name for the file. */
+/** The parameters that a folder page repeats in its links, and the file name. */
 const retainedQuery = [
   ...['temp_url_sig', 'temp_url_expires', 'temp_url_prefix', 'temp_url_ip_range'],
   ...['inline', 'filename'],
 ];
 
-/** The request with no right but the signature's, and without what else it asks for. */
+/** Limits the request to the signature's grant, and drops other parameters. */
 function narrowed(
   request: TempUrlRequest,
   grant: Grant,
@@ -184,7 +184,7 @@ function narrowed(
   const inner = subRequest(request, { method: exchange.method, path: request.path, headers });
   return {
     ...inner,
-    // The body stays the client's own, and so does how its length is told.
+    // The body and its length headers are passed on unchanged.
     exchange: { ...inner.exchange, headers: { ...headers }, body: exchange.body },
     query: new Map([...query].filter(([name]) => retainedQuery.includes(name))),
     caller: granted(caller, grant),
@@ -196,7 +196,7 @@ function clean(reply: Reply, drops: (name: string) => boolean): Reply {
   return { ...reply, headers: Object.fromEntries(headers) };
 }
 
-/** Tells browsers to save it, under which name, and for how long it may be kept. */
+/** Adds `Content-Disposition` and `Expires`. */
 function dressed({ exchange, path, query }: TempUrlRequest, signed: Signed, reply: Reply): Reply {
   if ((exchange.method !== 'GET' && exchange.method !== 'HEAD') || !isSuccess(reply)) return reply;
   const { [folderPageHeader]: folderPage, ...own } = reply.headers;

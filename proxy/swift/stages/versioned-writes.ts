@@ -1,6 +1,7 @@
 /**
- * Legacy versioning: a container names another one, into which what is overwritten or deleted goes first. As a stack
- * (`X-Versions-Location`) a DELETE brings the last one back; as a history (`X-History-Location`) it leaves a marker of the deletion.
+ * Legacy versioning: an object is copied to an archive container before it is overwritten. With
+ * `X-Versions-Location` a DELETE restores the previous version; with `X-History-Location` it
+ * archives the object and adds a delete marker.
  */
 
 import { Buffer } from 'node:buffer';
@@ -25,7 +26,7 @@ import {
 import { timestamp } from '../text.ts';
 
 const listed = 1_000;
-/** What the clock counts. */
+/** The clock's resolution. */
 const tickUs = 1_000;
 
 export function createVersionedWrites(services: SwiftServices): SwiftStage {
@@ -75,7 +76,7 @@ class VersionKeeper {
     this.prefix = `${Buffer.byteLength(object).toString(16).padStart(3, '0')}${object}/`;
   }
 
-  /** Before anything is archived or restored for a deletion that is not to happen. */
+  /** Checked first, so that a rejected deletion archives and restores nothing. */
   async checkMatch(): Promise<void> {
     const { path, internal } = this.options.request;
     if (internal?.ifMatch === undefined) return;
@@ -87,7 +88,7 @@ class VersionKeeper {
       throw refusal('precondition-failed');
   }
 
-  /** Copies what is there, if anything, into the other container; tells when it was written, in microseconds. */
+  /** Archives the current object, if any, and returns its timestamp in microseconds. */
   async archive(): Promise<number> {
     const { request } = this.options;
     const current = await this.read(request.path);
@@ -103,15 +104,15 @@ class VersionKeeper {
   }
 
   /**
-   * Versions are named by when they were written, and the clock counts milliseconds: what follows within the same one would
-   * take the name, and the place, of what it follows. A clock that was set back is not waited for.
+   * Versions are named by timestamp, so a write in the same millisecond would replace its
+   * predecessor. This does not wait for a clock that was set back.
    */
   async laterThan(versionUs: number): Promise<void> {
     const { clock } = this.options.services;
     if (Math.abs(clock.nowUs() - versionUs) < tickUs) await clock.sleep((2 * tickUs) / 1_000);
   }
 
-  /** Says in the history that it was deleted now. What is written next is later. */
+  /** Adds a delete marker to the history. The next write gets a later timestamp. */
   async mark(hadObject: boolean): Promise<void> {
     const atUs = this.options.services.clock.nowUs();
     const name = `${this.prefix}${timestamp(atUs).padStart(16, '0')}`;
@@ -125,7 +126,7 @@ class VersionKeeper {
     await this.laterThan(atUs);
   }
 
-  /** Brings the last version back in place of what is there, or deletes it when there is none. */
+  /** Restores the latest archived version, or deletes the object if there is none. */
   async pop(): Promise<Reply> {
     const { request, next } = this.options;
     const { path } = request;
@@ -137,7 +138,7 @@ class VersionKeeper {
     return await next({ ...request, path });
   }
 
-  /** The last thing that happened was a deletion: undone, unless something was written since. */
+  /** The latest entry is a delete marker. Undoes that deletion, unless a write followed it. */
   private async popMarker(marker: ObjectSummary): Promise<Reply> {
     const { request, next } = this.options;
     const current = await this.send({ method: 'HEAD', path: request.path });
@@ -163,7 +164,7 @@ class VersionKeeper {
     return true;
   }
 
-  /** A full store has no space for a copy. A DELETE must work there too, so its copy then shares the bytes of the original. */
+  /** A DELETE must work on a full store, so its copy then shares the original's data. */
   private async copy(found: Reply, from: SwiftPath, to: SwiftPath): Promise<void> {
     const { request, services } = this.options;
     const reply = await this.write(to, found);
@@ -217,7 +218,7 @@ class VersionKeeper {
     return { account: request.path.account, container: versions, object };
   }
 
-  /** An object as it is stored: a symlink itself, a manifest itself. */
+  /** Reads an object without following symlinks or manifests. */
   private async read(path: SwiftPath): Promise<Reply> {
     const query = new Map([['symlink', 'get']]);
     const reply = await this.send({ method: 'GET', path, query });
@@ -278,7 +279,7 @@ function isRaw(found: Reply): boolean {
   return Buffer.isBuffer(found.body) && found.body[0] === 0x5b;
 }
 
-/** A client's mistake in the settings of the container is told as one; all else is ours. */
+/** A misconfigured archive container is a client error. Any other failure is a server error. */
 function check(reply: Reply): void {
   if (isSuccess(reply)) return;
   if (reply.status >= 400 && reply.status < 500) throw refusal('precondition-failed');

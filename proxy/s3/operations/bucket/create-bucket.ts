@@ -1,4 +1,4 @@
-/** CreateBucket: a container whose name is taken out of the namespace that all projects share. */
+/** CreateBucket: creates a container, and reserves its name across all projects. */
 
 import { isFailure } from '#common';
 import { type CreateContainer, type Fields, regionsOf } from '#objects';
@@ -48,8 +48,8 @@ export const createBucket: Operation = async (request, services) => {
 };
 
 /**
- * In its oldest region S3 lets an owner create a bucket again: nothing changes but its access list, which is what the request says now. A caller who
- * asks for settings that the bucket has not, or may not change its list, is told that it is there.
+ * In us-east-1, S3 lets an owner create a bucket again, which only resets its ACL. That fails if
+ * the requested settings differ or the caller may not change the ACL.
  */
 async function isRecreated(
   error: unknown,
@@ -125,8 +125,8 @@ interface Configuration {
 }
 
 /**
- * `CreateBucketConfiguration` may name the region; where one is configured it must be that one. Behind a colon may stand the storage
- * policy, as with RADOS Gateway: `REGION:POLICY`, or `:POLICY`. A policy of several regions may stand alone.
+ * Parses the location constraint, which must match the configured region. As in RADOS Gateway, it
+ * can name a storage policy: `REGION:POLICY` or `:POLICY`. A multi-region policy needs no colon.
  */
 async function configurationOf(
   request: S3Request,
@@ -159,7 +159,7 @@ async function configurationOf(
 /** Names that clients send by default. */
 const anyRegion = /^(RegionOne|default|auto|US|EU|[a-z]{2}(-[a-z]+)+-\d+)$/;
 
-/** A mistyped policy or another region's name must not yield a bucket that is only here. */
+/** A mistyped policy or another region's name must not silently create a local bucket. */
 function checkIsLocal(location: string, { regions: { joined } }: S3Services['objects']): void {
   if (joined === undefined) return;
   const [[own, ...others], policies] = [joined.regionNames(), joined.policyNames()];

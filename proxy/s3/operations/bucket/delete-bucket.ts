@@ -1,4 +1,4 @@
-/** DeleteBucket: only an empty one goes. */
+/** DeleteBucket. The bucket must be empty. */
 import { isFailure } from '#common';
 import type { Container } from '#objects';
 import { openBucket } from '../../access/access.ts';

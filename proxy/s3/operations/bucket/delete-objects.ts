@@ -43,7 +43,7 @@ export const deleteObjects: Operation = async (request, services) => {
     await pacer.pause();
     if (isKey(victim) && mayDelete(request, container, victim)) allowed.add(victim);
   }
-  // Whom nothing is allowed is told so once, rather than for each key.
+  // An anonymous caller who may delete nothing gets one error instead of one per key.
   if (allowed.size === 0 && request.caller === undefined) throw new S3Failure('AccessDenied');
   const outcomes = await deleteAll(request, services, { container, victims, allowed });
   const shown = victims.map((victim, at) => {
@@ -83,7 +83,6 @@ interface Deletion {
   readonly allowed: ReadonlySet<Victim>;
 }
 
-/** A fixed number of workers take the keys in turn. */
 async function deleteAll(
   request: S3Request,
   services: S3Services,

@@ -1,4 +1,4 @@
-/** HeadBucket: is it there, and may I? */
+/** HeadBucket. */
 import { openBucket } from '../../access/access.ts';
 import type { Operation } from '../../context.ts';
 import { emptyReply } from '../../reply/reply.ts';

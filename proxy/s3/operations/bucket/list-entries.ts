@@ -1,4 +1,4 @@
-/** What both versions of ListObjects share: asking the service for a page and rendering its entries. */
+/** Fetches and renders a page for both versions of ListObjects. */
 
 import { afterPrefix, type Clock } from '#common';
 import type { Container, ListObjects, ObjectListEntry, Page } from '#objects';
@@ -40,21 +40,20 @@ export async function askPage(
   return services.objects.containers.list(container, request);
 }
 
-/** Behind a collapsed prefix the listing goes on after everything under it; undefined when nothing can follow. */
+/** After a common prefix, skips all keys under it; undefined if nothing can follow. */
 function startOf(start: ListPosition): { marker: string } | { from: string } | undefined {
   if (start.collapsed !== true) return { marker: start.after };
   const from = afterPrefix(start.after);
   return from === undefined ? undefined : { from };
 }
 
-/** A marker that is itself a collapsed prefix of this listing stands for all names under it. */
+/** A marker that is a common prefix of this listing covers all keys under it. */
 export function positionOf(marker: string, prefix: string, delimiter: string): ListPosition {
   if (delimiter === '' || !marker.startsWith(prefix)) return { after: marker };
   const first = marker.indexOf(delimiter, prefix.length);
   return { after: marker, collapsed: first >= 0 && first + delimiter.length === marker.length };
 }
 
-/** The position after an entry. */
 export function positionAfter(entry: ObjectListEntry): ListPosition {
   return entry.prefix === undefined
     ? { after: entry.name }
@@ -63,7 +62,6 @@ export function positionAfter(entry: ObjectListEntry): ListPosition {
 
 export type NameEncoder = (name: string) => string;
 
-/** `encoding-type=url`, or names as they are. */
 export function nameEncoder(query: ReadonlyMap<string, string>): NameEncoder {
   const encoding = query.get('encoding-type');
   if (encoding === undefined) return (name) => name;
@@ -76,13 +74,13 @@ export function nameEncoder(query: ReadonlyMap<string, string>): NameEncoder {
   return (name) => uriEncode(name, true);
 }
 
-/** What the first version shows of the prefix: as it was asked for, since clients do not decode it there; encoded where XML could not hold it. */
+/** V1 clients do not decode the prefix, so it is encoded only if XML cannot hold it. */
 export function plainOrEncoded(text: string, encode: NameEncoder): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
   return /[\x00-\x08\x0b\x0c\x0d-\x1f\ufffe\uffff]/.test(text) ? encode(text) : text;
 }
 
-/** `allow-unordered` is an extension of Ceph's: our order is one of those it allows. With a delimiter it makes no sense. */
+/** Ceph's `allow-unordered` permits sorted output, but is invalid with a delimiter. */
 export function refuseUnordered(query: ReadonlyMap<string, string>, delimiter: string): void {
   if (query.get('allow-unordered') !== 'true' || delimiter === '') return;
   const why = 'A delimiter cannot be used with allow-unordered.';
@@ -95,7 +93,7 @@ export interface ListingStyle {
   readonly owner: OwnerOf;
 }
 
-/** The document: `facts`, the objects, and then the common prefixes. */
+/** Renders `elements`, the objects, and then the common prefixes. */
 export function renderPage(
   elements: string,
   entries: readonly ObjectListEntry[],

@@ -1,4 +1,4 @@
-/** ListObjectVersions: every version and every delete marker, names in order, the newest of each first. */
+/** ListObjectVersions: versions and delete markers by key, newest first. */
 
 import type { ListVersions, Page, VersionListEntry, VersionSummary } from '#objects';
 import { renderListing } from '../../../render-listing.ts';

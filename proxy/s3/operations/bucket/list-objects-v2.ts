@@ -1,4 +1,4 @@
-/** ListObjectsV2: goes on by continuation token. */
+/** ListObjectsV2, which pages by continuation token. */
 import { openBucket } from '../../access/access.ts';
 import type { Operation } from '../../context.ts';
 import { ownerElementsOf } from '../../reply/owner-element.ts';
@@ -47,7 +47,7 @@ export const listObjectsV2: Operation = async (request, services) => {
   return xmlReply(200, await renderPage(elements, page.entries, { clock, encode, owner }));
 };
 
-/** The token, where there is one, has been further than `start-after`. */
+/** A continuation token takes precedence over `start-after`. */
 function startPosition(
   query: ReadonlyMap<string, string>,
   prefix: string,

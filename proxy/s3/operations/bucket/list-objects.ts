@@ -1,4 +1,4 @@
-/** ListObjects, the first version: goes on by marker. */
+/** ListObjects (V1), which pages by marker. */
 import { openBucket } from '../../access/access.ts';
 import type { Operation } from '../../context.ts';
 import { ownerElementsOf } from '../../reply/owner-element.ts';

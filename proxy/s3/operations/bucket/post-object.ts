@@ -1,9 +1,9 @@
 /**
- * PostObject: a browser's form.
+ * PostObject: an upload from a browser form.
  *
- * 1. The fields up to the file; who signed their policy, and whether they keep within it.
- * 2. The fields become the headers of a PUT, and the file its body.
- * 3. The answer is what the form asks for: nothing, a document, or a redirect.
+ * 1. Read the fields before the file, verify the policy's signature, and check its conditions.
+ * 2. Treat the fields as the headers of a PUT, and the file as its body.
+ * 3. Respond as the form requests: with no body, a document or a redirect.
  */
 
 import type { ObjectInfo } from '#objects';

@@ -1,4 +1,4 @@
-/** CopyObject: server side; metadata and tags kept or replaced, everything else as the request says. */
+/** CopyObject. Metadata and tags are copied or replaced; all else comes from the request. */
 import { type ObjectFields, type PutObject, withoutEncryption } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
@@ -83,7 +83,7 @@ function directiveOf(request: S3Request, name: string): 'COPY' | 'REPLACE' {
   );
 }
 
-/** A Swift dialect's own fields of a plain object go with it, S3's are as the request says. */
+/** Swift's system fields of a plain object are copied. S3's come from the request. */
 function copiedFields(
   request: S3Request,
   { object }: OpenedSource,

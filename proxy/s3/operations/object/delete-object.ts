@@ -1,4 +1,4 @@
-/** DeleteObject: deleting what is not there is fine. With a version id that version goes for good; where versions are kept, a marker is made. */
+/** DeleteObject: removes a version, or adds a delete marker. A missing key is no error. */
 import type { Container, DeleteOutcome } from '#objects';
 import { mayDo, openBucket } from '../../access/access.ts';
 import type { Operation, S3Services } from '../../context.ts';
@@ -32,7 +32,7 @@ export const deleteObject: Operation = async (request, services) => {
   });
 };
 
-/** The caller asks for it, and may. */
+/** Requires both the header and the permission. */
 export function bypassesGovernance(request: S3Request, container: Container, key: string): boolean {
   const header = request.head.headers.get('x-amz-bypass-governance-retention');
   return (

@@ -1,4 +1,4 @@
-/** GetObjectAttributes: the asked-for facts of an object, without its bytes. */
+/** GetObjectAttributes. */
 import type { ObjectInfo } from '#objects';
 import { checksumOfPart } from '../../body/multipart-checksum.ts';
 import type { Operation } from '../../context.ts';

@@ -1,4 +1,4 @@
-/** HeadObject: what GetObject would say, without the bytes. */
+/** HeadObject. */
 
 import type { Operation } from '../../context.ts';
 import { describeObject, readWanted } from '../../find-object.ts';

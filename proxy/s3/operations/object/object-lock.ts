@@ -58,7 +58,7 @@ export const putObjectRetention: Operation = async (request, services) => {
   return emptyReply(200);
 };
 
-/** Undefined for an empty document, which takes the retention away. */
+/** Undefined for an empty document, which removes the retention. */
 function parseRetention(document: Buffer): Retention | undefined {
   const root = parseXml(document, xmlSchemas.retention);
   const until = root.childText('RetainUntilDate')?.trim();
@@ -68,7 +68,7 @@ function parseRetention(document: Buffer): Retention | undefined {
   return { mode, until };
 }
 
-/** As the headers of a write would say it: conditions of policies ask for that. */
+/** The equivalent headers of a write, for policy conditions. */
 function lockNames(retention: Retention | undefined): Readonly<Record<string, string>> {
   if (retention === undefined) return {};
   return {
@@ -77,7 +77,7 @@ function lockNames(retention: Retention | undefined): Readonly<Record<string, st
   };
 }
 
-/** Longer is always possible; shorter, or another mode, only under governance, for those who may bypass it. */
+/** Retention can always be extended. Other changes need governance mode and the bypass. */
 function checkRetention(
   present: ObjectInfo,
   next: Retention | undefined,

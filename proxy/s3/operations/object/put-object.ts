@@ -1,9 +1,9 @@
 /**
  * PutObject.
  *
- * 1. Refuse what the caller may not do, or what means nothing, before any of the body is read.
- * 2. Stream the body to the service, which hashes it; our own checks throw inside the stream.
- * 3. The row is written once everything agreed: until then nothing is visible.
+ * 1. Authorize and validate the request before reading the body.
+ * 2. Stream the body to the object service. Checksum errors throw inside the stream.
+ * 3. The service writes the row last, so nothing is visible before all checks pass.
  */
 import type { PutObject } from '#objects';
 import { openBucket } from '../../access/access.ts';

@@ -1,4 +1,4 @@
-/** RestoreObject: nothing here is ever archived, so nothing is to be restored. */
+/** RestoreObject. No storage class is an archive, so there is never anything to restore. */
 import { readDocument } from '../../body/read-document.ts';
 import type { Operation } from '../../context.ts';
 import { describeStored, wantedOf } from '../../find-object.ts';

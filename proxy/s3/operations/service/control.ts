@@ -1,4 +1,4 @@
-/** The bucket tagging operations of the S3 Control API, which Terraform's AWS provider prefers to S3's own. */
+/** S3 Control's bucket tagging, which Terraform's AWS provider prefers to S3's own. */
 import type { Container } from '#objects';
 import { findBucket, mayDo } from '../../access/access.ts';
 import type { Action } from '../../access/actions.ts';
@@ -85,7 +85,7 @@ async function openResource(
 ): Promise<Container> {
   const bucket = await findBucket(request.bucket, request, services);
   if (mayDo(request, bucket, action)) return bucket;
-  // Amazon's wording: on it, the provider falls back to GetBucketTagging and PutBucketTagging.
+  // Amazon's wording makes the provider fall back to GetBucketTagging and PutBucketTagging.
   throw new S3Failure('AccessDenied', {
     message: `User is not authorized to perform: ${action} on resource: "arn:aws:s3:::${request.bucket}"`,
   });

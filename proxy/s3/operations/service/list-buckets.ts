@@ -42,7 +42,7 @@ export const listBuckets: Operation = async (request, { objects, settings }) => 
   return xmlReply(200, s3Document('ListAllMyBucketsResult', inner));
 };
 
-/** Only who asks for pages is told the region of each. */
+/** Only paginated responses include each bucket's region. */
 function isPaginated(query: ReadonlyMap<string, string>): boolean {
   return ['prefix', 'continuation-token', 'max-buckets', 'bucket-region'].some((name) =>
     query.has(name),

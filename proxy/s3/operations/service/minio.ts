@@ -9,7 +9,7 @@ import type { RequestHead } from '../../request/request-head.ts';
 
 type Query = ReadonlyMap<string, string>;
 
-/** Probes carry no credentials. With credentials, these paths are objects of a bucket named `minio`. */
+/** Probes are anonymous. With credentials, these paths are keys in a bucket named `minio`. */
 export function isHealthProbe(head: RequestHead, { bucket }: S3Address, query: Query): boolean {
   return (
     bucket === 'minio' &&
@@ -51,7 +51,7 @@ export function createHealthProbe({ records }: ObjectService, clock: Clock): Hea
   };
 }
 
-/** Runs before authentication: `mc watch` signs its repeated `events` in an order that SigV4 does not allow. */
+/** Runs before authentication, because `mc watch` signs repeated `events` out of order. */
 export function refuseEventStream(method: string, { key }: S3Address, query: Query): void {
   if (key === '' && method === 'GET' && query.has('events'))
     throw notImplemented('event stream (mc watch)', 'Configure bucket notifications instead');

@@ -9,7 +9,7 @@ import { element, s3Document } from '../../xml/write.ts';
 
 interface Absent {
   readonly actions: { readonly get: Action; readonly put: Action };
-  /** Of the document that lists them. */
+  /** The root element of the listing. */
   readonly root: string;
 }
 

@@ -15,7 +15,7 @@ export const getBucketAcl: Operation = async (request, services) => {
   return xmlReply(200, await renderAcl(shownAcl(container), services));
 };
 
-/** A Swift read list that is open to everybody shows as a grant to everybody. */
+/** A public Swift read ACL appears as a grant to AllUsers. */
 function shownAcl(container: Parameters<typeof rightsOf>[0]) {
   const { acl } = rightsOf(container);
   const readers = (container.system['read-acl'] ?? '').split(',').map((word) => word.trim());

@@ -1,4 +1,4 @@
-/** The inventory configurations of a bucket: each has an id of its own. */
+/** Gets, lists, puts and deletes a bucket's inventory configurations. */
 
 import { isFailure } from '#common';
 import { placeOf } from '#objects';

@@ -1,4 +1,4 @@
-/** The public access block of a bucket, and its ownership controls: both are looked at for every request. */
+/** A bucket's Block Public Access settings and ownership controls. */
 
 import { openBucket } from '../../access/access.ts';
 import { isPublicAcl } from '../../access/acl.ts';

@@ -10,7 +10,7 @@ const initiatedHeader = 'x-amz-if-match-initiated-time';
 
 export const abortMultipartUpload: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:AbortMultipartUpload');
-  // S3 has this condition for directory buckets only. Ignoring it could abort another upload than was meant.
+  // S3 has this condition only for directory buckets. Ignoring it could abort the wrong upload.
   if (request.head.headers.has(initiatedHeader))
     throw new S3Failure('NotImplemented', { details: { Header: initiatedHeader } });
   await services.objects.uploads.abort(uploadRef(request, container));

@@ -1,9 +1,9 @@
 /**
  * CompleteMultipartUpload: the listed parts become the object, by reference.
  *
- * 1. Parse the list; every part has a number and an ETag, perhaps a checksum.
- * 2. The service matches it with what was uploaded; we see the parts before anything is visible.
- * 3. Compare the checksums told with those of the parts, make the object's own, compare that too.
+ * 1. Parse the list of part numbers, ETags and optional checksums.
+ * 2. The object service matches it against the uploaded parts.
+ * 3. Before the object is visible, verify the part checksums, then compute and verify its own.
  */
 
 import { isFailure } from '#common';
@@ -76,7 +76,7 @@ export const completeMultipartUpload: Operation = async (request, services) => {
   });
 };
 
-/** An upload that is gone may be one that was completed before: the service tells, and repeats the answer. */
+/** A missing upload may have been completed already. The service then repeats its result. */
 async function findPlan(services: S3Services, ref: UploadRef): Promise<ChecksumPlan | undefined> {
   try {
     const upload = await services.objects.uploads.get(ref);
@@ -87,7 +87,7 @@ async function findPlan(services: S3Services, ref: UploadRef): Promise<ChecksumP
   }
 }
 
-/** `x-amz-checksum-…` here is the object's, not this document's, so the body is read without it. */
+/** Here `x-amz-checksum-…` covers the object, so the body is not checked against it. */
 function readCompletion(request: S3Request, bytesMax: number): Promise<Buffer> {
   const headers = new Map(request.head.headers);
   for (const algorithm of checksumAlgorithms) headers.delete(headerOf(algorithm));

@@ -1,4 +1,4 @@
-/** What a CompleteMultipartUpload claims of the object and its parts: held against how the upload was begun, and against what came of it. */
+/** Verifies the size and checksums that a CompleteMultipartUpload request declares. */
 import type { Fields } from '#objects';
 import {
   type ChecksumAlgorithm,
@@ -12,7 +12,7 @@ import type { RequestHead } from '../../request/request-head.ts';
 
 const invalidRequest = (message: string) => new S3Failure('InvalidRequest', { message });
 
-/** Before any part is looked at; without a plan the upload is not known any more, or was begun without a checksum. */
+/** Runs before parts are read. `plan` is absent if the upload is missing or has no checksum. */
 export function checkClaims(
   head: RequestHead,
   plan: ChecksumPlan | undefined,

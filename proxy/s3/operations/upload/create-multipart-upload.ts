@@ -1,4 +1,4 @@
-/** CreateMultipartUpload: says what the finished object will have, and how its checksum will be made. */
+/** CreateMultipartUpload, which sets the object's metadata and checksum algorithm. */
 import { openBucket } from '../../access/access.ts';
 import { namedAlgorithm } from '../../body/declared-checksum.ts';
 import { checksumPlan, planFields } from '../../body/multipart-checksum.ts';

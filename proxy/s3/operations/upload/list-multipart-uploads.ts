@@ -1,4 +1,4 @@
-/** ListMultipartUploads: uploads begun and neither completed nor aborted. */
+/** ListMultipartUploads. */
 import { type ListUploads, ownerField, type UploadListEntry } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import type { Operation } from '../../context.ts';
@@ -16,7 +16,7 @@ export const listMultipartUploads: Operation = async (request, services) => {
   const prefix = query.get('prefix') ?? '';
   const delimiter = query.get('delimiter') ?? '';
   const keyMarker = query.get('key-marker') ?? '';
-  // Without a key marker the other one means nothing.
+  // S3 ignores the upload ID marker without a key marker.
   const uploadIdMarker = keyMarker === '' ? '' : (query.get('upload-id-marker') ?? '');
   const limit = pageLimit(query, 'max-uploads');
   const encode = nameEncoder(query);
@@ -53,7 +53,7 @@ function nextMarkers(last: UploadListEntry, encode: NameEncoder): string {
     : element('NextKeyMarker', encode(last.prefix)) + element('NextUploadIdMarker', '');
 }
 
-/** Whose the finished object will be, where that is not the bucket's owner. */
+/** The object's future owner, if it is not the bucket's. */
 function whoseOf(entry: UploadListEntry): { readonly owner?: string } {
   const owner = entry.prefix === undefined ? entry.fields.system[ownerField] : undefined;
   return owner === undefined ? {} : { owner };

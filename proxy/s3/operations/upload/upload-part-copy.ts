@@ -1,4 +1,4 @@
-/** UploadPartCopy: a part made of an object, or of a range of it. */
+/** UploadPartCopy. */
 import type { ByteRange } from '#common';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';

@@ -42,7 +42,7 @@ export const uploadPart: Operation = async (request, services) => {
     ...(customerKey === undefined ? {} : { customerKey }),
   };
   const part = await services.objects.uploads.putPart(put);
-  // What nobody asked for is kept for the whole object, and not shown of the part.
+  // A default checksum is stored for the whole object, but not returned for the part.
   const hasChecksum = plan !== undefined || opened.algorithm !== undefined;
   const { 'x-amz-checksum-type': _, ...checksums } = checksumHeaders(
     hasChecksum ? part.checksums : {},

@@ -1,4 +1,4 @@
-/** What boto3 sees of the S3 reference, module by module: each a process of its own against one world. */
+/** Runs each boto3 test module in its own process against one server. */
 // @needs python3-venv
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { pythonWithBoto3, run } from '../clients.ts';
