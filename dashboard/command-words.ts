@@ -1,6 +1,6 @@
-/** Names as arguments of a command. Anyone in a project chooses names, and one that begins with a dash must not become an option. */
+/** Builds command arguments so that a user-chosen name with a leading dash is not an option. */
 
-/** They are the last words of the command. */
+/** They must be the command's last arguments. */
 export const operands = (...names: readonly string[]): readonly string[] =>
   names.some((name) => name.startsWith('-')) ? ['--', ...names] : names;
 

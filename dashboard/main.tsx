@@ -10,7 +10,7 @@ import { followLinks } from './routes.ts';
 followLinks();
 listen();
 addEventListener('beforeprint', () => {
-  // Paper does not keep itself up to date.
+  // A printout shows when it was made.
   document.querySelector('main')?.setAttribute('data-printed', when(new Date().toISOString()));
 });
 const root = document.getElementById('app');

@@ -1,4 +1,4 @@
-/** What of noVNC is used here; the package has no types of its own. */
+/** Types for the parts of noVNC that the dashboard uses. The package has none. */
 declare module '@novnc/novnc' {
   class RFB extends EventTarget {
     constructor(place: HTMLElement, address: string);

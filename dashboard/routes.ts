@@ -29,7 +29,7 @@ export function go(address: string): void {
   place.value = read();
 }
 
-/** The same page with another address, which Back passes over. */
+/** Changes the address without adding a history entry. */
 export function replace(address: string): void {
   history.replaceState(null, '', address);
   place.value = read();
@@ -68,7 +68,7 @@ export function withQuery(changes: Readonly<Record<string, string | undefined>>)
 
 export const queryParam = (name: string): string => place.value.query.get(name) ?? '';
 
-/** Browsers normalize empty, `.` and `..` path segments, so folders with those go into the query. */
+/** Browsers normalize empty, `.` and `..` segments, so such folders go into the query. */
 export function bucketHref(bucket: string, folder = '', file?: string): string {
   const segments = folder.split('/').slice(0, -1);
   const isPlain = segments.every((segment) => !/^\.{0,2}$/.test(segment));

@@ -1,11 +1,10 @@
 /**
- * How many replicas of each partition, on average, every failure domain should hold.
+ * Targets: the average number of replicas of a partition that each failure domain should hold.
  *
- * 1. `byWeight`: what the weights alone ask for. A device can hold at most one replica of a partition, so
- *    what a very heavy device cannot take is shared out among the rest.
- * 2. `bySpread`: what spreading as widely as possible asks for: no domain holds fewer than the floor or more
- *    than the ceiling of an even split among its siblings; weights decide between these bounds.
- * 3. The overload says how far a device may be filled beyond 1 to come nearer to 2.
+ * 1. `byWeight` follows the weights, but gives no device more than one replica.
+ * 2. `bySpread` gives each domain between the floor and the ceiling of an even split among its
+ *    siblings. Weights decide within those bounds.
+ * 3. The overload limits how far a device may exceed `byWeight` to approach `bySpread`.
  */
 import assert from 'node:assert/strict';
 import { Failure } from '#common';
@@ -14,7 +13,7 @@ import type { Tree } from './tree.ts';
 /** Slack for sums of fractions that should be whole. */
 const epsilon = 1e-9;
 
-/** Replicas per spot; the root holds `replicas`, and each spot the sum of its children. */
+/** By domain. The root has `replicas`, and each domain the sum of its children. */
 export function planTargets(tree: Tree, replicas: number, overload: number): Float64Array {
   const weighted = tree.weighted[0] as number;
   // Half a millionth: a fraction of a replica that no ring within our bounds can express.
@@ -33,7 +32,7 @@ export function planTargets(tree: Tree, replicas: number, overload: number): Flo
   return byWeight.map((value, domain) => value + ((bySpread[domain] as number) - value) * nearer);
 }
 
-/** The least overload that lets the ring spread as widely as its shape allows. */
+/** The smallest overload that allows the best dispersion. */
 export function requiredOverload(
   tree: Tree,
   byWeight: Float64Array,
@@ -85,7 +84,7 @@ export function spreadTargets(tree: Tree, replicas: number, byWeight: Float64Arr
     });
     const total = targets[domain] as number;
     const most = bounds.reduce((sum, bound) => sum + bound.most, 0);
-    // Too few devices to keep the ceilings: all are reached, and what is left goes where there is space.
+    // Too few devices to keep the ceilings: fill all, and put the rest where there is space.
     const crowded = bounds.map((bound) => ({ ...bound, least: bound.most, most: bound.room }));
     const shares = shareOut(most < total - epsilon ? crowded : bounds, total);
     for (const [index, child] of children.entries()) targets[child] = shares[index] as number;
@@ -94,8 +93,8 @@ export function spreadTargets(tree: Tree, replicas: number, byWeight: Float64Arr
 }
 
 /**
- * Replicas per spot if siblings shared evenly, whatever they weigh: the measure of being well spread. A device
- * counts once; `round` is applied at every step down.
+ * Replicas by domain if siblings share evenly, ignoring weights: the reference for dispersion. A
+ * device holds at most one, and `round` is applied at each level.
  */
 export function evenSplit(
   tree: Tree,
@@ -130,8 +129,8 @@ interface Claim {
 }
 
 /**
- * Splits `total` in proportion to the weights, each share kept within its bounds: share = clamp(weight × λ)
- * with the one λ that makes the sum right. Walks the places where a share enters or leaves its bounds.
+ * Splits `total` by weight within each share's bounds: share = clamp(weight × λ). It finds λ by
+ * walking the points where a share enters or leaves its bounds.
  */
 export function shareOut(claims: readonly Claim[], total: number): number[] {
   const steps = claims.flatMap((claim) => [

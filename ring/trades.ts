@@ -1,11 +1,8 @@
-/**
- * Shifts single partitions between quotas, within the deviation that is tolerated anyway, where that saves a
- * move or spreads replicas wider at no more moves.
- */
+/** Shifts single partitions between quotas where that saves a move or improves dispersion. */
 import type { QuotaInput } from './quotas.ts';
 import { depthMax, type Tree } from './tree.ts';
 
-/** However much is tolerated, nobody ends further than this many partitions from the exact target. */
+/** A quota differs from its exact target by less than this many partitions. */
 export const deviationMax = 2;
 
 export interface TradeInput extends QuotaInput {
@@ -32,7 +29,7 @@ export function tradeQuotas(input: TradeInput): void {
   }
 }
 
-/** Whether a device may have this quota: near enough to its target, and to what its weight asks for. */
+/** Whether the quota is close enough to both the device's target and its weighted share. */
 export function isTolerable(
   by: Pick<TradeInput, 'targets' | 'partitions' | 'tolerated'> & { readonly fair: number },
   leaf: number,
@@ -73,13 +70,13 @@ class QuotaTrader {
     return leaves;
   }
 
-  /** Only a device that would otherwise receive one sells: that is the move saved or redirected. */
+  /** Only a device that would otherwise receive a replica gives up quota. */
   maySell(leaf: number): boolean {
     const quota = this.input.quotas[leaf] as number;
     return quota > (this.input.held[leaf] as number) && this.tolerates(leaf, quota - 1);
   }
 
-  /** Buying saves a move for a device that would otherwise have to give one away. */
+  /** More quota saves a move for a device that would otherwise lose a replica. */
   mayBuy(leaf: number, saving: boolean): boolean {
     const quota = this.input.quotas[leaf] as number;
     const full = quota < (this.input.held[leaf] as number);
@@ -90,7 +87,7 @@ class QuotaTrader {
     return isTolerable({ ...this.input, fair: this.input.fairShare(leaf) }, leaf, quota);
   }
 
-  /** Domains that both share don't notice; the seller's must keep their floors, the buyer's their ceilings. */
+  /** Below their common ancestor, the seller's domains keep their floors, the buyer's ceilings. */
   fits(seller: number, buyer: number, saving: boolean): boolean {
     const { quotas } = this.input;
     if (seller === buyer) return false;

@@ -1,27 +1,27 @@
 /**
  * The failure domains as a tree in arrays: root, regions, zones, nodes, devices.
  *
- * Tree nodes ("spots") are numbered breadth first, so the children of one are side by side and the parent
- * of any has a smaller number: one upward or downward pass is a plain loop.
+ * Domains are numbered breadth first, so siblings are adjacent and a parent has a smaller number
+ * than its children. A pass up or down the tree is therefore a plain loop.
  */
 import type { RingDevice } from './device.ts';
 
-/** Spots on the way from a region to a device: region, zone, node, device. */
+/** The levels below the root: region, zone, node, device. */
 export const depthMax = 4;
 
 export interface Tree {
   readonly spots: number;
   readonly parent: Int32Array;
   readonly depth: Uint8Array;
-  /** Children of spot s are the numbers from firstChild[s] up to, not including, firstChild[s + 1]. */
+  /** The children of domain d are firstChild[d] up to, not including, firstChild[d + 1]. */
   readonly firstChild: Int32Array;
   /** The device id of a leaf, -1 elsewhere. */
   readonly deviceAt: Int32Array;
-  /** pathOf[id * depthMax + k] is the k-th spot on the way down to device `id`; -1 for unknown ids. */
+  /** pathOf[id * depthMax + k] is the k-th domain on the path to device `id`, or -1. */
   readonly pathOf: Int32Array;
-  /** Total weight below each spot. */
+  /** The total weight of each domain. */
   readonly weight: Float64Array;
-  /** Devices of positive weight below each spot. */
+  /** The number of devices of positive weight in each domain. */
   readonly weighted: Int32Array;
 }
 
@@ -99,7 +99,7 @@ function fillTree(
   return tree;
 }
 
-/** Leaves and childless spots get an empty range: the start of the next one's. */
+/** A domain without children gets an empty range, at the start of the next one's. */
 function linkChildren(tree: Tree): void {
   let next = tree.spots;
   const first = new Int32Array(tree.spots).fill(-1);
@@ -112,7 +112,7 @@ function linkChildren(tree: Tree): void {
   }
 }
 
-/** Adds up `leafValue` of every device over all spots above it. */
+/** Adds each leaf's value to all domains above it, in place. */
 export function sumUp(tree: Tree, values: Int32Array | Float64Array): void {
   for (let domain = tree.spots - 1; domain > 0; domain--) {
     const parent = tree.parent[domain] as number;

@@ -54,7 +54,7 @@ const changes: Readonly<Record<string, Wanted>> = {
 
 describe('waves', () => {
   for (const [name, wanted] of Object.entries(changes))
-    test(`${name}: one replica of a partition at a time, until all is as wanted`, () => {
+    test(`${name}: moves one replica of a partition at a time, until the target is reached`, () => {
       const current = buildRing(specOf(start)).ring;
       const target = buildRing(specOf(wanted), current).ring;
       let ring = current;
@@ -149,7 +149,7 @@ describe('waves', () => {
     expect([sizeWith(4), sizeWith(100), sizeWith(100, 8)]).toEqual([64, 400, 8]);
   });
 
-  test('a change may turn round in its middle', () => {
+  test('a change can be reversed halfway', () => {
     const random = seededRandom(7);
     const current = buildRing(specOf(start)).ring;
     const target = buildRing(specOf(changes['two devices are removed'] as Wanted), current).ring;
@@ -164,18 +164,18 @@ describe('waves', () => {
       expect(holders(ring, partition)).toEqual(holders(current, partition));
   });
 
-  test('a change of weights ends where a device has left a hole', () => {
+  test('a change of weights terminates if the device list has a hole', () => {
     const current = buildRing(specOf({ ...start, weights: [100, undefined, 100, 100, 100] })).ring;
     const weights = [100, undefined, 100, 100, 99.9];
     const target = buildRing(specOf({ ...start, weights }), current).ring;
-    // Fragments go by weights alone, so there is a wave even where no replica moves.
+    // Fragments are placed by weight alone, so there is a wave even if no replica moves.
     const only = nextWave(current, target, { partitionsMax: 64 }) ?? current;
     expect(only.devices[4]?.weight).toBe(99.9);
     expect(nextWave(only, target, { partitionsMax: 64 })).toBeUndefined();
     expect(countWaves(current, target, { partitionsMax: 64 })).toBe(1);
   });
 
-  test('more than one replica in motion is refused', () => {
+  test('a joint ring rejects two moving replicas of a partition', () => {
     const current = buildRing(specOf(start)).ring;
     const target = buildRing(specOf({ ...start, replicas: 1 })).ring;
     expect(() => new JointRing(current, target)).toThrow(/More than one replica/);

@@ -1,6 +1,6 @@
 /**
- * A change from one ring to another in waves: each wave is a ring that differs from the one before in one replica of each of some partitions, and
- * in nothing else. Pure, like the builder: where a change was stopped, the next wave follows from the ring then in force.
+ * Splits a ring change into waves, each of which moves one replica of some partitions. A wave
+ * depends only on the current and the target ring, so a change can be paused or reversed.
  */
 import assert from 'node:assert/strict';
 import { Failure } from '#common';
@@ -19,7 +19,7 @@ const partitionsMin = 64;
 /** In a partition's rank, one replica on a removed device outweighs any number of other moves. */
 const removedRank = replicasMax + 1;
 
-/** The ring after the next wave; undefined when `current` holds what `target` does: then `target` itself may take its place. */
+/** Undefined when the assignments match, so that `target` itself can be installed. */
 export function nextWave(current: Ring, target: Ring, options: WaveOptions): Ring | undefined {
   checkPartPower(current, target);
   const size = waveSizeOf(target, options);
@@ -28,7 +28,7 @@ export function nextWave(current: Ring, target: Ring, options: WaveOptions): Rin
     (slotsOf(target) < slotsOf(current)
       ? shrunk(current, target, size)
       : grown(current, target, size)) ??
-    // Fragments go by weights alone.
+    // Erasure-coded fragments are placed by weight alone, so new weights need a wave too.
     (hasOtherWeights(current, target) ? current.rows : undefined);
   if (rows === undefined) return undefined;
   const devices = devicesOfBoth(current, target);
@@ -43,7 +43,7 @@ export function nextWave(current: Ring, target: Ring, options: WaveOptions): Rin
   });
 }
 
-/** How many waves there are between two rings. It builds none of them, and reads each partition once. */
+/** Counts the waves without building them, reading each partition once. */
 export function countWaves(current: Ring, target: Ring, options: WaveOptions): number {
   checkPartPower(current, target);
   const size = waveSizeOf(target, options);
@@ -111,14 +111,14 @@ function countReplacingWaves(pending: ReadonlyMap<number, number[]>, size: numbe
   return waves;
 }
 
-/** One replica of a partition goes to another device. */
+/** Moves one replica of each selected partition to another device. */
 function replaced(current: Ring, target: Ring, size: number): Uint16Array[] | undefined {
   const pending = highestFirst(pendingMoves(current, target)).flatMap(([, some]) => some);
   if (pending.length === 0) return undefined;
   const rows = current.rows.map((row) => Uint16Array.from(row));
   for (const partition of pending.slice(0, size)) {
     const move = safestMove(current, target, partition);
-    // A device that stands twice in a partition (a ring of too few devices) leaves one slot after the other.
+    // A device that holds two replicas of a partition gives them up one wave at a time.
     const row = rows.find((one) => one[partition] === move?.from);
     assert(move !== undefined && row !== undefined, 'a pending partition has a replica to move');
     row[partition] = move.to;
@@ -129,10 +129,10 @@ function replaced(current: Ring, target: Ring, size: number): Uint16Array[] | un
 const removedOf = (ids: readonly number[], target: Ring) =>
   ids.filter((id) => (target.devices[id]?.weight ?? 0) === 0);
 
-/** Where several replicas of a partition have to move: the move that leaves fewest on one machine, and then in one region. */
+/** The move that leaves the fewest replicas on one machine, and then in one region. */
 function safestMove(current: Ring, target: Ring, partition: number) {
   const { leaving, arriving } = differenceAt(current, target, partition);
-  // A device that is being removed or drained may be dead, and no other replica can move while it is an owner.
+  // A removed or drained device may be dead, which blocks other moves while it is a primary.
   const removed = removedOf(leaving, target);
   const moves = (removed.length > 0 ? removed : leaving).flatMap((from) =>
     arriving.map((to) => ({ from, to })),
@@ -147,7 +147,7 @@ function safestMove(current: Ring, target: Ring, partition: number) {
   return rated.sort((a, b) => a.onMachine - b.onMachine || a.inRegion - b.inRegion)[0];
 }
 
-/** The last row gets longer, or another one begins: partitions in order, as the file wants it. */
+/** Extends the last row or adds one, in partition order as the file format requires. */
 function grown(current: Ring, target: Ring, size: number): Uint16Array[] | undefined {
   const length = current.rows.at(-1)?.length ?? 0;
   const isWhole = length === current.partitionCount;
@@ -165,7 +165,7 @@ function grown(current: Ring, target: Ring, size: number): Uint16Array[] | undef
   return [...current.rows.slice(0, index), added];
 }
 
-/** The last row gets shorter or goes: what leaves a partition is put there first. */
+/** Shortens or drops the last row, after swapping the departing replicas into it. */
 function shrunk(current: Ring, target: Ring, size: number): Uint16Array[] | undefined {
   const index = current.rows.length - 1;
   const last = current.rows[index] as Uint16Array;
@@ -191,7 +191,7 @@ function slotsAt(ring: Ring, partition: number): number[] {
   return ring.rows.flatMap((row) => row[partition] ?? []);
 }
 
-/** Each of `others` takes one of its like away. */
+/** The multiset difference. */
 function without(ids: readonly number[], others: readonly number[]): number[] {
   const left = [...ids];
   for (const id of others) {
@@ -205,7 +205,7 @@ function slotsOf(ring: Ring): number {
   return ring.rows.reduce((sum, row) => sum + row.length, 0);
 }
 
-/** What is to go is there until the end, and is to hold nothing. */
+/** Removed devices stay in the ring with weight 0 until the change ends. */
 function devicesOfBoth(current: Ring, target: Ring): Ring['devices'] {
   const count = Math.max(current.devices.length, target.devices.length);
   return Array.from({ length: count }, (_, id) => {

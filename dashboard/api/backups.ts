@@ -17,7 +17,7 @@ export const backups = new Collection<Backup>(
   async () => (await ask<{ backups: readonly Backup[] }>('/backups/detail')).backups,
 );
 
-/** Incremental where the volume service can do that, else full. */
+/** Incremental if the volume service supports that, otherwise full. */
 export async function createBackup({ id, status }: Volume, name: string): Promise<void> {
   const post = (incremental: boolean) => {
     const backup = { volume_id: id, name, incremental, force: status === 'in-use' };

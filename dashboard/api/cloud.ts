@@ -32,7 +32,7 @@ export interface Job {
 }
 
 export interface Device {
-  /** `d1`; what the API calls its name. */
+  /** The API's `name`, such as `d1`. */
   readonly id: string;
   readonly node: string;
   readonly zone: number;
@@ -40,7 +40,7 @@ export interface Device {
   readonly state: string;
   readonly usedBytes: number;
   readonly freeBytes: number;
-  /** With its part of the free space of a shared file system. */
+  /** Includes its share of the free space of a shared file system. */
   readonly sizeBytes: number;
   readonly offline?: true;
   readonly catchingUp?: true;
@@ -49,7 +49,7 @@ export interface Device {
   readonly notice?: string;
   readonly condition?: string;
   readonly disk?: Disk;
-  /** What a device that does not answer last reported. */
+  /** The last report of an unreachable device. */
   readonly lastDisk?: Disk;
 }
 
@@ -83,7 +83,7 @@ export interface Health {
     readonly comparedSecondsAgo?: number | null;
     readonly fragments: { readonly lacking: number };
   };
-  /** Another member answered. */
+  /** A member other than the controller responded. */
   readonly isWithoutController: boolean;
   readonly receivedAt: string;
 }

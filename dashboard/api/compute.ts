@@ -6,7 +6,6 @@ import { saveAs } from '../transfers/save.ts';
 import { type Call, call, type Method, Problem } from './http.ts';
 import { beyondStorage } from './session.ts';
 
-/** The version of the API whose answers are read here. */
 const headers = { 'OpenStack-API-Version': 'compute 2.93' };
 const root = '/api/compute/v2.1';
 
@@ -94,7 +93,7 @@ export async function createKeyPair(name: string, publicKey: string): Promise<vo
   keyPairs.touch();
 }
 
-/** Downloads the private key. The request has no microversion, because 2.92 removed key generation. */
+/** Downloads the private key. No microversion is sent, because 2.92 removed key generation. */
 export async function generateKeyPair(name: string): Promise<void> {
   // Not keyed for idempotency, which would store the answer with the private key.
   const { keypair } = await call<{ keypair: { private_key: string } }>(`${root}/os-keypairs`, {
@@ -158,7 +157,7 @@ export function createServer(spec: ServerSpec): Promise<unknown> {
 export const findServer = async (id: string): Promise<Server> =>
   (await ask<{ server: Server }>('GET', `/servers/${id}`)).server;
 
-/** It can be put back for a while. */
+/** A soft delete, which can be undone for a while. */
 export async function deleteServer(id: string, keepalive = false): Promise<void> {
   await ask('DELETE', `/servers/${id}?restorable=true`, undefined, { keepalive });
   deletedServers.touch();
@@ -173,14 +172,14 @@ export const deletedServers = new Collection<Server>(
   ),
 );
 
-/** Whether it is deleted for good now, or comes back. */
+/** Restores a soft-deleted server, or deletes it permanently. */
 export async function settleDeletedServer(id: string, shouldRestore: boolean): Promise<void> {
   if (shouldRestore) await act(id, 'restore', null);
   else await ask('DELETE', `/servers/${id}`);
   deletedServers.touch();
 }
 
-/** One of the actions that the API has on a server, with what it wants to know. */
+/** Runs a server action. */
 export async function act<T = undefined>(id: string, action: string, input: unknown): Promise<T> {
   const answer = await ask<T>('POST', `/servers/${id}/action`, { [action]: input });
   servers.touch();
@@ -193,7 +192,7 @@ export const logOf = async (id: string, lines: number): Promise<string> => {
     const path = `/servers/${id}/action`;
     return (await ask<{ output: string }>('POST', path, body, { mayBeRefused: true })).output;
   } catch (error) {
-    // One that never ran has none.
+    // A server that never ran has no log.
     if (error instanceof Problem && error.status === 409) return '';
     throw error;
   }

@@ -21,7 +21,6 @@ interface ServerPort {
   readonly network_id: string;
 }
 
-/** Of servers alone. */
 export const serverPorts = new Collection<ServerPort>(async () => {
   const fields = ['id', 'device_id', 'device_owner', 'network_id'];
   const query = new URLSearchParams(fields.map((name) => ['fields', name]));
@@ -32,7 +31,7 @@ export const serverPorts = new Collection<ServerPort>(async () => {
 const wayOf = ({ id, external_gateway_info: way }: Router): readonly Connection[] =>
   way === null ? [] : [{ kind: 'gateway', of: id, network: way.network_id }];
 
-/** As they are now, each once. */
+/** The current connections, without duplicates. */
 export function wires(): readonly Connection[] {
   const all: readonly Connection[] = [
     ...(routers.items.value ?? []).flatMap(wayOf),

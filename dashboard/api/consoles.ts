@@ -1,7 +1,7 @@
 /** Single-use console addresses. */
 import { ask } from './compute.ts';
 
-/** The address of a page that shows it. */
+/** The URL of the noVNC page. */
 export async function consoleOf(id: string): Promise<string> {
   const body = { remote_console: { protocol: 'vnc', type: 'novnc' } };
   const path = `/servers/${id}/remote-consoles`;

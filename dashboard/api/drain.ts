@@ -7,13 +7,13 @@ export interface Move {
   readonly name: string;
   readonly way: 'live' | 'off' | null;
   readonly to: string | null;
-  /** Why it stays. */
+  /** Why the server cannot move. */
   readonly reason: string | null;
 }
 
 const pathOf = (host: string) => `/api/control/v1/cloud/hosts/${encodeURIComponent(host)}/empty`;
 
-/** Where each would go. */
+/** The planned destination of each server. */
 export const movesFrom = async (host: string): Promise<readonly Move[]> =>
   (await call<{ servers: readonly Move[] }>(pathOf(host))).servers;
 

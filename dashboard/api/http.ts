@@ -3,7 +3,7 @@
 import { signal } from '@preact/signals';
 import { sleep } from '../backoff.ts';
 
-/** What went wrong, in words for people, with the id that finds it in the cloud's log. */
+/** An error with a message for the user, and the request ID for the cloud's log. */
 export class Problem extends Error {
   readonly status: number;
   readonly code: string;
@@ -51,37 +51,33 @@ export type Method = 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
 export interface Call {
   readonly method?: Method;
-  /** Text goes as it is, all else as JSON. */
+  /** A string is sent unchanged, and any other value as JSON. */
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
-  /** A refusal is an answer, too: the browser's console need not hear of it. */
+  /** An error status is expected, and should not appear in the browser's console. */
   readonly mayBeRefused?: boolean;
-  /** Goes on when the page is closed. */
+  /** Lets the request outlive the page. */
   readonly keepalive?: boolean;
   readonly signal?: AbortSignal;
-  /** For `JSON.parse` of the answer. */
   readonly reviver?: (key: string, value: unknown) => unknown;
 }
 
-/** Requests in flight. */
 const inFlight = new Set<Promise<unknown>>();
 
-/** Resolves when all that was asked so far has been answered. */
+/** Resolves when all requests in flight have settled. */
 export const answered = (): Promise<unknown> => Promise.allSettled([...inFlight]);
 
 export async function call<T>(path: string, options: Call = {}): Promise<T> {
   const answer = await reach(path, options);
   const text = await answer.text();
-  // The object store tells people what it did, as a page.
+  // Swift responds to writes with an HTML page.
   const isData = answer.headers.get('Content-Type')?.includes('json') === true && text !== '';
   return (isData ? JSON.parse(text, options.reviver) : undefined) as T;
 }
 
-/** What an answer says in its headers, which is where the object store puts most. */
 export const headersAt = async (path: string): Promise<Headers> =>
   (await reach(path, { method: 'HEAD' })).headers;
 
-/** A request as it would go out. */
 export interface CapturedRequest {
   readonly method: Method;
   readonly path: string;
@@ -90,14 +86,14 @@ export interface CapturedRequest {
 
 let onCapture: ((request: CapturedRequest) => void) | undefined;
 
-/** What `work` would send first, which it does not send; undefined when it waits for something else before. */
+/** Returns the first request of `work` without sending it; undefined if `work` awaits first. */
 export function captureRequest(work: () => Promise<unknown>): CapturedRequest | undefined {
   let first: CapturedRequest | undefined;
   onCapture = (request) => {
     first ??= request;
   };
   try {
-    // It fails where the answer would come.
+    // `work` fails at the captured request.
     work().catch(() => undefined);
   } finally {
     onCapture = undefined;
@@ -105,7 +101,7 @@ export function captureRequest(work: () => Promise<unknown>): CapturedRequest | 
   return first;
 }
 
-/** The answer to a request, once it is known to be no refusal. */
+/** Returns the response, or throws a `Problem` for an error status. */
 export function reach(path: string, options: Call = {}): Promise<Response> {
   if (onCapture !== undefined) {
     const { method = 'GET', body } = options;
@@ -121,19 +117,19 @@ const refusal = 'X-Pileus-Refusal';
 
 async function ask(path: string, options: Call): Promise<Response> {
   const { method = 'GET', body, headers, keepalive = false, mayBeRefused = false } = options;
-  // What is made by a keyed request is made once, however often it is sent.
+  // An idempotency key makes it safe to retry a creation.
   const isKeyed = method === 'POST' && !mayBeRefused && !path.endsWith('/action');
   const init: RequestInit = {
     method,
     keepalive,
     signal: options.signal ?? null,
-    // A part that the browser kept of a former version would be put before the present one.
+    // A cached range of an older version could be combined with the current one.
     cache: 'no-store',
     headers: {
-      // A page that only looks after itself does not keep its session open.
+      // Background reloads must not extend the session.
       ...headersOf(Date.now() - lastWork < workMs ? 'active' : 'idle'),
       ...(mayBeRefused ? { [refusal]: 'fine' } : {}),
-      // Reads fail at once while a cluster has no controller, and are repeated when the websocket reconnects.
+      // Without a controller, reads fail at once. They repeat when the websocket reconnects.
       ...(method === 'GET' ? { Prefer: 'wait=0' } : {}),
       ...(isKeyed ? { 'Idempotency-Key': newKey() } : {}),
       ...(body === undefined || typeof body === 'string'
@@ -152,7 +148,7 @@ async function ask(path: string, options: Call): Promise<Response> {
   throw problemOf(status, await answer.text(), answer.headers.get('X-Openstack-Request-Id'));
 }
 
-/** Not `randomUUID`, which browsers have on safe connections alone. */
+/** `randomUUID` is available only in secure contexts. */
 const newKey = (): string =>
   [...crypto.getRandomValues(new Uint8Array(16))]
     .map((byte) => byte.toString(16).padStart(2, '0'))
@@ -160,7 +156,7 @@ const newKey = (): string =>
 
 const retryDelaysMs = [300, 1_000];
 
-/** Connections break when a machine changes its network: then it is sent again, after each of these times. */
+/** Retries after each of the delays, since connections break when the network changes. */
 async function send(
   path: string,
   init: RequestInit,
@@ -179,7 +175,7 @@ async function send(
 interface ErrorBody {
   readonly message?: string;
   readonly code?: unknown;
-  /** These two of measures. */
+  /** The metrics API uses these two fields. */
   readonly cause?: string;
   readonly reason?: string;
 }

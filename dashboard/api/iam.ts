@@ -1,4 +1,4 @@
-/** IAM users of the project. IAM accepts no token, so requests are signed with one of the user's S3 access keys. */
+/** IAM users. IAM accepts no token, so requests are signed with one of the user's S3 keys. */
 
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';

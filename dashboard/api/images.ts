@@ -18,7 +18,7 @@ export interface Image extends Named {
   readonly container_format: string | null;
   readonly hypervisor_type?: string;
   readonly img_hv_type?: string;
-  /** The server that a snapshot was made of. */
+  /** The source server of a snapshot. */
   readonly instance_uuid?: string;
 }
 

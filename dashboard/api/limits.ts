@@ -17,7 +17,7 @@ export interface Use {
   readonly id: Limited;
   /** Memory in MiB, volume storage in GiB, object storage in bytes; otherwise a count. */
   readonly used: number;
-  /** Missing where there is none. */
+  /** Absent if unlimited. */
   readonly max?: number;
 }
 

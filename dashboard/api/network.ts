@@ -48,7 +48,7 @@ export interface SecurityGroup extends Named {
   readonly security_group_rules: readonly Rule[];
 }
 
-/** Lists the current project's resources by default: an administrator would otherwise get those of all projects. */
+/** Defaults to the current project, because an administrator would get all projects. */
 export async function listNetworking<T>(
   kind: string,
   filter: Readonly<Record<string, string>> = { project_id: own('project') },

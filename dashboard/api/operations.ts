@@ -32,7 +32,7 @@ export const listOperations = (
 
 const latestMax = '6';
 
-/** What goes on now, and what has ended last. */
+/** Running and recently finished operations. */
 export const latest = new Collection<Operation>(() => list({ limit: latestMax }));
 
 export const isUnderWay = ({ state }: Operation): boolean =>

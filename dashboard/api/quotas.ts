@@ -14,7 +14,7 @@ export const quotaNames = [
 ] as const;
 
 export type QuotaName = (typeof quotaNames)[number];
-/** Those of servers are absent in a cloud that has only storage. */
+/** Compute quotas are absent in a storage-only cloud. */
 export type Quotas = Readonly<Partial<Record<QuotaName, number | undefined>>>;
 
 interface QuotaSet {

@@ -17,7 +17,7 @@ export interface Found extends Named {
   readonly project_id?: string | null;
 }
 
-/** Kinds without a find are left out. */
+/** Resource types without matches are omitted. */
 export type Results = Readonly<Partial<Record<Kind, readonly Found[]>>>;
 
 export const search = async (text: string): Promise<Results> =>

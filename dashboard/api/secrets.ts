@@ -9,7 +9,7 @@ const headers = { 'OpenStack-API-Version': 'key-manager 1.1' };
 export interface Secret extends Named {
   readonly type: string;
   readonly created: string;
-  /** When it goes by itself. */
+  /** The expiry time. */
   readonly ends: string | null;
   /** Consumers, such as an encrypted volume. */
   readonly users: readonly { readonly kind: string; readonly id: string }[];
@@ -24,7 +24,7 @@ interface ApiRecord {
   readonly consumers: readonly { readonly resource_type: string; readonly resource_id: string }[];
 }
 
-/** Times come without a zone, and are of this one. */
+/** Barbican's times are UTC, without a zone. */
 const utc = (time: string): string => `${time}Z`;
 
 const secretOf = (record: ApiRecord): Secret => ({
@@ -62,7 +62,7 @@ export interface SecretSpec {
   readonly name: string;
   readonly text: string;
   readonly type: string;
-  /** A day, `2027-01-31`; never if it is empty. */
+  /** A date such as `2027-01-31`; empty for no expiry. */
   readonly ends: string;
 }
 
@@ -106,6 +106,6 @@ const kinds: readonly (readonly [begins: RegExp, type: string])[] = [
   [/^-----BEGIN CERTIFICATE-----/, 'certificate'],
 ];
 
-/** As programs want to know it: what is written in PEM says so itself. */
+/** The secret type, derived from the PEM header if there is one. */
 export const typeOf = (text: string): string =>
   kinds.find(([begins]) => begins.test(text.trim()))?.[1] ?? 'passphrase';

@@ -13,7 +13,7 @@ interface Named {
 export interface Session {
   readonly user: Named;
   readonly project: Named | null;
-  /** The rules of the control API that hold for them. */
+  /** The control API's policy rules that the user passes. */
   readonly may: readonly string[];
   readonly projects: readonly Named[];
   readonly only: 'all' | 'storage';
@@ -32,13 +32,11 @@ export function own(what: 'project' | 'user'): string {
   return id;
 }
 
-/** Whether the cloud itself is theirs to look after. */
 export const isOperator = (): boolean => who.value?.may.includes('cloud:get') === true;
 
-/** Whether the cloud has no servers, networks, images, stacks, measures, alarms or costs. */
 export const isStorageOnly = (): boolean => who.value?.only === 'storage';
 
-/** For lists that the storage pages read too: without their service they are empty. */
+/** For lists that storage pages also read. They are empty in a storage-only cloud. */
 export const beyondStorage =
   <T>(load: () => Promise<readonly T[]>) =>
   async (): Promise<readonly T[]> =>
@@ -75,7 +73,7 @@ export async function findSession(): Promise<void> {
   }
 }
 
-/** Another window has entered another project: what is shown here is out of reach. */
+/** Another window has switched projects, so this page's data is no longer accessible. */
 addEventListener('storage', ({ key, newValue }) => {
   const { id } = who.value?.project ?? {};
   if (key === remembered && id !== undefined && newValue !== id) location.assign('/');
@@ -88,7 +86,7 @@ addEventListener('focus', () => {
     .then((session) => {
       if (session !== null && session.user.id === who.value?.user.id) enter(session);
     })
-    // The page stays locked, and asks again next time.
+    // The page stays locked, and retries on the next focus.
     .catch(() => undefined);
 });
 
@@ -110,17 +108,17 @@ export interface SignOn {
   readonly title: string;
 }
 
-/** Other ways to log in than by a password. */
+/** The single sign-on providers. */
 export const signOns = (): Promise<readonly SignOn[]> => call('/sign-on');
 
 export async function changeProject(project_id: string): Promise<void> {
   enter(await call<Session>('/session', { method: 'PUT', body: { project_id } }));
-  // Nothing of the other project stays on the screen or in memory.
+  // A reload drops the other project's data.
   location.assign('/');
 }
 
 export async function logOut(): Promise<void> {
-  // Nothing is shown any more, so nothing is asked for with a token that ends.
+  // Unmounts the pages first, so that none sends a request with the revoked token.
   who.value = undefined;
   await answered();
   try {

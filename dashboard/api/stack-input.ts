@@ -6,10 +6,10 @@ export interface Parameter {
   /** `true` for secrets. */
   readonly NoEcho: string;
   readonly Default?: unknown;
-  /** What an environment gives. */
+  /** The value from an environment. */
   readonly Value?: unknown;
   readonly AllowedValues?: readonly unknown[];
-  /** What it names: `nova.flavor`. */
+  /** For example `nova.flavor`. */
   readonly CustomConstraint?: string;
   readonly ConstraintDescription?: string;
 }
@@ -18,9 +18,9 @@ export type Parameters = Readonly<Record<string, Parameter>>;
 
 /** The body of a create, update or preview request. */
 export interface StackInput {
-  /** Missing where it stays as it is. */
+  /** Absent to keep the current template. */
   readonly template?: string;
-  /** What the template reads, by the names that it calls them. */
+  /** The files that the template refers to, by name. */
   readonly files?: Readonly<Record<string, string>>;
   readonly environment_files?: readonly string[];
   readonly parameters: Readonly<Record<string, string>>;

@@ -7,7 +7,7 @@ import { own } from './session.ts';
 import { keepingNumbers } from './written-number.ts';
 
 export interface Stack extends Named {
-  /** `CREATE_IN_PROGRESS`: what is done, and how it goes. */
+  /** The action and its state, such as `CREATE_IN_PROGRESS`. */
   readonly status: string;
   readonly reason: string;
   readonly created: string;
@@ -39,7 +39,7 @@ interface ApiRecord {
 export const ask = <T>(path: string, options: Call = {}): Promise<T> =>
   call<T>(`/api/orchestration/v1/${own('project')}${path}`, options);
 
-/** Both are wanted in the address of a stack. */
+/** A stack's URL needs both. */
 export type StackRef = Pick<Stack, 'id' | 'name'>;
 
 export const pathOf = ({ name, id }: StackRef): string =>
@@ -62,7 +62,7 @@ export async function findStack(ref: StackRef): Promise<WholeStack> {
   const { stack } = await ask<{
     stack: ApiRecord & Pick<WholeStack, 'description' | 'parameters'> & Partial<WholeStack>;
   }>(pathOf(ref));
-  // The API goes on showing a stack for a while after it has gone.
+  // The API still returns a deleted stack for a while.
   if (stack.stack_status === 'DELETE_COMPLETE') throw new Problem('', { status: 404 });
   const { description, parameters, outputs = [] } = stack;
   return {
@@ -73,7 +73,7 @@ export async function findStack(ref: StackRef): Promise<WholeStack> {
   };
 }
 
-/** What the API says where a template says nothing. */
+/** Drops the API's placeholder for a missing description. */
 const descriptionOf = (description: string): string =>
   /^No description( given)?$/.test(description) ? '' : description;
 
@@ -83,11 +83,11 @@ export interface Resource {
   readonly type: string;
   readonly status: string;
   readonly reason: string;
-  /** What other services call it. */
+  /** Its ID in the service that owns it. */
   readonly physicalId: string;
-  /** Names of those that must be there first. */
+  /** The names of its dependencies. */
   readonly needs: readonly string[];
-  /** The stack that it is, where it is one. */
+  /** Set for a nested stack. */
   readonly within: StackRef | undefined;
 }
 

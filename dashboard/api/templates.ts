@@ -12,7 +12,7 @@ export const parametersOf = async (input: StackInput): Promise<Parameters> =>
 export type Effect = 'create' | 'update' | 'replace' | 'delete';
 
 export interface DataLoss {
-  /** With the nested stacks that it is in. */
+  /** Prefixed with the nested stacks that contain it. */
   readonly resource: string;
   readonly certain: boolean;
   /** 0 if it cannot be restored. */
@@ -57,7 +57,7 @@ const effects: readonly (readonly [Lists, Effect])[] = [
   ['added', 'create'],
 ];
 
-/** What would happen to a stack that is there; what takes something away comes first. */
+/** Previews an update, with destructive changes first. */
 export async function changesOf(ref: StackRef, input: StackInput): Promise<readonly Change[]> {
   const path = `${pathOf(ref)}/preview`;
   const { resource_changes: lists } = await ask<{
@@ -83,7 +83,6 @@ export async function changeStack(ref: StackRef, input: StackInput): Promise<voi
   stacks.touch();
 }
 
-/** What would be made. */
 export async function previewStack(name: string, input: StackInput): Promise<readonly Change[]> {
   const body = { ...input, stack_name: name };
   const { stack } = await ask<{

@@ -53,11 +53,11 @@ interface NetworkSpec {
   readonly dns: readonly string[];
   readonly name: string;
   readonly cidr: string;
-  /** The network that its router leads to. */
+  /** The external network of its router. */
   readonly outer: string | undefined;
 }
 
-/** A private network with addresses, and a router out of it where one is wanted. What cannot be made whole is taken away again. */
+/** Creates a network, its subnet and optionally a router. A failure rolls back the network. */
 export async function createNetwork({ name, cidr, dns, outer }: NetworkSpec): Promise<void> {
   const post = <T>(path: string, body: unknown) =>
     call<T>(`${root}/${path}`, { method: 'POST', body });
@@ -87,7 +87,7 @@ export async function createNetwork({ name, cidr, dns, outer }: NetworkSpec): Pr
   }
 }
 
-/** With the routers that lead from this network only. */
+/** Also deletes the routers that serve only this network. */
 export async function deleteNetwork(network: Network): Promise<void> {
   // Checked first, so that a refused deletion does not leave the servers without their router.
   const ports = await listNetworking<Port>('ports', { network_id: network.id });

@@ -14,7 +14,7 @@ export interface Volume extends Named {
   readonly bootable: string;
   readonly created_at: string;
   readonly attachments: readonly { readonly server_id: string }[];
-  /** What it was made of. */
+  /** The volume's source. */
   readonly snapshot_id: string | null;
   readonly source_volid: string | null;
 }
@@ -100,14 +100,14 @@ export async function createVolume(name: string, size: number): Promise<string> 
   }
 }
 
-/** With its snapshots; all of it can be put back for a while. */
+/** A soft delete of the volume and its snapshots, which can be undone for a while. */
 export async function deleteVolume(id: string, keepalive = false): Promise<void> {
   await ask(`/volumes/${id}?restorable=true&cascade=true`, { method: 'DELETE', keepalive });
   deletedVolumes.touch();
   await volumes.refresh();
 }
 
-/** Whether it is deleted for good now, or comes back. */
+/** Restores a soft-deleted volume, or deletes it permanently. */
 export async function settleDeletedVolume(id: string, shouldRestore: boolean): Promise<void> {
   if (shouldRestore)
     await ask(`/volumes/${id}/action`, { method: 'POST', body: { restore: null } });

@@ -1,4 +1,4 @@
-/** Numbers of a template that JavaScript would write differently: edited and sent back, `1.0` must not become `1`. */
+/** Preserves the spelling of numbers in templates, so that `1.0` is not sent back as `1`. */
 
 export class WrittenNumber {
   readonly text: string;

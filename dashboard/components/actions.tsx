@@ -1,4 +1,4 @@
-/** What can be done with a resource: a few buttons, and a menu for the rest. */
+/** The actions of a resource: a few buttons, and a menu for the rest. */
 
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';

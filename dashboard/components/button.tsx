@@ -1,4 +1,4 @@
-/** A button that shows when it is busy, reports failures, and reloads the page's data afterwards. */
+/** A button with a busy state, which reports failures and then reloads the page's data. */
 
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';

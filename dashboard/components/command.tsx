@@ -4,10 +4,10 @@ import { captureRequest } from '../api/http.ts';
 import { w } from '../i18n/index.ts';
 import { CodeBlock } from './copy.tsx';
 
-/** The words of one command, as the program gets them. */
+/** The unquoted arguments of one command. */
 export type Line = readonly string[];
 
-/** As one word of a shell, whatever is in it. */
+/** Quotes one argument for a shell. */
 export const quote = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
@@ -15,7 +15,7 @@ const textOf = (lines: readonly Line[]): string =>
   lines.map((line) => line.map(quote).join(' ')).join('\n');
 
 interface SentProps {
-  /** What the form does when it is sent. */
+  /** The form's submit action. */
   readonly send?: (() => Promise<unknown>) | undefined;
 }
 

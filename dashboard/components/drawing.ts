@@ -1,7 +1,7 @@
 /** Geometry of diagrams whose nodes are arranged in columns. */
 export const columnPx = 216;
 export const heightPx = 34;
-/** From one box to the next below it. */
+/** The vertical distance between nodes. */
 export const step = 44;
 
 export interface Placed {
@@ -9,7 +9,7 @@ export interface Placed {
   readonly y: number;
 }
 
-/** Each as near to where it wants to be as the one above it lets it. */
+/** Places each node as near to its preferred height as the one above allows. */
 export function apart(
   preferred: readonly (readonly [id: string, y: number])[],
 ): readonly (readonly [id: string, y: number])[] {
@@ -23,12 +23,12 @@ export function apart(
     });
 }
 
-/** What a drawing says of itself: how far its columns are from one another. */
+/** The geometry for a given distance between columns. */
 export const drawingWith = (betweenPx: number) => {
   const leftOf = (column: number): number => column * (columnPx + betweenPx);
   return {
     leftOf,
-    /** From the right side of one box to the left side of another; empty while one is not placed. */
+    /** The SVG path between two nodes; empty until both are placed. */
     curve: (one: Placed | undefined, other: Placed | undefined): string => {
       if (one === undefined || other === undefined) return '';
       const [left, right] = one.column < other.column ? [one, other] : [other, one];

@@ -8,7 +8,7 @@ export interface Dropped {
 export const chosenIn = (field: HTMLInputElement): readonly Dropped[] =>
   [...(field.files ?? [])].map((file) => ({ file, path: file.webkitRelativePath || file.name }));
 
-/** To be called at once: browsers forget what was dropped as soon as the event has passed. */
+/** Call this synchronously: browsers clear the dropped items after the event. */
 export async function droppedIn(transfer: DataTransfer | null): Promise<readonly Dropped[]> {
   const entries = [...(transfer?.items ?? [])].map((item) => item.webkitGetAsEntry());
   const all: Dropped[] = [];
@@ -27,7 +27,7 @@ async function gather(entry: FileSystemEntry, into: Dropped[]): Promise<void> {
   if (!isFolder(entry)) return;
   const reader = entry.createReader();
   for (;;) {
-    // A folder is read in parts; an empty one is its end.
+    // A folder is read in batches, until one is empty.
     const part = await new Promise<FileSystemEntry[]>((resolve, reject) =>
       reader.readEntries(resolve, reject),
     );

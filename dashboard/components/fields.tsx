@@ -28,7 +28,7 @@ interface Bound<T> {
   readonly set: (value: T) => void;
 }
 
-/** The values of a form, and a function that binds one to a field. Untouched values follow `defaults`. */
+/** A form's values, and a function that binds one to a field. Unedited ones follow `defaults`. */
 export function useFields<T extends object>(
   defaults: T,
 ): readonly [

@@ -1,4 +1,4 @@
-/** Forms: they submit once at a time, keep their input on failure, and show the error at its field. */
+/** Forms that prevent double submission, keep their input on failure, and show errors by field. */
 
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
@@ -100,7 +100,7 @@ function FormProblem({ error }: { readonly error: unknown }) {
 type FormDialogProps = Omit<FormProps, 'button'> &
   Omit<DialogProps, 'close'> & { readonly button?: string };
 
-/** A form in a panel that closes on success. The button repeats the title unless it has its own text. */
+/** A form in a panel that closes on success. */
 export function FormDialog({ title, kind, button = title, submit, ...form }: FormDialogProps) {
   const close = useContext(CloseDialog);
   return (

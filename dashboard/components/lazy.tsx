@@ -10,8 +10,8 @@ const reloaded = 'reloaded';
 const reloadAgainMs = 60_000;
 
 /**
- * Browsers may take a part that did not arrive for missing until the page is loaded again. So the page is loaded again, as soon as the
- * cloud answers; when that did not help a moment ago, a person decides.
+ * Browsers cache a failed import, so the page reloads once the cloud responds. If a recent reload
+ * did not help, the user decides.
  */
 async function reload(): Promise<boolean> {
   const lastMs = Number(sessionStorage.getItem(reloaded) ?? 0);

@@ -1,4 +1,4 @@
-/** Names that users chose: truncated to one line, and isolated from the surrounding text direction. */
+/** User-chosen names, truncated to one line and isolated from the surrounding text direction. */
 
 import { Icon, type IconName } from './icon.tsx';
 

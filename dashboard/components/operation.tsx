@@ -19,7 +19,7 @@ interface ResourcePage {
 const named = ({ name }: Named) => new URLSearchParams({ name });
 
 /** By the operation's resource type. */
-const positions: Readonly<Record<string, ResourcePage>> = {
+const pages: Readonly<Record<string, ResourcePage>> = {
   server: { all: servers, page: ({ id }) => `/servers/${id}` },
   volume: { all: volumes, page: ({ id }) => `/volumes/${id}` },
   snapshot: { all: snapshots, page: (one) => `/volumes?${named(one)}` },
@@ -29,7 +29,7 @@ const positions: Readonly<Record<string, ResourcePage>> = {
 };
 
 export function OperationName({ of }: { readonly of: Operation }) {
-  const page = positions[of.resource_type ?? ''];
+  const page = pages[of.resource_type ?? ''];
   return (
     <>
       {w.workflows[of.workflow] ?? of.workflow}{' '}

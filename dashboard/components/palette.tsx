@@ -14,7 +14,7 @@ export interface Entry {
 }
 
 interface PaletteProps {
-  /** A hook: what there is for what was typed. */
+  /** A hook that returns the matches for the text. */
   readonly useFind: (text: string) => readonly Entry[];
   readonly close: () => void;
 }

@@ -1,4 +1,4 @@
-/** Edits a policy document. The syntax is checked while typing; the server checks actions, resources and conditions on saving. */
+/** A policy editor. It checks the syntax while typing; the server validates the rest on saving. */
 
 import { w } from '../i18n/index.ts';
 import { p } from '../i18n/pages.ts';

@@ -44,7 +44,7 @@ export const textOf = (error: unknown): string =>
       ? error.message.replace(exceptionName, '')
       : String(error);
 
-/** Says what went wrong with an action, with the id that finds it in the cloud's log. */
+/** Shows an action's error with its request ID. */
 export function report(error: unknown): void {
   const id = error instanceof Problem ? error.requestId : undefined;
   const detail = id === undefined ? {} : { detail: w.requestId(id) };
@@ -52,7 +52,7 @@ export function report(error: unknown): void {
   setTimeout(() => remove(note), failureMs);
 }
 
-/** What waits for its time, so that it can be done before. */
+/** Delayed actions, which `finishAll` can run early. */
 const waiting = new Set<(isClosing: boolean) => Promise<unknown>>();
 
 /** Runs all delayed actions now, before the session ends. */
@@ -94,11 +94,11 @@ export function later(
   waiting.add(now);
 }
 
-/** Dialogs that are open, the uppermost last: notes below them would be out of sight. */
+/** The open dialogs, topmost last. Toasts must render inside that one to be visible. */
 export const dialogs = signal<readonly string[]>([]);
 
 interface NotesProps {
-  /** The dialog that they stand in. */
+  /** The enclosing dialog. */
   readonly within?: string;
 }
 

@@ -9,18 +9,18 @@ export const w: Words = await translated(english, {
 
 const briefMax = 60;
 
-/** A name within a sentence: no longer than one reads, and apart from the direction of the words around it. */
+/** A name within a sentence: truncated, and isolated from the surrounding text direction. */
 export const brief = (name: string): string =>
   `\u2068${name.length > briefMax ? `${name.slice(0, briefMax)}…` : name}\u2069`;
 
-/** Made once: making one takes longer than a row of a table. */
+/** Created once, because that takes longer than rendering a table row. */
 const tenths = new Intl.NumberFormat(language, { maximumFractionDigits: 1 });
 
 const bytesPerGib = 1024;
-/** Of MiB, with at most one digit behind the point. */
+/** Converts MiB to GiB, with at most one decimal. */
 export const gib = (mib: number): string => tenths.format(mib / bytesPerGib);
 
-/** A number and its unit keep their order among words that are written from the right. */
+/** Keeps a number and its unit in order within right-to-left text. */
 const together = (text: string): string => `\u2066${text}\u2069`;
 
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
@@ -54,13 +54,13 @@ const [ofLittle, ofMuch] = [1, 4].map(
 
 const least = 0.001;
 
-/** To be compared with others of its kind: a little of something is not nothing. */
+/** For columns of amounts. A small value never shows as zero. */
 export const amount = (value: number): string =>
   value > 0 && value < least
     ? together(`< ${ofLittle?.format(least)}`)
     : ((value < 1 ? ofLittle : ofMuch)?.format(value) ?? '');
 
-/** Small prices are seen to their last digit. */
+/** Small prices keep all their digits. */
 export const money = (value: number, currency: string): string =>
   new Intl.NumberFormat(language, {
     style: 'currency',
@@ -75,7 +75,7 @@ const steps = [
   ['day', Number.POSITIVE_INFINITY],
 ] as const;
 
-/** In the largest unit of which there is a whole one. */
+/** In the largest unit that gives at least 1. */
 export function duration(seconds: number, round = Math.round): string {
   let value = seconds;
   for (const [unit, count] of steps) {

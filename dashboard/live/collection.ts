@@ -3,7 +3,7 @@ import { type Signal, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { Problem } from '../api/http.ts';
 
-/** Changes that come together cost one request; a list that takes long is asked for less often. */
+/** Changes within this time share one request. Slow lists reload less often. */
 const gatherMs = 250;
 const restRatio = 2;
 
@@ -13,7 +13,7 @@ export interface Named {
 }
 
 export class Collection<T extends { readonly id: string }> {
-  /** Undefined until they have come for the first time. */
+  /** Undefined until the first load. */
   readonly items: Signal<readonly T[] | undefined> = signal(undefined);
   readonly problem: Signal<Problem | undefined> = signal(undefined);
   private readonly load: () => Promise<readonly T[]>;
@@ -30,7 +30,7 @@ export class Collection<T extends { readonly id: string }> {
     collections.add(this);
   }
 
-  /** Something may be different over there. */
+  /** Marks the collection as stale. */
   touch(): void {
     this.isStale = true;
     if (this.watchers === 0 || this.timer !== undefined) return;
@@ -93,7 +93,7 @@ export class Collection<T extends { readonly id: string }> {
   }
 }
 
-/** What a part of the page needs of one to say that it could not be loaded. */
+/** What a component needs to report a failed load. */
 export interface Loading extends Pick<Collection<Named>, 'problem' | 'refresh'> {
   readonly items: { readonly value: unknown };
 }

@@ -10,7 +10,7 @@ export const isDeleting = (id: string): boolean => leaving.value.has(id);
 interface Leaving {
   readonly id: string;
   readonly name: string;
-  /** The ID may appear again, so it is hidden only until `remove`, which must reload the list, resolves. */
+  /** The ID may be reused, so it is hidden only until `remove` has reloaded the list. */
   readonly isReused?: boolean;
 }
 

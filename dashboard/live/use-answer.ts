@@ -5,13 +5,13 @@ import { useEffect } from 'preact/hooks';
 const restMs = 150;
 
 export interface Answer<T> {
-  /** The last one, also while the next is awaited. */
+  /** The latest result, kept while the next is pending. */
   readonly found?: T;
   readonly refusal?: unknown;
   readonly isAwaited: boolean;
 }
 
-/** `question` names what is asked; undefined while there is nothing to ask. */
+/** `question` identifies the request; undefined sends none. */
 export function useAnswer<T>(question: string | undefined, ask: () => Promise<T>): Answer<T> {
   const answer = useSignal<Answer<T>>({ isAwaited: question !== undefined });
   useEffect(() => {

@@ -1,7 +1,7 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Collection } from './collection.ts';
 
-/** A collection that only this part of the page needs, and that goes with it. */
+/** A collection that lives as long as its component. */
 export function useOwn<T extends { readonly id: string }>(
   make: () => Collection<T>,
   of: string,

@@ -15,7 +15,7 @@ import { useAnswer } from '../live/use-answer.ts';
 import { bucketHref, place } from '../routes.ts';
 import { allRoutes, quickForms } from './navigation.tsx';
 
-/** As the cloud names requests in answers and in its log. */
+/** The format of request IDs in responses and logs. */
 const requestId = /^(req-|tx)[\w-]{8,}$/i;
 const textMax = 255;
 
@@ -34,7 +34,7 @@ const paths: Readonly<Record<Kind, (resource: Found) => string>> = {
   users: (user) => `/users?${named(user)}`,
 };
 
-/** Their pages show those of one's own project only, though operators find all. */
+/** These pages show only the current project, although operators can search all. */
 const ownOnly: readonly string[] = ['volumes', 'containers', 'stacks'];
 
 const entriesOf = (results: Results): readonly Entry[] =>

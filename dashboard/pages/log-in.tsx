@@ -61,7 +61,7 @@ export function LogIn() {
   );
 }
 
-/** Providers have pages of their own, and lead back here. */
+/** Each provider has its own log-in page, which redirects back. */
 function SignOns() {
   const all = useSignal<readonly SignOn[]>([]);
   const hasFailed = place.value.query.get('sign-on') === 'failed';

@@ -58,7 +58,7 @@ const objectRoutes: Routes<ObjectRequest> = {
   DELETE: deleteObject,
 };
 
-/** The methods by resource type, for checking API coverage. */
+/** The methods by resource type, for tests that must cover all of them. */
 export const swiftOperations: Readonly<Record<string, readonly string[]>> = {
   account: Object.keys(accountRoutes),
   container: Object.keys(containerRoutes),

@@ -146,7 +146,7 @@ describe('containers', () => {
     expect((await ask('DELETE', path)).status).toBe(404);
   });
 
-  test('headers of disabled features are rejected', async () => {
+  test('an unknown sync target or policy, a long name and PATCH are rejected', async () => {
     expect((await ask('PUT', '/v', own({ 'X-Container-Sync-To': 'x' }))).status).toBe(400);
     expect((await ask('PUT', '/v', own({ 'X-Storage-Policy': 'gold' }))).status).toBe(400);
     expect((await ask('PUT', `/${'x'.repeat(257)}`)).status).toBe(400);

@@ -1,4 +1,4 @@
-/** Lists buckets and objects by the Swift API, which also gives sizes, content types and reverse order. */
+/** Lists buckets and objects through Swift, which adds sizes, content types and reverse order. */
 
 import { Collection, type Named } from '../../live/collection.ts';
 import { call } from '../http.ts';

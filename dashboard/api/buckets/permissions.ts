@@ -1,4 +1,4 @@
-/** The effective access to a bucket, from its Swift ACLs, S3 ACL, policy and public access block. */
+/** A bucket's effective access, from its Swift ACLs, S3 ACL, policy and Block Public Access. */
 
 import { signal } from '@preact/signals';
 import { p } from '../../i18n/pages.ts';
@@ -79,7 +79,7 @@ export async function setPublicAccessBlock(
   accessChanges.value++;
 }
 
-/** A bucket that a policy or an S3 ACL makes public is closed by a public access block; those documents stay unchanged. */
+/** Block Public Access closes a bucket that a policy or S3 ACL opens, without changing those. */
 export async function setAccessLevel(bucket: string, level: string): Promise<void> {
   const before = await accessOf(bucket);
   if (level === before.level || !['closed', 'read', 'list'].includes(level)) return;

@@ -1,4 +1,4 @@
-/** Previews. An object is untrusted, so it becomes text, or a blob of a type that cannot run scripts. */
+/** Object previews. Objects are untrusted, so they become text or blobs that cannot run scripts. */
 
 import { reach } from '../http.ts';
 import type { ObjectEntry } from './listing.ts';

@@ -9,7 +9,7 @@ export const accountPath = (project = own('project')): string =>
 
 export const baseName = (key: string): string => key.slice(key.lastIndexOf('/') + 1);
 
-/** Browsers resolve `.` and `..` in a path, so a key with such segments has its slashes encoded too. */
+/** Browsers resolve `.` and `..` segments, so such keys have their slashes encoded too. */
 export function objectPath(bucket: string, key?: string): string {
   for (const name of [bucket, key])
     if (name !== undefined && /^\.{0,2}$/.test(name)) throw new Error(w.unaddressable(name));

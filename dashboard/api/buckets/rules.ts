@@ -1,4 +1,4 @@
-/** Bucket configurations that are lists of rules. Edits change the stored document, so other rules stay as they are. */
+/** Rule-based bucket configurations. Edits change the stored document, preserving other rules. */
 
 import { p } from '../../i18n/pages.ts';
 import { call, reach, unless } from '../http.ts';

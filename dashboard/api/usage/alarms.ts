@@ -39,7 +39,7 @@ async function listAlarms(query: string): Promise<readonly Alarm[]> {
     const record = await call<readonly ApiRecord[]>(path + query, { mayBeRefused: true });
     return record.map(({ alarm_id: id, ...alarm }) => ({ id, ...alarm }));
   } catch (error) {
-    // A cloud may go without that service.
+    // The service is optional.
     if (error instanceof Problem && error.status === 404) return [];
     throw error;
   }
@@ -60,7 +60,7 @@ export const ruleOf = (alarm: Alarm): Threshold => alarm[`${alarm.type}_rule`] ?
 export interface BusyAlarm {
   readonly name: string;
   readonly serverId: string;
-  /** Percent of its processors, for so many minutes. */
+  /** CPU utilization in percent, and the duration in minutes. */
   readonly above: number;
   readonly minutes: number;
   /** The webhook; empty for none. */
@@ -85,7 +85,7 @@ export async function createAlarm(alarm: BusyAlarm): Promise<void> {
   alarms.touch();
 }
 
-/** An alarm is given back as a whole. */
+/** The API updates an alarm only as a whole. */
 export async function switchAlarm({ id }: Pick<Alarm, 'id'>, enabled: boolean): Promise<void> {
   const { alarm_id: _, ...alarm } = await call<ApiRecord>(`${path}/${id}`);
   await call(`${path}/${id}`, { method: 'PUT', body: { ...alarm, enabled } });

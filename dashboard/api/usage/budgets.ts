@@ -11,7 +11,7 @@ export interface Budget {
   readonly amount: string;
   readonly currency: string;
   readonly spent: string;
-  /** By the end of the month, if everything stays as it is. */
+  /** The forecast for the end of the month. */
   readonly foreseen: string;
 }
 
@@ -21,7 +21,7 @@ export const budgets = new Collection<Budget>(
       const record = await call<{ budgets: readonly Budget[] }>(path, { mayBeRefused: true });
       return record.budgets;
     } catch (error) {
-      // A cloud may go without that service.
+      // The service is optional.
       if (error instanceof Problem && error.status === 404) return [];
       throw error;
     }
@@ -38,6 +38,6 @@ export async function deleteBudget(id: string, isClosing = false): Promise<void>
   budgets.touch();
 }
 
-/** Of what may be spent: 1 is all. */
+/** The fraction of the budget that is spent. */
 export const shareOf = ({ spent, amount }: Pick<Budget, 'spent' | 'amount'>): number =>
   Number(spent) / Number(amount);

@@ -8,7 +8,7 @@ const root = '/api/rating';
 
 export interface Priced {
   readonly kind: UsedKind;
-  /** What its price may go by, as usage tells it. */
+  /** The usage attributes that its price may depend on. */
   readonly facts: Readonly<Record<string, string | number | boolean>>;
 }
 
@@ -18,14 +18,14 @@ export interface Estimate {
   readonly month: string;
 }
 
-/** Undefined where nothing has a price. */
+/** Undefined if the cloud has no prices. */
 export async function estimateOf(resources: readonly Priced[]): Promise<Estimate | undefined> {
   const options = { method: 'POST', body: { resources }, mayBeRefused: true } as const;
   try {
     const path = `${root}/v1/estimates`;
     return (await call<{ estimate: Estimate | null }>(path, options)).estimate ?? undefined;
   } catch (error) {
-    // A cloud may go without that service.
+    // The service is optional.
     if (error instanceof Problem && error.status === 404) return undefined;
     throw error;
   }
@@ -54,7 +54,7 @@ export function boundsOf(month: string): readonly [begin: string, end: string] {
   return [begin.toISOString().slice(0, 19), end.toISOString().slice(0, 19)];
 }
 
-/** Operators see all projects, unless they ask for one. */
+/** Operators see all projects unless they select one. */
 const filterOf = (project: string | undefined) =>
   project === undefined ? {} : { filters: `project_id:${project}` };
 

@@ -11,7 +11,7 @@ export interface Invoice {
   readonly month: string;
   readonly total: string;
   readonly currency: string;
-  /** Of a credit note: the invoice that it takes back. */
+  /** For a credit note: the invoice that it cancels. */
   readonly corrects: number | null;
 }
 

@@ -3,22 +3,22 @@
 import { call, Problem } from '../http.ts';
 import { own } from '../session.ts';
 
-/** A moment in ms since 1970, and what there was. */
+/** A time in milliseconds since 1970, and its value. */
 export type Point = readonly [atMs: number, value: number];
 
 export interface Load {
-  /** In percent of all its processors. */
+  /** In percent of all vCPUs. */
   readonly processor: readonly Point[];
   /** In bytes. */
   readonly memory: readonly Point[];
-  /** These four in bytes a second. */
+  /** These four are in bytes per second. */
   readonly arriving: readonly Point[];
   readonly leaving: readonly Point[];
   readonly read: readonly Point[];
   readonly written: readonly Point[];
 }
 
-/** How far back one looks, and in which steps; both in seconds. */
+/** The period and the step, both in seconds. */
 export const spans = {
   hour: [3_600, 60],
   day: [86_400, 300],
@@ -39,7 +39,7 @@ interface StackInput {
   readonly method: 'mean' | 'rate:mean' | 'sum';
 }
 
-/** How measures are refused when none of the resources has such ones. */
+/** The error when none of the resources has the metric. */
 const noMetrics = 'Metrics not found';
 
 async function measured(id: string, span: SpanName, input: StackInput): Promise<Measured> {
@@ -57,13 +57,13 @@ async function measured(id: string, span: SpanName, input: StackInput): Promise<
     return (await call<{ measures: Measured }>(`/api/metric/v1/aggregates?${query}`, options))
       .measures;
   } catch (error) {
-    // Nothing has been measured of it yet.
+    // The resource has no samples yet.
     if (error instanceof Problem && (error.status === 404 || error.code === noMetrics)) return {};
     throw error;
   }
 }
 
-/** Of all resources together: a server may have several disks and ports. */
+/** Sums over resources, since a server may have several disks and ports. */
 function sumOf(
   measures: Measured,
   metric: string,
@@ -74,7 +74,7 @@ function sumOf(
     for (const rows of Object.values(metrics[metric] ?? {}))
       for (const [time, step, value] of rows) {
         const atMs = Date.parse(time);
-        // What counts from zero again has not gone backwards.
+        // A counter reset must not yield a negative rate.
         sums.set(atMs, (sums.get(atMs) ?? 0) + Math.max(0, value) * scale(step));
       }
   return [...sums].toSorted(([a], [b]) => a - b);

@@ -5,7 +5,7 @@ export interface PriceBook {
   readonly id: string;
   readonly currency: string;
   readonly valid_from: string;
-  /** As operators write it, in YAML. */
+  /** The operator's YAML source. */
   readonly text: string;
 }
 

@@ -16,7 +16,7 @@ export const usedKinds = [
 ] as const;
 export type UsedKind = (typeof usedKinds)[number];
 
-/** Amounts, not times: how long they took says nothing. */
+/** These kinds are counted amounts, so their duration is irrelevant. */
 export const isCounted = ({ kind }: Pick<Span, 'kind'>): boolean => kind.endsWith('-traffic');
 
 /** An interval in which a resource did not change. */

@@ -7,11 +7,11 @@ const pagesMax = 20;
 export interface Spans {
   readonly id: 'spans';
   readonly all: readonly Span[];
-  /** Whether there are more than anybody wants to wait for. */
+  /** Whether the result was truncated. */
   readonly isCut: boolean;
 }
 
-/** Of one's own project, or of all. */
+/** Of the current project, or of all projects. */
 export async function spansIn({ start, end }: Period, everywhere: boolean): Promise<Spans> {
   const all: Span[] = [];
   let marker: string | null = null;

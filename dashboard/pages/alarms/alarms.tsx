@@ -75,7 +75,7 @@ const signs: Readonly<Record<string, string>> = {
   ne: '≠',
 };
 
-/** `cpu_util > 80`; what has no threshold is called by its kind. */
+/** For example `cpu_util > 80`. An alarm without a threshold shows its type. */
 function watchedBy(alarm: Alarm): string {
   const { metric, metrics, comparison_operator: operator, threshold, event_type } = ruleOf(alarm);
   if (event_type !== undefined) return event_type;

@@ -34,7 +34,7 @@ const parameterTexts: Readonly<Record<string, (value: string) => string>> = {
   NewerNoncurrentVersions: p.buckets.keepingNewest,
 };
 
-/** An element without a text of ours is shown by its S3 name, so that no part of a rule is hidden. */
+/** An untranslated element is shown by its S3 name, so that no part of a rule is hidden. */
 export const ruleActions = (rule: Element): readonly string[] =>
   xmlAll(rule, ':scope > :not(ID, Status, Filter, Prefix)').map((action) => {
     const markers = xmlText(action, 'ExpiredObjectDeleteMarker');

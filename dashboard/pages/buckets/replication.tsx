@@ -1,4 +1,4 @@
-/** Where a bucket is copied to: other regions, the destinations of S3 replication rules, and container sync. */
+/** A bucket's replication: other regions, S3 replication rules, and container sync. */
 import { type BucketInfo, setVersioning } from '../../api/buckets/buckets.ts';
 import { buckets } from '../../api/buckets/listing.ts';
 import { addReplicationRule, type ReplicationRule } from '../../api/buckets/replication.ts';
@@ -72,7 +72,7 @@ export function ReplicationTab({ bucket, info }: BucketProps & { readonly info: 
   );
 }
 
-/** An element without a text of ours is shown by its S3 name, so that no part of a rule is hidden. */
+/** An untranslated element is shown by its S3 name, so that no part of a rule is hidden. */
 const ruleOptions = (rule: Element): readonly string[] =>
   xmlAll(
     rule,

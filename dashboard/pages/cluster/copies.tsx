@@ -11,7 +11,7 @@ import {
 import { duration, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 
-/** The lag is rounded up. No bytes are shown for zero, since a mirror counts only those of its running update. */
+/** The lag is rounded up. Zero bytes are hidden, since a mirror counts only its running update. */
 export const backlogColumns = <T extends Backlog>(
   hasObjects = true,
 ): readonly (Column<T> | false)[] => [
@@ -38,7 +38,7 @@ export function LinkState({ state, failing, error }: Omit<Copy, 'region'>) {
 
 interface CopiesProps {
   readonly copies: readonly Copy[];
-  /** Of a bucket. */
+  /** A bucket's home region. */
   readonly home?: string | null;
 }
 

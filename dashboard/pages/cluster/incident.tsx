@@ -1,4 +1,4 @@
-/** What is wrong, what is at risk, and what to do. */
+/** The current incident: its cause, the risk and the remedy. */
 import { type Health, health } from '../../api/cloud.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Facts } from '../../components/layout.tsx';
@@ -84,7 +84,7 @@ function risksOf({ redundancy, machines, copies, isWithoutController }: Health):
   ].filter((text) => text !== false);
 }
 
-/** The machine that serves this page may be the one that failed, so this is made from its last answer. */
+/** The machine that serves this page may have failed, so this uses its last response. */
 function NoAnswer({ last, cause }: { readonly last: Health; readonly cause: string | undefined }) {
   const own = last.machines.find(({ dashboard }) => dashboard === `${location.origin}/`);
   const others = last.machines.filter((one) => one !== own && one.dashboard !== undefined);

@@ -59,7 +59,7 @@ function StartMaintenance({ machine: { name, kind, controller, ifLost } }: Machi
   const [{ reason, leaveServers }, bind] = useFields({ reason: '', leaveServers: false });
   const submit = () => startMaintenance(name, reason, leaveServers);
   const hasServers = !isStorageOnly() && kind !== 'storage';
-  // The controller and the servers move away first, so only stored data is affected as in a failure.
+  // The controller and servers move away first, so only the effect on data applies.
   const consequences = ifLost.consequences.filter(({ subject }) => subject === 'storage');
   return (
     <FormDialog

@@ -4,7 +4,7 @@ const isoTime = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
 /** In backticks, or after a colon at the end. */
 const command = /`([^`]+)`|(?<=: )(pileus [^.;]+$)/;
 
-/** A sentence of `pileus status`, which is always in English, with local times and its commands as code. */
+/** Shows an English sentence of `pileus status`, with local times and commands as code. */
 export function StatusText({ of }: { readonly of: string }) {
   // A first word that may be a name or a command keeps its case.
   const sentence = of.replace(/^(?!pileus\b)[a-z](?=[a-z]* (?!is\b|has\b))/, (letter) =>

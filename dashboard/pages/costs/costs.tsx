@@ -59,7 +59,7 @@ function Months({ isAll, currency }: MonthsProps) {
   const project = isAll ? undefined : who.value?.project?.id;
   const own = useOwn(() => costsOf(months, project), `${months[0]} ${project}`);
   const found = useCollection(own);
-  // What never cost anything has no column.
+  // Resource types without costs get no column.
   const kinds = usedKinds.filter((kind) =>
     found?.some(({ costs }) => amountOf(costs, { kind }) > 0),
   );

@@ -14,7 +14,7 @@ export interface GroupsProps {
   readonly nameOf: (group: string) => string;
 }
 
-/** What costs most in the present month comes first. */
+/** Sorted by the current month's cost, highest first. */
 export function Groups({ months, text, title, nameOf }: GroupsProps) {
   const all = groupsIn(months);
   if (all.length === 0) return null;

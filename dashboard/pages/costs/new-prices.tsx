@@ -20,7 +20,7 @@ lines:
 
 const dayMs = 86_400_000;
 
-/** Prices of days that have begun do not change, and each begin after the last. */
+/** A new price book must start after today and after the previous book. */
 function after({ text, valid_from }: PriceBook): string {
   const next = Math.max(Date.now(), Date.parse(valid_from)) + dayMs;
   const day = new Date(next).toISOString().slice(0, 10);

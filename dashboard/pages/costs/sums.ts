@@ -16,7 +16,7 @@ export const amountOf = (
     .filter((one) => group === undefined || one.group === group)
     .reduce((sum, { amount }) => sum + amount, 0);
 
-/** What costs most comes first, by the latest month in which there is a difference. */
+/** Highest cost first, by the latest month in which the groups differ. */
 export function groupsIn(months: readonly MonthOfCosts[]): readonly string[] {
   const all = new Set(months.flatMap(({ costs }) => costs.map(({ group }) => group)));
   const amounts = new Map(
@@ -29,7 +29,7 @@ export function groupsIn(months: readonly MonthOfCosts[]): readonly string[] {
   });
 }
 
-/** Of the prices that are in force, or else of the first that will be. */
+/** The currency of the current price book, or else of the first future one. */
 export const currencyIn = (
   books: readonly Pick<PriceBook, 'currency' | 'valid_from'>[],
   nowMs: number,

@@ -16,9 +16,9 @@ import { useCollection } from '../../live/collection.ts';
 import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
 import { CreateAgain, whyFailed } from '../servers/failure.tsx';
 
-/** What has one cause fails in numbers, and hides nothing else. */
+/** Per kind, so that many failures with one cause do not hide the others. */
 const shownMax = 5;
-/** Of a budget. */
+/** The fraction of a budget. */
 const nearlySpent = 0.8;
 
 export function Attention() {

@@ -1,4 +1,4 @@
-/** What the topology shows besides routers, networks and servers: load balancers, firewalls, VPNs and detectors. */
+/** Appliances in the network topology: load balancers, firewalls, VPNs and detectors. */
 
 import type { IconName } from '../../components/icon.tsx';
 import type { StateKind } from '../../components/state.tsx';

@@ -1,4 +1,4 @@
-/** The editable network topology. Selecting two nodes, or dragging one onto the other, adds a change to the plan. */
+/** The editable network topology. Selecting or dragging two nodes together plans a change. */
 
 import { useSignal } from '@preact/signals';
 import { servers } from '../../api/compute.ts';
@@ -29,7 +29,7 @@ import { PlanOf } from './plan-of.tsx';
 
 export type Drawn = Item & Named;
 
-/** More of a kind would be no drawing any more; the lists have them all. */
+/** More nodes of one kind would be unreadable. The lists show all. */
 const drawnMax = 40;
 const { leftOf, curve, sizeOf } = drawingWith(120);
 
@@ -139,7 +139,7 @@ function freeName(taken: readonly Named[]): string {
   return `router-${number}`;
 }
 
-/** Whether the two are connected once the plan is done; undefined where they cannot be. */
+/** Whether the two are connected after the plan; undefined if they cannot be. */
 function isJoined(
   from: Item | undefined,
   resource: Item,

@@ -34,7 +34,7 @@ export function layoutOf({ things, wires, appliances = [] }: Drawn): ReadonlyMap
     wires.filter(({ of }) => of === id).map(({ network }) => network);
   const first = (id: string) =>
     Math.min(networks.length, ...netsOf(id).flatMap((network) => rank.get(network) ?? []));
-  // Servers stand together by their networks, and these beside them.
+  // Servers are grouped by network, and these appliances are placed beside them.
   const onNetworks = appliances.filter(({ id }) => first(id) < networks.length);
   const servers = [...onNetworks, ...inColumn(2)].toSorted((a, b) => first(a.id) - first(b.id));
   place(

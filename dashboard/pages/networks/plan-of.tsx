@@ -21,7 +21,7 @@ export function PlanOf({ plan, things }: PlanProps) {
   const apply = async () => {
     for (const change of changes) {
       await (change.isWanted ? connect : disconnect)(change.wire);
-      // What is done is no plan any more, also when the next one is refused.
+      // An applied change leaves the plan, even if the next one fails.
       plan.value = plan.value.filter((other) => other !== change);
     }
   };

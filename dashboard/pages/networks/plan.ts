@@ -1,4 +1,4 @@
-/** Planned changes of the topology. Each connects or disconnects a router or server and a network. */
+/** Planned topology changes, which connect routers and servers to networks or disconnect them. */
 import { type Connection, keyOf } from '../../api/connections.ts';
 
 export interface Change {

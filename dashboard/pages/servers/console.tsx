@@ -1,5 +1,5 @@
 /// <reference path="../../novnc.d.ts" />
-/** A server's screen and keyboard, as if one sat before it. */
+/** A server's VNC console. */
 
 import RFB from '@novnc/novnc';
 import { useSignal } from '@preact/signals';
@@ -77,7 +77,7 @@ export function ServerConsole({ id, status, close }: ScreenProps) {
   );
 }
 
-/** The guest gets every key, Tab too; letting go of these three leads out again, after the guest has heard of it. */
+/** The guest gets every key, including Tab. Releasing these three returns focus to the page. */
 const keysOut: readonly string[] = ['Control', 'Alt', 'Shift'];
 const held = new Set<string>();
 

@@ -2,7 +2,7 @@
 import type { Server } from '../../api/compute.ts';
 import { brief, w } from '../../i18n/index.ts';
 
-/** The scheduler's words for "too large for every host". */
+/** The scheduler's message when no host has enough capacity. */
 const noRoom = /^No valid host/;
 
 const isTooLarge = ({ fault }: Server) => noRoom.test(fault?.message ?? '');
@@ -13,7 +13,7 @@ export const whyFailed = (server: Server): string =>
     ? w.home.noCapacity(brief(server.flavor.original_name))
     : (server.fault?.message ?? w.home.failed);
 
-/** To the form for another one, filled with what was right. */
+/** Links to the form for a new server, prefilled from the failed one. */
 export function CreateAgain({ server }: { readonly server: Server }) {
   const { name, flavor } = server;
   const size = isTooLarge(server) ? {} : { size: flavor.original_name };

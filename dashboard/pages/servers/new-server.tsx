@@ -206,17 +206,17 @@ export function NewServer() {
   );
 }
 
-/** A choice that was made for another kind of server gives way to the first of this kind. */
+/** Falls back to the first option if the choice does not fit this kind of server. */
 const among = (all: readonly Named[] | undefined, id: string): string =>
   (all?.find((one) => one.id === id) ?? all?.[0])?.id ?? '';
 
-/** As it is charged while it runs. */
+/** The usage attributes of a running server. */
 const priced = ({ name: flavor, vcpus, ram, disk }: Flavor): Priced => ({
   kind: 'server',
   facts: { flavor, vcpus, memory_mib: ram, disk_gib: disk, ephemeral_gib: 0, state: 'running' },
 });
 
-/** What stands behind the key, usually its owner and machine; the API takes letters, digits and a few signs. */
+/** Derives a name from the public key's comment, with only the characters that the API accepts. */
 function keyNameIn(publicKey: string): string {
   const [, , ...comment] = publicKey.trim().split(/\s+/);
   return comment.join(' ').replace(/[^\w .@-]/g, '-') || 'key';

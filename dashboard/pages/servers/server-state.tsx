@@ -14,7 +14,7 @@ export function ServerState({ server }: { readonly server: Server }) {
   return <State word={kind === undefined ? word : `${word}, ${w.busy}`} />;
 }
 
-/** Names a server on the page of another resource. A deleted server keeps its volumes and addresses while it can be restored. */
+/** Links to a server, which may be soft-deleted and still have its volumes and addresses. */
 export function ServerLink({ id }: { readonly id: string | undefined }) {
   const server = useCollection(servers)?.find((one) => one.id === id);
   const deleted = useCollection(deletedServers)?.find((one) => one.id === id);

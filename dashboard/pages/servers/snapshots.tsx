@@ -14,7 +14,7 @@ export function Snapshots({ server }: { readonly server: Server }) {
   const made = (useCollection(images) ?? [])
     .filter((image) => image.instance_uuid === server.id)
     .toSorted((a, b) => b.created_at.localeCompare(a.created_at));
-  // Nothing brings back what is overwritten, so it waits for a moment.
+  // Overwritten data cannot be recovered, so the action is delayed for an undo.
   const goBack = (image: Image) =>
     later(w.goingBack(server.name, image.name), () =>
       act(server.id, 'rebuild', { imageRef: image.id }),

@@ -6,7 +6,7 @@ export interface Draft {
   readonly files: Readonly<Record<string, string>>;
   /** Those of the files that are environments. */
   readonly environments: readonly string[];
-  /** Only what was touched: the rest is as the template says. */
+  /** Only edited values. The others use the template's defaults. */
   readonly values: Readonly<Record<string, string>>;
 }
 
@@ -24,7 +24,7 @@ export const inputOf = ({
   parameters: values,
 });
 
-/** Names of what must be given still. */
+/** The required parameters that have no value yet. */
 export const missingIn = (parameters: Parameters, values: Draft['values']): readonly string[] =>
   Object.entries(parameters)
     .filter(([name, one]) => one.Default === undefined && one.Value === undefined && !values[name])
@@ -36,7 +36,7 @@ interface Text {
   readonly text: string;
 }
 
-/** UTF-8, or UTF-16 with its byte order mark. Undefined for anything else: decoding it would substitute characters. */
+/** Decodes UTF-8, or UTF-16 with a byte order mark; undefined for any other encoding. */
 export function textIn(bytes: Uint8Array): string | undefined {
   const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8';
   try {
@@ -51,7 +51,7 @@ const isTemplate = ({ text }: Text): boolean => /^\s*"?heat_template_version"?\s
 const isEnvironment = ({ text }: Text): boolean =>
   /^"?(parameters|parameter_defaults|resource_registry)"?\s*:/m.test(text);
 
-/** Of files that came together: the template is the one that no other template speaks of. */
+/** Among files dropped together, the main template is the one that no other refers to. */
 export function draftOf(all: readonly Text[], before: Draft): Draft {
   const templates = all.filter(isTemplate);
   const nameOf = ({ path }: Text): string => path.split('/').at(-1) ?? path;

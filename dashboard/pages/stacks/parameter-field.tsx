@@ -18,7 +18,7 @@ interface FieldProps {
   readonly set: (value: string) => void;
 }
 
-/** By the constraint that wants one of them. */
+/** By custom constraint. */
 const lists: Readonly<Record<string, Collection<Named>>> = {
   'nova.flavor': flavors,
   'nova.keypair': keyPairs,
@@ -33,7 +33,7 @@ interface ParameterProps {
   readonly of: Parameter;
   /** Undefined until the user edits it. */
   readonly given: string | undefined;
-  /** What it is in the stack that is there. */
+  /** The value in the existing stack. */
   readonly present: string | undefined;
   readonly set: (value: string) => void;
 }
@@ -62,7 +62,7 @@ export function ParameterField({ name, of, given, present, set }: ParameterProps
   );
 }
 
-/** With what is there now, whether or not it is among them. */
+/** Includes the current value, even if it is not among the options. */
 const OneOf = ({ names, ...field }: FieldProps & { readonly names: readonly string[] }) => (
   <Select
     {...field}

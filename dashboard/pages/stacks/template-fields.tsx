@@ -1,4 +1,4 @@
-/** A template, pasted or dropped with the files that it reads, and a field for each of its parameters. */
+/** The fields for a template, its files and its parameters. */
 
 import type { Signal } from '@preact/signals';
 import type { Parameters } from '../../api/stack-input.ts';
@@ -13,12 +13,12 @@ import { ParameterField } from './parameter-field.tsx';
 interface TemplateProps {
   readonly draft: Signal<Draft>;
   readonly parameters: Parameters | undefined;
-  /** Why the template is none. */
+  /** The template's validation error. */
   readonly refusal: unknown;
   readonly present?: Readonly<Record<string, string>>;
 }
 
-/** As much as the API takes of a template. */
+/** The API's size limit for a template. */
 const bytesMax = 512 * 1024;
 
 export function TemplateFields({ draft, parameters, refusal, present = {} }: TemplateProps) {

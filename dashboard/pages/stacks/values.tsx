@@ -5,7 +5,7 @@ import { CodeBlock } from '../../components/copy.tsx';
 import { Card, Facts } from '../../components/layout.tsx';
 import { p } from '../../i18n/pages.ts';
 
-/** Text as it is, all else as JSON. */
+/** A string is shown unchanged, and any other value as JSON. */
 export const textFor = (value: unknown): string =>
   typeof value === 'string' ? value : JSON.stringify(value, null, 2);
 
@@ -27,7 +27,7 @@ export const Outputs = ({ of }: { readonly of: readonly Output[] }) => (
   </Card>
 );
 
-/** The cloud's own come with every stack. */
+/** Every stack has the `OS::` pseudo parameters. */
 const isOwn = (name: string): boolean => !name.startsWith('OS::');
 
 export function Values({ of }: { readonly of: Readonly<Record<string, string>> }) {

@@ -1,10 +1,10 @@
-/** Values as YAML, laid out as people write templates: what is short stands in one line. */
+/** Renders YAML in the style of hand-written templates, with short values on one line. */
 import { WrittenNumber } from '../../api/written-number.ts';
 
 const indentation = '  ';
 const inlineMax = 60;
 
-/** Everything else is read as something that is no text, or needs quotes. */
+/** Other strings need quotes, or would parse as another type. */
 const plainText = /^[A-Za-z_/][\w ./@%+-]*(:+[\w./@%+-]+)*$/;
 const otherThanText = /^(true|false|yes|no|on|off|null|y|n)$/i;
 
@@ -20,7 +20,7 @@ const isMap = (value: unknown): value is Readonly<Record<string, unknown>> =>
   !isList(value) &&
   !(value instanceof WrittenNumber);
 
-/** All in one line, which takes any value. */
+/** Flow style, which can express any value. */
 function inline(value: unknown): string {
   if (typeof value === 'string') return quoted(value);
   if (value instanceof WrittenNumber) return value.text;
@@ -30,7 +30,7 @@ function inline(value: unknown): string {
   return `{${entries.join(', ')}}`;
 }
 
-/** Lines below `|`, where nothing would be lost by it. */
+/** A literal block (`|`), if that preserves the text. */
 function blockOf(text: string, deep: string): string | undefined {
   const isSafe = /^\S[\t\n\x20-\x7e\xa0-\ud7ff]*$/.test(text) && text.includes('\n');
   if (!isSafe || text.endsWith('\n\n')) return undefined;
@@ -44,7 +44,7 @@ const hasLines = (value: unknown): boolean =>
     ? value.includes('\n')
     : typeof value === 'object' && value !== null && Object.values(value).some(hasLines);
 
-/** Behind the name of a value, or the sign of an item: on the same line, or below it. */
+/** The text after a key or a list dash, on the same line or below it. */
 function below(value: unknown, deep: string): string {
   const short = inline(value);
   const isShort = short.length <= inlineMax && !hasLines(value);
@@ -63,7 +63,7 @@ function linesOf(value: unknown, deep: string): string {
     .join('\n');
 }
 
-/** Each section of a template stands by itself. */
+/** A blank line separates the template's sections. */
 export const yamlOf = (template: unknown): string =>
   isMap(template)
     ? `${Object.entries(template)

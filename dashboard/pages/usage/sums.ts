@@ -2,10 +2,10 @@
 import type { Period, Span, UsedKind } from '../../api/usage/spans.ts';
 
 export interface Used {
-  /** What is added up; the largest first within a kind. */
+  /** Also the sort key within a resource type. */
   readonly hours: number;
   readonly count: number;
-  /** Times hours. */
+  /** Multiplied by hours. */
   readonly cpus: number;
   readonly memoryGib: number;
   readonly gib: number;

@@ -1,4 +1,4 @@
-/** What can be done with a volume, and the forms for it. */
+/** A volume's actions and their forms. */
 
 import { createBackup } from '../../api/backups.ts';
 import { attach, deletedServers, detach, servers, settleDeletedServer } from '../../api/compute.ts';
@@ -26,7 +26,9 @@ import { brief, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 
-/** In the list, a snapshot, backup or clone takes one click and gets a default name. The volume's page asks for a name. */
+/**
+ * In the list, a snapshot, backup or clone gets a default name. The detail page prompts for one.
+ */
 export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): ActionList {
   const { id, status } = volume;
   const name = displayName(volume);

@@ -28,7 +28,6 @@ export const requestPaymentDocument: BucketDocument<Payer> = {
   parse: (root) => wordOf(root, 'Payer', ['BucketOwner', 'Requester'] as const),
   render: (payer) => element('Payer', payer),
   check: (payer) => {
-    // Requester Pays is not supported.
     if (payer === 'Requester')
       throw new S3Failure('NotImplemented', {
         message: 'Requester pays is not implemented. Set Payer to BucketOwner.',
