@@ -1,7 +1,8 @@
 /**
- * Evens out the connections of the workers that share a port. The kernel assigns them by a hash, which leaves one of eight workers
- * with a fifth of 32 connections. A busy worker with more than its share of the active ones ends some after their next response, and
- * their clients connect again.
+ * Evens out the connections of the workers that share a port. The kernel assigns them by a hash,
+ * which leaves one of eight workers with a fifth of 32 connections. A busy worker with more than
+ * its share of the active ones ends some after their next response, and their clients connect
+ * again.
  */
 import type { Clock } from '#common';
 

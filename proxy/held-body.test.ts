@@ -122,13 +122,16 @@ describe.each(ways)('%s', (way) => {
     }
   });
 
-  test.each(Object.entries(forms))('a request pipelined behind %s', async (_form, [wire, ...lines]) => {
-    const { socket, received } = await connect(way);
-    const request = Buffer.concat([Buffer.from(head('/a', ...lines)), wire]);
-    socket.resume().end(Buffer.concat([request, request]));
-    await once(socket, 'close');
-    expect(Buffer.concat(received.chunks).equals(Buffer.concat([data, data]))).toBe(true);
-  });
+  test.each(Object.entries(forms))(
+    'a request pipelined behind %s',
+    async (_form, [wire, ...lines]) => {
+      const { socket, received } = await connect(way);
+      const request = Buffer.concat([Buffer.from(head('/a', ...lines)), wire]);
+      socket.resume().end(Buffer.concat([request, request]));
+      await once(socket, 'close');
+      expect(Buffer.concat(received.chunks).equals(Buffer.concat([data, data]))).toBe(true);
+    },
+  );
 
   test.each([
     ['/a', 100, 400],

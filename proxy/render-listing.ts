@@ -1,4 +1,7 @@
-/** Renders the entries of a listing into reused memory, in time slices. A few entries are encoded at a time: flattening one string of all costs twice as much. */
+/**
+ * Renders the entries of a listing into reused memory, in time slices. A few entries are encoded at
+ * a time: flattening one string of all costs twice as much.
+ */
 import { Buffer } from 'node:buffer';
 import { type Clock, LentBuffers, visitInSlices } from '#common';
 

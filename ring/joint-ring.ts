@@ -1,6 +1,7 @@
 /**
- * The transitional ring between two others: a moving partition has the primaries of both. Quorums of n, n + 1 and n primaries overlap pairwise,
- * as in Raft's single-server changes, so a reader on one ring sees the writes made on its neighbour.
+ * The transitional ring between two others: a moving partition has the primaries of both. Quorums
+ * of n, n + 1 and n primaries overlap pairwise, as in Raft's single-server changes, so a reader on
+ * one ring sees the writes made on its neighbour.
  */
 import { Failure } from '#common';
 import type { RingDevice } from './device.ts';

@@ -42,8 +42,8 @@ function deviation(device: RingDevice, held: number, perWeight: number): number 
 }
 
 /**
- * Replicas beyond what each domain would hold in an even spread; a partition counts once, at the depth
- * (regions, zones, nodes or devices) where it is worst.
+ * Replicas beyond what each domain would hold in an even spread; a partition counts once, at the
+ * depth (regions, zones, nodes or devices) where it is worst.
  */
 function countAtRisk(ring: Ring, devices: readonly RingDevice[]): number {
   const tree = buildTree(devices);

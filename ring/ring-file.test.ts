@@ -30,40 +30,37 @@ function forge(header: unknown, rows: Buffer, version = 1): Buffer {
   return gzipSync(Buffer.concat([preamble, text, rows]));
 }
 
-describe.each<ByteOrder>(['little', 'big'])(
-  "Swift's golden file, %s-endian",
-  (order) => {
-    test('opens with its devices, holes and assignments', () => {
-      const ring = decodeRingFile(goldenFile(order));
-      expect(ring.partPower).toBe(golden.part_power);
-      expect(ring.version).toBe(golden.version);
-      expect(ring.replicaCount).toBe(2.5);
-      expect(ring.rows.map((row) => [...row])).toEqual(golden.rows);
-      const devices = ring.devices.map((device) =>
-        device === undefined
-          ? null
-          : {
-              device: device.device,
-              id: device.id,
-              ip: device.ip,
-              meta: device.meta,
-              port: device.port,
-              region: device.region,
-              replication_ip: device.replicationIp,
-              replication_port: device.replicationPort,
-              weight: device.weight,
-              zone: device.zone,
-            },
-      );
-      expect(devices).toEqual(golden.devices);
-    });
+describe.each<ByteOrder>(['little', 'big'])("Swift's golden file, %s-endian", (order) => {
+  test('opens with its devices, holes and assignments', () => {
+    const ring = decodeRingFile(goldenFile(order));
+    expect(ring.partPower).toBe(golden.part_power);
+    expect(ring.version).toBe(golden.version);
+    expect(ring.replicaCount).toBe(2.5);
+    expect(ring.rows.map((row) => [...row])).toEqual(golden.rows);
+    const devices = ring.devices.map((device) =>
+      device === undefined
+        ? null
+        : {
+            device: device.device,
+            id: device.id,
+            ip: device.ip,
+            meta: device.meta,
+            port: device.port,
+            region: device.region,
+            replication_ip: device.replicationIp,
+            replication_port: device.replicationPort,
+            weight: device.weight,
+            zone: device.zone,
+          },
+    );
+    expect(devices).toEqual(golden.devices);
+  });
 
-    test('is written again byte for byte', () => {
-      const again = encodeRingFile(decodeRingFile(goldenFile(order)), order);
-      expect(gunzipSync(again).equals(gunzipSync(goldenFile(order)))).toBe(true);
-    });
-  },
-);
+  test('is written again byte for byte', () => {
+    const again = encodeRingFile(decodeRingFile(goldenFile(order)), order);
+    expect(gunzipSync(again).equals(gunzipSync(goldenFile(order)))).toBe(true);
+  });
+});
 
 /** Swift 2.38 converted the little-endian file above into this one. */
 const sections = readFileSync(new URL('golden/swift-sections.ring.gz', import.meta.url));

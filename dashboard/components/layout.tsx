@@ -10,11 +10,11 @@ import { Icon, type IconName } from './icon.tsx';
 import { Name } from './name.tsx';
 import { LoadProblem } from './problem.tsx';
 
-type Link = readonly [label: string, href: string];
+type Breadcrumb = readonly [label: string, href: string];
 
 interface PageProps {
   readonly title: string;
-  readonly parents?: readonly Link[];
+  readonly parents?: readonly Breadcrumb[];
   readonly status?: ComponentChildren;
   readonly actions?: ComponentChildren;
   /** The primary button, and the panel that it opens at `?new`. */
@@ -68,7 +68,7 @@ export function PendingPage({
   parent,
   source,
 }: {
-  readonly parent: Link;
+  readonly parent: Breadcrumb;
   readonly source: Loading;
 }) {
   if (source.problem.value === undefined) return <LoadProblem of={source} />;

@@ -64,7 +64,10 @@ addEventListener('pagehide', () => {
   for (const work of waiting) void work(true);
 });
 
-/** Delays an action so that it can be undone. Closing the page runs it at once, with `isClosing` set. `settled` learns whether it ran and succeeded. */
+/**
+ * Delays an action so that it can be undone. Closing the page runs it at once, with `isClosing`
+ * set. `settled` learns whether it ran and succeeded.
+ */
 export function later(
   text: string,
   work: (isClosing: boolean) => Promise<unknown>,

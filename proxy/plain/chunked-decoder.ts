@@ -1,6 +1,6 @@
 /**
- * The chunked transfer coding (RFC 9112 §7.1), decoded without copying. It accepts no more than Node's parser does: every line ends with CR LF,
- * and there are no blanks around a size.
+ * The chunked transfer coding (RFC 9112 §7.1), decoded without copying. It accepts no more than
+ * Node's parser does: every line ends with CR LF, and there are no blanks around a size.
  */
 import type { Buffer } from 'node:buffer';
 import { trimBlanks } from '../header-text.ts';

@@ -61,40 +61,43 @@ describe('without a declared checksum', () => {
   });
 });
 
-test.each(checksumAlgorithms)('%s: single and multipart uploads return it on request', async (name) => {
-  const header = `x-amz-checksum-${name}`;
-  const sum = await sumOf(name, 'hello');
-  const stored = await call('PUT', `/sums/one-${name}`, {
-    body: 'hello',
-    headers: { [header]: sum },
-  });
-  expect([stored.status, stored.headers[header]]).toEqual([200, sum]);
-  expect((await shown(`one-${name}`))[header]).toBe(sum);
-  const listed = await call('GET', `/sums?prefix=one-${name}`);
-  expect(texts(listed, 'ChecksumAlgorithm')).toEqual([name.toUpperCase()]);
-  const wrong = { [header]: await sumOf(name, 'other') };
-  const refused = await call('PUT', `/sums/two-${name}`, { body: 'hello', headers: wrong });
-  expect(refused.code).toBe('BadDigest');
+test.each(checksumAlgorithms)(
+  '%s: single and multipart uploads return it on request',
+  async (name) => {
+    const header = `x-amz-checksum-${name}`;
+    const sum = await sumOf(name, 'hello');
+    const stored = await call('PUT', `/sums/one-${name}`, {
+      body: 'hello',
+      headers: { [header]: sum },
+    });
+    expect([stored.status, stored.headers[header]]).toEqual([200, sum]);
+    expect((await shown(`one-${name}`))[header]).toBe(sum);
+    const listed = await call('GET', `/sums?prefix=one-${name}`);
+    expect(texts(listed, 'ChecksumAlgorithm')).toEqual([name.toUpperCase()]);
+    const wrong = { [header]: await sumOf(name, 'other') };
+    const refused = await call('PUT', `/sums/two-${name}`, { body: 'hello', headers: wrong });
+    expect(refused.code).toBe('BadDigest');
 
-  const key = `parts-${name}`;
-  const upload = await begin(key, { 'x-amz-checksum-algorithm': name.toUpperCase() });
-  const tag = `Checksum${name.toUpperCase()}`;
-  const parts = await Promise.all(
-    ['hel', 'lo'].map(async (body, at): Promise<Told> => {
-      const part = await sumOf(name, body);
-      await put(key, upload, at + 1, { body, headers: { [header]: part } });
-      return { number: at + 1, etag: hash('md5', body), sums: `<${tag}>${part}</${tag}>` };
-    }),
-  );
-  const done = await complete(key, upload, parts);
-  expect(texts(done, tag)).toHaveLength(1);
-  const headers = await shown(key);
-  expect(headers[header]).toBe(texts(done, tag)[0]);
-  const isWhole = name === 'crc64nvme';
-  expect(headers['x-amz-checksum-type']).toBe(isWhole ? 'FULL_OBJECT' : 'COMPOSITE');
-  if (isWhole) expect(headers[header]).toBe(sum);
-  else expect(headers[header]).toMatch(/-2$/);
-});
+    const key = `parts-${name}`;
+    const upload = await begin(key, { 'x-amz-checksum-algorithm': name.toUpperCase() });
+    const tag = `Checksum${name.toUpperCase()}`;
+    const parts = await Promise.all(
+      ['hel', 'lo'].map(async (body, at): Promise<Told> => {
+        const part = await sumOf(name, body);
+        await put(key, upload, at + 1, { body, headers: { [header]: part } });
+        return { number: at + 1, etag: hash('md5', body), sums: `<${tag}>${part}</${tag}>` };
+      }),
+    );
+    const done = await complete(key, upload, parts);
+    expect(texts(done, tag)).toHaveLength(1);
+    const headers = await shown(key);
+    expect(headers[header]).toBe(texts(done, tag)[0]);
+    const isWhole = name === 'crc64nvme';
+    expect(headers['x-amz-checksum-type']).toBe(isWhole ? 'FULL_OBJECT' : 'COMPOSITE');
+    if (isWhole) expect(headers[header]).toBe(sum);
+    else expect(headers[header]).toMatch(/-2$/);
+  },
+);
 
 test.each([
   [

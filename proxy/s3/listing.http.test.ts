@@ -112,12 +112,15 @@ describe('pages', () => {
     bytewise,
   );
 
-  test.each([1, 2, 3, 5, 100])('of %i entries add up to the full listing, in V1 and V2', async (limit) => {
-    for (const version of [1, 2] as const) {
-      expect(await pages('', limit, version)).toEqual(inByteOrder);
-      expect(await pages('delimiter=/', limit, version)).toEqual(collapsed);
-    }
-  });
+  test.each([1, 2, 3, 5, 100])(
+    'of %i entries add up to the full listing, in V1 and V2',
+    async (limit) => {
+      for (const version of [1, 2] as const) {
+        expect(await pages('', limit, version)).toEqual(inByteOrder);
+        expect(await pages('delimiter=/', limit, version)).toEqual(collapsed);
+      }
+    },
+  );
 
   test('of zero entries', async () => {
     const answer = await list('list-type=2&max-keys=0');

@@ -20,12 +20,12 @@ async function begin(key: string, headers: Record<string, string> = {}): Promise
   return texts(answer, 'UploadId')[0] ?? '';
 }
 
-interface Place {
+interface UploadRef {
   readonly key: string;
   readonly uploadId: string;
 }
 
-const part = ({ key, uploadId }: Place, number: number | string, rest: Partial<Call> = {}) =>
+const part = ({ key, uploadId }: UploadRef, number: number | string, rest: Partial<Call> = {}) =>
   call('PUT', `/ups/${key}?partNumber=${number}&uploadId=${uploadId}`, rest);
 
 const listed = (parts: readonly (readonly [number, string])[]) =>
@@ -33,7 +33,11 @@ const listed = (parts: readonly (readonly [number, string])[]) =>
     .map(([number, etag]) => `<Part><PartNumber>${number}</PartNumber><ETag>${etag}</ETag></Part>`)
     .join('');
 
-const complete = ({ key, uploadId }: Place, inner: string, headers: Record<string, string> = {}) =>
+const complete = (
+  { key, uploadId }: UploadRef,
+  inner: string,
+  headers: Record<string, string> = {},
+) =>
   call('POST', `/ups/${key}?uploadId=${uploadId}`, {
     body: `<CompleteMultipartUpload>${inner}</CompleteMultipartUpload>`,
     headers,
@@ -44,7 +48,7 @@ const etagOf = (body: Buffer) => hash('md5', body);
 const whole = Buffer.concat(bodies);
 const wholeEtag = `${hash('md5', Buffer.from(bodies.map(etagOf).join(''), 'hex'))}-3`;
 
-async function uploadAll(place: Place): Promise<string> {
+async function uploadAll(place: UploadRef): Promise<string> {
   const etags: [number, string][] = [];
   for (const [at, body] of bodies.entries()) {
     const answer = await part(place, at * 10 + 1, { body });

@@ -1,6 +1,7 @@
 /**
- * Serves a bounded number of requests at once, and answers 503 to the rest.
- * A request counts against the total from its arrival, and against a tenant's share once the dialect knows who sent it.
+ * Serves a bounded number of requests at once, and answers 503 to the rest. A request counts
+ * against the total from its arrival, and against a tenant's share once the dialect knows who sent
+ * it.
  */
 import { Failure, Shares } from '#common';
 import type { Stage } from '../exchange.ts';

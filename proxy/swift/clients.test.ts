@@ -1,15 +1,16 @@
 /** python-swiftclient, rclone and curl against a test server. */
 // @needs curl python3-swiftclient rclone
-import { execFile } from 'node:child_process';
+
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { runTool } from '#common/system/tools';
 import { quickly } from '../../common/testing/python-programs.ts';
 import { startSwiftServer, type TestSwiftServer } from '../testing/swift-server.ts';
 
-const run = promisify(execFile);
+const run = (program: string, args: readonly string[]) =>
+  runTool([program, ...args], { inheritsEnvironment: true, cwd: folder, timeoutMs: Infinity });
 let door: TestSwiftServer;
 let folder: string;
 
@@ -42,8 +43,7 @@ afterAll(async () => {
 
 async function swift(...args: string[]): Promise<string> {
   const auth = ['-A', `${door.origin}/auth/v1.0`, '-U', 'demo:alice', '-K', 'alice-key'];
-  const { stdout } = await run(await quickly('swift'), [...auth, ...args], { cwd: folder });
-  return stdout;
+  return await run(await quickly('swift'), [...auth, ...args]);
 }
 
 test('swift: a directory tree round-trips', async () => {
@@ -80,7 +80,7 @@ test('rclone: copies, checks and purges', async () => {
     run('rclone', ['--config', config, '--retries', '1', ...args]);
   await rclone('copy', join(folder, 'up'), 'sw:rc/up', '--swift-chunk-size', '1M');
   await rclone('check', join(folder, 'up'), 'sw:rc/up', '--download');
-  const { stdout } = await rclone('lsf', '-R', 'sw:rc/up/sub');
+  const stdout = await rclone('lsf', '-R', 'sw:rc/up/sub');
   expect(stdout.trimEnd().split('\n').sort()).toEqual([...names].sort());
   await rclone('purge', 'sw:rc/up/sub');
 });
@@ -88,7 +88,7 @@ test('rclone: copies, checks and purges', async () => {
 test('curl: a chunked upload, a range, a conditional', async () => {
   const url = `${door.origin}/v1/AUTH_id-demo/curl`;
   const curl = async (...args: string[]) =>
-    (await run('curl', ['-s', '-H', 'X-Auth-Token: token-alice', ...args])).stdout;
+    await run('curl', ['-s', '-H', 'X-Auth-Token: token-alice', ...args]);
   await curl('-X', 'PUT', url);
   await curl('-T', join(folder, 'up/big'), '-H', 'Transfer-Encoding: chunked', `${url}/o`);
   expect(await curl('-r', '8-15', `${url}/o`)).toBe('pattern-');

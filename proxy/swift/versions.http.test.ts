@@ -64,18 +64,21 @@ describe('versions', () => {
   test.each([
     ['small', 10],
     ['large', 100_000],
-  ])('an object that predates versioning (%s) is deleted by its version ID', async (_size, bytes) => {
-    const path = await client.container();
-    await client.put(`${path}/o`, 'x'.repeat(bytes));
-    await client.put(`${path}/alone`, 'x'.repeat(bytes));
-    await client.ask('POST', path, { headers: { 'X-Versions-Enabled': 'true' } });
-    expect(await client.status('DELETE', `${path}/alone?version-id=null`)).toBe(204);
-    const newest = idOf(await client.put(`${path}/o`, 'y'.repeat(bytes)));
-    expect(await list(path)).toMatchObject([{ version_id: newest }, { version_id: 'null' }]);
-    expect(await client.status('DELETE', `${path}/o?version-id=null`)).toBe(204);
-    expect(await list(path)).toMatchObject([{ version_id: newest, is_latest: true }]);
-    expect((await client.ask('GET', `${path}/o`)).text).toBe('y'.repeat(bytes));
-  });
+  ])(
+    'an object that predates versioning (%s) is deleted by its version ID',
+    async (_size, bytes) => {
+      const path = await client.container();
+      await client.put(`${path}/o`, 'x'.repeat(bytes));
+      await client.put(`${path}/alone`, 'x'.repeat(bytes));
+      await client.ask('POST', path, { headers: { 'X-Versions-Enabled': 'true' } });
+      expect(await client.status('DELETE', `${path}/alone?version-id=null`)).toBe(204);
+      const newest = idOf(await client.put(`${path}/o`, 'y'.repeat(bytes)));
+      expect(await list(path)).toMatchObject([{ version_id: newest }, { version_id: 'null' }]);
+      expect(await client.status('DELETE', `${path}/o?version-id=null`)).toBe(204);
+      expect(await list(path)).toMatchObject([{ version_id: newest, is_latest: true }]);
+      expect((await client.ask('GET', `${path}/o`)).text).toBe('y'.repeat(bytes));
+    },
+  );
 
   test('are listed in pages, in either direction', async () => {
     const path = await versioned();

@@ -2,8 +2,9 @@
  * Compares the CPU time of building a large ring with that of swift-ring-builder.
  * Needs Debian's `swift` package: `node ring/bench/rebalance.ts [PART_POWER] [RUNS]`.
  */
-import { spawnSync } from 'node:child_process';
+
 import { fileURLToPath } from 'node:url';
+import { runToolSync } from '#common/system/tools';
 import { buildRing, encodeRingFile, measureRing, parseRingSpec, type Ring } from '#ring';
 
 const partPower = Number(process.argv[2] ?? 18);
@@ -66,9 +67,7 @@ function runHere(): { figures: Figures[]; whole: number } {
 function runSwift(): Figures[] {
   const script = fileURLToPath(new URL('../conformance/swift-build.py', import.meta.url));
   const input = JSON.stringify({ steps: steps(), seed: 1 });
-  const child = spawnSync('/usr/bin/python3', [script], { input, maxBuffer: 2 ** 24 });
-  if (child.status !== 0) throw new Error(child.stderr.toString());
-  return JSON.parse(child.stdout.toString());
+  return JSON.parse(runToolSync(['/usr/bin/python3', script], { input, timeoutMs: Infinity }));
 }
 
 const names = ['build', 'add a node', 'remove a device', 're-weight'];

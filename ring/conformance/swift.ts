@@ -1,6 +1,7 @@
 /** Runs Swift's builder and ring reader through the Python scripts in this folder. */
-import { spawnSync } from 'node:child_process';
+
 import { fileURLToPath } from 'node:url';
+import { runToolSync } from '#common/system/tools';
 
 /** The input of one build, for both builders. */
 export interface Step {
@@ -56,11 +57,6 @@ export function swiftRead(file: string, partitions: readonly number[]): SwiftVie
 
 function run<T>(script: string, command: object): T {
   const path = fileURLToPath(new URL(script, import.meta.url));
-  const child = spawnSync('/usr/bin/python3', [path], {
-    input: JSON.stringify(command),
-    maxBuffer: 2 ** 26,
-  });
-  if (child.status === 0) return JSON.parse(child.stdout.toString());
-  const reason = child.error?.message ?? child.stderr.toString().trim().split('\n').at(-1);
-  throw new Error(`The real Swift did not answer (Debian package python3-swift): ${reason}`);
+  const options = { input: JSON.stringify(command), outputBytesMax: 2 ** 26, timeoutMs: Infinity };
+  return JSON.parse(runToolSync(['/usr/bin/python3', path], options));
 }

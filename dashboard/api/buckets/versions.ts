@@ -48,7 +48,10 @@ export async function listVersions(
 
 const copyBytesMax = 5 * 1024 ** 3;
 
-/** Copies a noncurrent version to a new current one, or removes the delete marker that hides an object. */
+/**
+ * Copies a noncurrent version to a new current one, or removes the delete marker that hides an
+ * object.
+ */
 export async function restoreVersion(bucket: string, version: Version): Promise<void> {
   const { key, versionId, bytes } = version;
   if (version.isDeleteMarker) return deleteKeys(bucket, [version]);

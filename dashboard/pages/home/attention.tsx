@@ -16,7 +16,7 @@ import { useCollection } from '../../live/collection.ts';
 import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
 import { CreateAgain, whyFailed } from '../servers/failure.tsx';
 
-/** Per kind, so that many failures with one cause do not hide the others. */
+/** One cause can produce many failures, which must not fill the page. */
 const shownMax = 5;
 /** The fraction of a budget. */
 const nearlySpent = 0.8;

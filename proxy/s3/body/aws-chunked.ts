@@ -6,11 +6,11 @@
  *   [name:value\r\n …]                           trailers, where the payload mode has them
  *   \r\n
  *
- * In trailers minio-go ends each line with \n alone. Then an empty line more follows: before the trailers' signature where there is one, else
- * at the end.
+ * In trailers minio-go ends each line with \n alone. Then an empty line more follows: before the
+ * trailers' signature where there is one, else at the end.
  *
- * Chunks flow on before their signature is known; a wrong one throws before the body's end is reached, and a
- * body without an end is never stored.
+ * Chunks flow on before their signature is known; a wrong one throws before the body's end is
+ * reached, and a body without an end is never stored.
  */
 
 import { lendParts } from '#common';

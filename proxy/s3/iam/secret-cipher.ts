@@ -1,4 +1,7 @@
-/** Encrypts session tokens and stored secret keys with AES-256-GCM. Each purpose has its own key, derived from the cluster secret. */
+/**
+ * Encrypts session tokens and stored secret keys with AES-256-GCM. Each purpose has its own key,
+ * derived from the cluster secret.
+ */
 import { hkdfSync } from 'node:crypto';
 import { decryptGcm, encryptGcm, gcmNonceBytes, type Random } from '#common';
 

@@ -1,4 +1,7 @@
-/** Sends notifications from one bounded queue per target. Requests never wait for delivery; an undeliverable notification is counted as lost. */
+/**
+ * Sends notifications from one bounded queue per target. Requests never wait for delivery; an
+ * undeliverable notification is counted as lost.
+ */
 import { setMaxListeners } from 'node:events';
 import {
   backoffMs,

@@ -76,7 +76,10 @@ function note(
   return objects.versions.annotate(ref, receiptFields(info, rule.destination, receipt));
 }
 
-/** Swift's manifests and symlinks refer to other containers. In a URL, a key with dot segments could leave the bucket that the operator allows. */
+/**
+ * Swift's manifests and symlinks refer to other containers. In a URL, a key with dot segments could
+ * leave the bucket that the operator allows.
+ */
 function isReplicable({ info, rule }: ReplicaSource): boolean {
   if (info.kind !== 'plain' && info.kind !== 'multipart') return false;
   if (rule.destination.target === '') return true;

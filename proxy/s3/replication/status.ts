@@ -1,6 +1,7 @@
 /**
- * Which rules apply to a version, and how far it has been replicated. Nothing is stored when an object is written: a version is pending
- * while a rule selects it and it has no receipt from that rule's destination (docs/formats/replication.md).
+ * Which rules apply to a version, and how far it has been replicated. Nothing is stored when an
+ * object is written: a version is pending while a rule selects it and it has no receipt from that
+ * rule's destination (docs/formats/replication.md).
  */
 import { hash } from 'node:crypto';
 import {

@@ -1,7 +1,8 @@
 /** Runs S3 clients against a test server, isolated from the user's configuration. */
-import { execFile } from 'node:child_process';
+
 import * as fs from 'node:fs';
 import * as path from 'node:path';
+import { tryTool } from '#common/system/tools';
 import { installPythonPackages } from '#common/testing/program-cache';
 import { quickly } from '../../../common/testing/python-programs.ts';
 import { blueKey, redKey, type S3World } from './s3-world.ts';
@@ -68,22 +69,11 @@ export async function run(
   const [name, ...args] = command;
   const program = await quickly(name);
   const { cwd, timeoutMs = 540_000 } = options;
-  return await new Promise((resolve) => {
-    execFile(
-      program,
-      args,
-      {
-        env: clientEnvironment(world),
-        timeout: timeoutMs,
-        maxBuffer: 8 * 1024 * 1024,
-        ...(cwd === undefined ? {} : { cwd }),
-      },
-      (error, out, err) => {
-        const code = error === null ? 0 : typeof error.code === 'number' ? error.code : 255;
-        resolve({ code, out, err });
-      },
-    );
-  });
+  // The locale stays the user's, because clients decode file names by it.
+  const env = { LC_ALL: undefined, ...clientEnvironment(world) };
+  const limits = { timeoutMs, outputBytesMax: 8 * 1024 * 1024 };
+  const { status, stdout, stderr } = await tryTool([program, ...args], { env, cwd, ...limits });
+  return { code: status ?? 255, out: stdout, err: stderr };
 }
 
 /** The files under a folder with their contents, for comparing trees. */

@@ -1,6 +1,7 @@
 /**
- * Every XML document that a request can carry, with all elements of S3's service model. Elements that only other clients send
- * are marked with the client's name. The code that reads a document checks its values.
+ * Every XML document that a request can carry, with all elements of S3's service model. Elements
+ * that only other clients send are marked with the client's name. The code that reads a document
+ * checks its values.
  */
 import { checksumAlgorithms } from '../body/checksum-algorithms.ts';
 import {

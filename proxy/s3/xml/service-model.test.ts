@@ -1,7 +1,8 @@
 /** The XML schemas against Amazon's description of the API. */
 // @needs python3-boto3
-import { execFileSync } from 'node:child_process';
+
 import { expect, test } from 'vitest';
+import { runToolSync } from '#common/system/tools';
 import { kinds, samples } from '../testing/xml-samples.ts';
 import { xmlSchemas } from './documents.ts';
 import type { Shape } from './schema.ts';
@@ -9,7 +10,7 @@ import type { Shape } from './schema.ts';
 test("the schemas have every element of botocore's service model", () => {
   const program = `${import.meta.dirname}/../testing/service-model.py`;
   const operations = kinds.map((kind) => samples[kind][0]);
-  const out = execFileSync('/usr/bin/python3', [program, ...operations], { encoding: 'utf8' });
+  const out = runToolSync(['/usr/bin/python3', program, ...operations]);
   const model: Record<string, Record<string, boolean>> = JSON.parse(out);
   const differing = kinds.flatMap((kind) =>
     Object.entries(model[samples[kind][0]] ?? { absent: true }).flatMap(([path, isList]) => {

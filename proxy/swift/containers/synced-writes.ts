@@ -39,7 +39,10 @@ export async function writeDeletionNote(
   await writeNote(objects, deletionSet(container), note, { frees: true });
 }
 
-/** After authorization and before the deletion, which the feed reports at once. The note is sent only if the object is gone. */
+/**
+ * After authorization and before the deletion, which the feed reports at once. The note is sent
+ * only if the object is gone.
+ */
 export async function noteDeletion(
   { objects, clock, offers, swift }: SwiftServices,
   ref: ObjectRef,

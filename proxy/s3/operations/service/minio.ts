@@ -27,8 +27,9 @@ const sampledPartitions = 32;
 const sampleLifetimeMs = 1_000;
 
 /**
- * `live` and `ready` succeed while the listener answers. `cluster` reads from a sample of partitions, and gets the usual 503 if one has no
- * quorum. Probes share the latest sample, so anonymous callers cannot multiply the load on the devices.
+ * `live` and `ready` succeed while the listener answers. `cluster` reads from a sample of
+ * partitions, and gets the usual 503 if one has no quorum. Probes share the latest sample, so
+ * anonymous callers cannot multiply the load on the devices.
  */
 export function createHealthProbe({ records }: ObjectService, clock: Clock): HealthProbe {
   let sample: Promise<unknown> | undefined;

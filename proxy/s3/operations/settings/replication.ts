@@ -41,7 +41,10 @@ function checkVersioned(container: Container): void {
     );
 }
 
-/** Replication runs with the rights of the bucket's project. The caller needs them too, or a rule would let it read and write what it may not. */
+/**
+ * Replication runs with the rights of the bucket's project. The caller needs them too, or a rule
+ * would let it read and write what it may not.
+ */
 async function checkRule(
   rule: ReplicationRule,
   source: Container,
