@@ -85,9 +85,9 @@ export function withoutRegions(
 }
 
 /** Returns the name, or the first free `region-N` without one. */
-export function chooseName(wanted: string | undefined, taken: readonly string[]): string {
+export function chooseName(requested: string | undefined, taken: readonly string[]): string {
   const isTaken = (name: string) => taken.some((one) => one.toLowerCase() === name.toLowerCase());
-  if (wanted === undefined) {
+  if (requested === undefined) {
     let number = taken.length + 1;
     while (isTaken(`region-${number}`)) number++;
     return `region-${number}`;
@@ -96,13 +96,14 @@ export function chooseName(wanted: string | undefined, taken: readonly string[])
     new Failure(
       'invalid',
       'bad-region-name',
-      `The region name ${JSON.stringify(wanted)} ${why}. Choose another with --name`,
+      `The region name ${JSON.stringify(requested)} ${why}. Choose another with --name`,
     );
-  if (!/^[A-Za-z][A-Za-z0-9-]{0,31}$/.test(wanted))
+  if (!/^[A-Za-z][A-Za-z0-9-]{0,31}$/.test(requested))
     throw refuse('must begin with a letter and have at most 32 letters, digits and dashes');
-  if (wanted.toLowerCase() === 'regionone')
+  if (requested.toLowerCase() === 'regionone')
     throw refuse('is reserved: in every region it stays an alias of that region');
-  if (wanted.toLowerCase() === 'default') throw refuse('is reserved for the failback of volumes');
-  if (isTaken(wanted)) throw refuse('is taken');
-  return wanted;
+  if (requested.toLowerCase() === 'default')
+    throw refuse('is reserved for the failback of volumes');
+  if (isTaken(requested)) throw refuse('is taken');
+  return requested;
 }

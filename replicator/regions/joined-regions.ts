@@ -9,10 +9,12 @@ import { type Connection, regionUnreachable } from './link/connection.ts';
 import type { Access } from './link/listener.ts';
 import { Peer } from './link/peer.ts';
 import { type Invocation, remoteCalls } from './link/remote-calls.ts';
+import type { Transport } from './link/transport.ts';
 import type { CallOptions, Lag, Region, Regions, RemovedRegion } from './region-interfaces.ts';
 import type { RegionStore } from './region-store.ts';
 
 export interface JoinedRegionsParts {
+  readonly transport: Transport;
   readonly store: RegionStore;
   readonly tables: Rows;
   readonly member: string;
@@ -159,8 +161,9 @@ export class JoinedRegions implements Regions {
   }
 
   private openPeer({ id, name, fingerprint }: RegionEntry): Peer {
-    const { store, clock, log } = this.parts;
+    const { transport, store, clock, log } = this.parts;
     return new Peer({
+      transport,
       region: name,
       fingerprint,
       own: store.own,

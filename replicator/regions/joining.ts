@@ -17,10 +17,12 @@ import { dialAny } from './link/connection.ts';
 import type { Access } from './link/listener.ts';
 import { invitationHeader } from './link/messages.ts';
 import { remoteCalls } from './link/remote-calls.ts';
+import type { Transport } from './link/transport.ts';
 import type { FormerName, IdentityControl } from './region-interfaces.ts';
 import type { RegionStore } from './region-store.ts';
 
 export interface JoiningParts {
+  readonly transport: Transport;
   readonly store: RegionStore;
   readonly regions: JoinedRegions;
   readonly identity: IdentityControl;
@@ -41,7 +43,7 @@ const refusal = (message: string): Failure =>
   new Failure('conflict', 'region-join-refused', message);
 
 export async function joinRegion(
-  { store, identity, clock }: JoiningParts,
+  { transport, store, identity, clock }: JoiningParts,
   request: { readonly token: string; readonly name: string | undefined },
 ): Promise<readonly FormerName[]> {
   const { region, addresses, fingerprint, secret } = parseInvitation(request.token.trim());
@@ -53,7 +55,7 @@ export async function joinRegion(
       `Region ${self.name} is already joined with ${peers.map(({ name }) => name).join(', ')}. To add a region, run pileus region invite here and join from there`,
     );
   const headers = { [invitationHeader]: secret };
-  const target = { region, fingerprint, own, headers, bandwidth: new Bandwidth(clock) };
+  const target = { transport, region, fingerprint, own, headers, bandwidth: new Bandwidth(clock) };
   const connection = await dialAny(addresses, target, async () => {});
   const home = remoteCalls<AdmissionCalls>('admission', ({ service, method, args }) =>
     connection.call(`${service}/${method}`, args),
@@ -85,8 +87,8 @@ export async function admissionAccess(parts: JoiningParts, claim: Claim): Promis
   if (store.directory.home.name !== store.self.name)
     throw refusal("Identity's home has moved. Create another token with pileus region invite");
   const calls: AdmissionCalls = {
-    check: async (wanted, addresses) => {
-      const name = nameFor(store.directory, claim, wanted);
+    check: async (requested, addresses) => {
+      const name = nameFor(store.directory, claim, requested);
       await checkReachable(parts, { name, addresses, fingerprint: claim.fingerprint });
       return name;
     },
@@ -95,25 +97,31 @@ export async function admissionAccess(parts: JoiningParts, claim: Claim): Promis
   return { findService: (name) => (name === 'admission' ? calls : undefined) };
 }
 
-function nameFor(directory: Directory, claim: Claim, wanted: string | undefined): string {
+function nameFor(directory: Directory, claim: Claim, requested: string | undefined): string {
   const { regions, removed } = directory;
   const known = regions.find(({ fingerprint }) => fingerprint === claim.fingerprint);
   if (known !== undefined) return known.name;
   if (regions.length >= regionsMax)
     throw refusal(`At most ${regionsMax} regions can be joined. Remove one first`);
-  const taken = wanted === undefined ? [...regions, ...removed] : regions;
+  const taken = requested === undefined ? [...regions, ...removed] : regions;
   return chooseName(
-    wanted,
+    requested,
     taken.map(({ name }) => name),
   );
 }
 
 async function checkReachable(
-  { store, clock }: JoiningParts,
+  { transport, store, clock }: JoiningParts,
   newcomer: { name: string; addresses: readonly string[]; fingerprint: string },
 ): Promise<void> {
   const { name: region, addresses, fingerprint } = newcomer;
-  const target = { region, fingerprint, own: store.own, bandwidth: new Bandwidth(clock) };
+  const target = {
+    transport,
+    region,
+    fingerprint,
+    own: store.own,
+    bandwidth: new Bandwidth(clock),
+  };
   try {
     (await dialAny(addresses, target, async () => {})).close();
   } catch (error) {

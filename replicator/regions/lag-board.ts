@@ -6,7 +6,7 @@
 import { type Static, Type } from 'typebox';
 import type { Rows } from '#cluster';
 import { ControlRecords } from '#cluster/control-records';
-import { type Clock, messageOf } from '#common';
+import { type Clock, messageOf, unlessLate } from '#common';
 import type { RegionEntry } from './directory.ts';
 import type { Lag } from './region-interfaces.ts';
 
@@ -66,7 +66,7 @@ export class LagBoard {
   private readonly parts: LagBoardParts;
   private readonly records: ControlRecords<typeof SenderRecord>;
   private readonly sources: Source[] = [];
-  private readonly heard = new Map<string, { atUs: number; receivedUntilUs: number }>();
+  private readonly heartbeats = new Map<string, { atUs: number; receivedUntilUs: number }>();
   private stored: Static<typeof SenderRecord> | undefined;
   private changedAtMs = 0;
   private claimedUntilMs = Number.NEGATIVE_INFINITY;
@@ -91,7 +91,7 @@ export class LagBoard {
   }
 
   noteHeartbeat(id: string, receivedUntilUs: number): void {
-    this.heard.set(id, { atUs: this.parts.clock.nowUs(), receivedUntilUs });
+    this.heartbeats.set(id, { atUs: this.parts.clock.nowUs(), receivedUntilUs });
   }
 
   /** Renews the lease, or takes it once it has not changed for `takeoverMs`. No wall clocks are compared. */
@@ -122,21 +122,18 @@ export class LagBoard {
   /** Asks the sources. A slow one keeps its previous answer. */
   async poll(): Promise<void> {
     if (!this.isSender) return;
-    const late = Promise.withResolvers<void>();
-    const timer = this.parts.clock.after(pollMsMax, late.resolve);
     const polls = this.sources.map(
       (source) =>
-        (source.polling ??= this.ask(source).finally(() => {
+        (source.polling ??= this.pollSource(source).finally(() => {
           source.polling = undefined;
         })),
     );
-    await Promise.race([Promise.all(polls), late.promise]);
-    timer.cancel();
+    await unlessLate(this.parts.clock, pollMsMax, Promise.all(polls));
   }
 
   reportOf({ id, name, joinedAtUs }: RegionEntry): PeerReport {
     const stored = this.stored?.peers.find((peer) => peer.id === id);
-    const heard = this.heard.get(id);
+    const heartbeat = this.heartbeats.get(id);
     const known: PeerReport = {
       ...(stored ?? {
         id,
@@ -145,8 +142,8 @@ export class LagBoard {
         pendingBytes: 0,
         resources: [],
       }),
-      heardAtUs: Math.max(heard?.atUs ?? 0, stored?.heardAtUs ?? joinedAtUs),
-      receivedUntilUs: heard?.receivedUntilUs ?? stored?.receivedUntilUs ?? joinedAtUs,
+      heardAtUs: Math.max(heartbeat?.atUs ?? 0, stored?.heardAtUs ?? joinedAtUs),
+      receivedUntilUs: heartbeat?.receivedUntilUs ?? stored?.receivedUntilUs ?? joinedAtUs,
     };
     if (!this.isSender) return known;
     const resources = this.sources
@@ -167,7 +164,7 @@ export class LagBoard {
     };
   }
 
-  private async ask(source: Source): Promise<void> {
+  private async pollSource(source: Source): Promise<void> {
     const atUs = this.parts.clock.nowUs();
     try {
       source.last = { lags: await source.poll(), atUs };

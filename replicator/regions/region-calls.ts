@@ -1,5 +1,5 @@
 /** The calls behind `pileus region`. */
-import { Failure, isFailure, isoSeconds, KeyedLocks } from '#common';
+import { Failure, isFailure, isoSeconds, KeyedLocks, pollUntil } from '#common';
 import type { Progress } from '#wire/operator/protocol';
 import type { RegionArguments, RegionHandlers } from './call-table.ts';
 import { chooseName, withHome, withoutRegions } from './directory.ts';
@@ -103,12 +103,12 @@ async function join(
   const formerNames = await joinRegion(parts, { token: args.token, name: args.name });
   await parts.ready();
   const home = store.directory.home.name;
-  const endMs = clock.monotonicMs() + joinMsMax;
-  while (!regions.isReachable(home) || !(await identity.isFollowing())) {
-    const message = `Region ${store.self.name} has joined, but has not received the users of ${home} yet. See pileus region status there`;
-    if (clock.monotonicMs() > endMs) throw new Failure('busy', 'region-behind', message);
-    await clock.sleep(pollMs);
-  }
+  const isFollowing = await pollUntil(
+    { clock, everyMs: pollMs, limitMs: joinMsMax },
+    () => regions.isReachable(home) && identity.isFollowing(),
+  );
+  const message = `Region ${store.self.name} has joined, but has not received the users of ${home} yet. See pileus region status there`;
+  if (!isFollowing) throw new Failure('busy', 'region-behind', message);
   const renamed = formerNames
     .filter(({ kind }) => kind !== 'role')
     .map(({ kind, name, new_name }) => ({ kind, from: name, to: new_name }));
@@ -123,21 +123,24 @@ async function wait(
   if (name !== undefined && store.get(name) === store.self)
     throw invalid(`${name} is the local region. Name another region, or none to wait for all`);
   const startedUs = clock.nowUs();
-  const endMs = clock.monotonicMs() + timeoutS * 1000;
-  for (let total = 0; ; await clock.sleep(pollMs)) {
+  let total = 0;
+  let message = '';
+  const polling = { clock, everyMs: pollMs, limitMs: timeoutS * 1000 };
+  const isCaughtUp = await pollUntil(polling, async () => {
     await regions.lag.poll();
     const behind = store.peers
       .filter((peer) => name === undefined || peer.name === name)
       .map((peer) => ({ ...regions.lag.reportOf(peer), region: peer.name }))
       .find(({ syncedUntilUs }) => syncedUntilUs <= startedUs);
-    if (behind === undefined) return;
+    if (behind === undefined) return true;
     const { region, pendingBytes, syncedUntilUs } = behind;
     total = Math.max(total, pendingBytes);
     report?.({ what: `sending to ${region}`, done: total - pendingBytes, total, unit: 'bytes' });
     const state = regions.isReachable(region) ? 'still behind' : 'unreachable';
-    const message = `Region ${region} is ${state} after ${timeoutS} s: it has the writes of ${store.self.name} until ${isoSeconds(syncedUntilUs)}. See pileus region status`;
-    if (clock.monotonicMs() > endMs) throw new Failure('busy', 'region-behind', message);
-  }
+    message = `Region ${region} is ${state} after ${timeoutS} s: it has the writes of ${store.self.name} until ${isoSeconds(syncedUntilUs)}. See pileus region status`;
+    return false;
+  });
+  if (!isCaughtUp) throw new Failure('busy', 'region-behind', message);
 }
 
 async function set(

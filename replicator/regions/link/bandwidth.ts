@@ -1,5 +1,4 @@
 /** The bandwidth limit towards one peer. Concurrent transfers take turns piece by piece, so they share it evenly. */
-import type { Writable } from 'node:stream';
 import type { Clock } from '#common';
 
 const pieceBytesMax = 256 * 1024;
@@ -22,14 +21,14 @@ export class Bandwidth {
     this.bytesPerSecond = bytesPerSecond;
   }
 
-  async write(to: Writable, bytes: Buffer): Promise<void> {
+  async write(bytes: Buffer, send: (piece: Buffer) => Promise<void>): Promise<void> {
     for (let at = 0; at < bytes.length; ) {
       const limit = this.bytesPerSecond();
       const share = Math.ceil((limit ?? Number.POSITIVE_INFINITY) / piecesPerSecond);
       const pieceBytes = Math.min(pieceBytesMax, Math.max(pieceBytesMin, share));
       const piece = bytes.subarray(at, at + pieceBytes);
       if (limit !== undefined) await this.reserve(((piece.length + overheadBytes) / limit) * 1000);
-      await written(to, piece);
+      await send(piece);
       this.sentBytes += piece.length;
       at += piece.length;
     }
@@ -41,17 +40,4 @@ export class Bandwidth {
     this.freeAtMs += durationMs;
     if (this.freeAtMs > nowMs) await this.clock.sleep(this.freeAtMs - nowMs);
   }
-}
-
-/** An HTTP/2 stream that is destroyed may never call back. */
-function written(to: Writable, piece: Buffer): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const closed = () => reject(new Error('the stream was closed'));
-    to.once('close', closed);
-    to.write(piece, (error) => {
-      to.off('close', closed);
-      if (error) reject(error);
-      else resolve();
-    });
-  });
 }

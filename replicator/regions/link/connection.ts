@@ -1,22 +1,14 @@
-/** One outgoing HTTP/2 connection to a member of another region. Each call is a stream. */
-import { once } from 'node:events';
-import * as http2 from 'node:http2';
-import * as tls from 'node:tls';
+/** An outgoing connection to a member of another region, with its certificate pinned. */
+import { deserialize } from 'node:v8';
 import { Failure, messageOf } from '#common';
 import { reviveError } from '#common/threads/described-error';
 import type { CertificateAndKey } from '#wire';
 import type { Bandwidth } from './bandwidth.ts';
-import {
-  type Answer,
-  encodeMessage,
-  fingerprintOf,
-  pathPrefix,
-  readMessage,
-  sessionOptions,
-  sessionWindowBytes,
-} from './messages.ts';
+import { type CallResponse, encodeMessage, pathPrefix } from './messages.ts';
+import type { ClientSession, Transport } from './transport.ts';
 
 export interface DialOptions {
+  readonly transport: Transport;
   readonly region: string;
   /** `host:port` */
   readonly address: string;
@@ -27,7 +19,6 @@ export interface DialOptions {
 }
 
 const connectMsMax = 5_000;
-const keepAliveMs = 15_000;
 /** A call fails after this long without a byte in either direction. */
 const idleMsDefault = 120_000;
 
@@ -41,87 +32,45 @@ export const regionUnreachable = (region: string, why: string): Failure =>
 
 export class Connection {
   readonly options: DialOptions;
-  private readonly session: http2.ClientHttp2Session;
-  private readonly socket: tls.TLSSocket;
+  private readonly session: ClientSession;
 
-  private constructor(socket: tls.TLSSocket, options: DialOptions) {
+  private constructor(session: ClientSession, options: DialOptions) {
     this.options = options;
-    this.socket = socket;
-    this.session = http2.connect('https://region', {
-      ...sessionOptions,
-      createConnection: () => socket,
-    });
-    this.session.setLocalWindowSize(sessionWindowBytes);
-    // Each open call reports the error.
-    this.session.on('error', () => this.close());
+    this.session = session;
   }
 
   static async dial(options: DialOptions): Promise<Connection> {
-    const { address, own } = options;
-    const colon = address.lastIndexOf(':');
-    const socket = tls.connect({
-      host: address.slice(0, colon).replace(/^\[|\]$/g, ''),
-      port: Number(address.slice(colon + 1)),
-      cert: own.certificate,
-      key: own.key,
-      minVersion: 'TLSv1.3',
-      ALPNProtocols: ['h2'],
-      // Regions share no CA: the certificate is pinned below, before anything is sent.
-      rejectUnauthorized: false,
+    const { transport, region, address, own } = options;
+    const session = await transport.connect(address, own, connectMsMax).catch((error: unknown) => {
+      throw regionUnreachable(region, messageOf(error));
     });
-    const signal = AbortSignal.timeout(connectMsMax);
-    try {
-      await once(socket, 'secureConnect', { signal });
-      if (fingerprintOf(socket) !== options.fingerprint)
-        throw new Error(`${address} has the certificate of another cloud`);
-      return new Connection(socket.setKeepAlive(true, keepAliveMs), options);
-    } catch (error) {
-      socket.destroy();
-      const why = signal.aborted ? `no answer from ${address}` : messageOf(error);
-      throw regionUnreachable(options.region, why);
-    }
+    if (session.fingerprint === options.fingerprint) return new Connection(session, options);
+    session.close();
+    throw regionUnreachable(region, `${address} has the certificate of another cloud`);
   }
 
   get isOpen(): boolean {
-    return !this.session.destroyed && !this.session.closed;
+    return this.session.isOpen;
   }
 
   /** `name` is `service/method`. */
   async call(name: string, args: readonly unknown[], idleMsMax = idleMsDefault): Promise<unknown> {
-    const request = encodeMessage(args);
-    const stream = this.request(name);
-    stream.setTimeout(idleMsMax, () =>
-      stream.destroy(new Error(`no answer for ${idleMsMax / 1000} s`)),
-    );
-    // A refusal may come before the request is complete. Any other failure to send fails the read too.
-    const end = () => void stream.end();
-    this.options.bandwidth.write(stream, request).then(end, end);
-    let answer: Answer;
+    const { region, bandwidth, headers = {} } = this.options;
+    const body = encodeMessage(args);
+    if (!this.isOpen) throw regionUnreachable(region, 'the connection was closed');
+    const request = { path: `${pathPrefix}/${name}`, headers, body, bandwidth, idleMsMax };
+    let response: CallResponse;
     try {
-      answer = (await readMessage(stream)) as Answer;
+      response = deserialize(await this.session.send(request)) as CallResponse;
     } catch (error) {
-      throw regionUnreachable(this.options.region, messageOf(error));
-    } finally {
-      if (!stream.closed) stream.destroy();
+      throw regionUnreachable(region, messageOf(error));
     }
-    if ('error' in answer) throw reviveError(answer.error);
-    return answer.result;
+    if ('error' in response) throw reviveError(response.error);
+    return response.result;
   }
 
   close(): void {
-    this.session.destroy(new Error('the connection was closed'));
-    this.socket.destroy();
-  }
-
-  private request(path: string): http2.ClientHttp2Stream {
-    if (!this.isOpen) throw regionUnreachable(this.options.region, 'the connection was closed');
-    const headers = {
-      ...this.options.headers,
-      ':method': 'POST',
-      ':path': `${pathPrefix}/${path}`,
-    };
-    const stream = this.session.request(headers, { endStream: false });
-    return stream.on('error', () => stream.destroy());
+    this.session.close();
   }
 }
 

@@ -1,14 +1,23 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import * as net from 'node:net';
-import { Writable } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Clock, Failure, silentLogger, systemClock, systemRandom, Undo } from '#common';
+import {
+  type Clock,
+  Failure,
+  silentLogger,
+  systemClock,
+  systemNet,
+  systemRandom,
+  Undo,
+} from '#common';
 import { type CertificateAndKey, createAuthority } from '#wire';
 import { Bandwidth } from './bandwidth.ts';
 import { Connection, type DialOptions } from './connection.ts';
 import { listenForRegions } from './listener.ts';
+import { tlsTransport } from './tls-transport.ts';
 
+const transport = tlsTransport({ clock: systemClock, net: systemNet, log: silentLogger });
 const opened = new Undo();
 const newKey = () => createAuthority({ cluster: 'test', clock: systemClock, random: systemRandom });
 const fingerprintOf = ({ certificate }: CertificateAndKey) =>
@@ -30,6 +39,8 @@ beforeAll(async () => {
   const [server, own] = await Promise.all([newKey(), newKey()]);
   const path = `\0pileus-region-${process.pid}-${systemRandom.below(1e9)}`;
   const listener = await listenForRegions({
+    transport,
+    clock: systemClock,
     address: { path },
     own: server,
     log: silentLogger,
@@ -56,6 +67,7 @@ beforeAll(async () => {
   opened.add(() => listener.close());
   const address = `127.0.0.1:${(relay.address() as net.AddressInfo).port}`;
   options = {
+    transport,
     region: 'paris',
     address,
     fingerprint: fingerprintOf(server),
@@ -108,6 +120,15 @@ test('a call fails when the peer is silent or the connection breaks', async () =
   await expect(hanging).rejects.toMatchObject({ code: 'region-unreachable' });
 });
 
+test('a dial fails when the port is closed or the handshake gets no response', async () => {
+  const silent = net.createServer((socket) => socket.on('error', () => socket.destroy()).resume());
+  await once(silent.listen(0, '127.0.0.1'), 'listening');
+  const address = `127.0.0.1:${(silent.address() as net.AddressInfo).port}`;
+  await expect(transport.connect(address, options.own, 50)).rejects.toThrow(/no answer from/);
+  await once(silent.close(), 'close');
+  await expect(Connection.dial({ ...options, address })).rejects.toThrow(/ECONNREFUSED/);
+});
+
 test.each([2 ** 16, 2 ** 22])(
   'a limit of %i bytes a second is held despite late timers and pauses',
   async (limit) => {
@@ -119,11 +140,10 @@ test.each([2 ** 16, 2 ** 22])(
         nowMs += ms + 15;
       },
     };
-    const sink = new Writable({ write: (_chunk, _encoding, done) => done() });
     const bandwidth = new Bandwidth(clock, () => limit);
     for (let batch = 0; batch < 5; batch++) {
       if (batch > 0) nowMs += 400;
-      await bandwidth.write(sink, Buffer.alloc(2 * limit));
+      await bandwidth.write(Buffer.alloc(2 * limit), async () => {});
     }
     expect(Math.abs(nowMs / 10_000 - 1)).toBeLessThan(0.03);
   },

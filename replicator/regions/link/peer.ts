@@ -15,8 +15,10 @@ import { Bandwidth } from './bandwidth.ts';
 import { type Connection, dialAny, regionUnreachable } from './connection.ts';
 import { urgentHeader } from './messages.ts';
 import type { Invocation } from './remote-calls.ts';
+import type { Transport } from './transport.ts';
 
 export interface PeerParts {
+  readonly transport: Transport;
   readonly region: string;
   readonly fingerprint: string;
   readonly own: CertificateAndKey;
@@ -89,8 +91,8 @@ export class Peer {
   }
 
   private async connect(): Promise<NonNullable<Peer['lanes']>> {
-    const { region, fingerprint, own, clock, addresses, heartbeat } = this.parts;
-    const target = { region, fingerprint, own };
+    const { transport, region, fingerprint, own, clock, addresses, heartbeat } = this.parts;
+    const target = { transport, region, fingerprint, own };
     const exempt = { bandwidth: new Bandwidth(clock), headers: { [urgentHeader]: '1' } };
     const urgent = await dialAny(addresses(), { ...target, ...exempt }, heartbeat);
     try {

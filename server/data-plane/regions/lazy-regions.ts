@@ -1,7 +1,7 @@
 /** The data plane's entry to joined regions. It loads their code only when the ring has a region record, or a command creates one. */
 import { Type } from 'typebox';
 import { ControlRecords } from '#cluster/control-records';
-import { Failure, isFailure, systemClock, type Timer, Undo } from '#common';
+import { Failure, isFailure, type Timer, Undo, unlessLate } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { DataPlaneParts } from '../parts.ts';
@@ -17,11 +17,12 @@ export interface LazyRegions {
 
 type LazyRegionsParts = RegionParts & Pick<DataPlaneParts, 'supervisor' | 'membership'>;
 
-const lookMs = 2_000;
+const pollMs = 2_000;
 /** A start does not wait longer for the ring. */
 const startMsMax = 3_000;
 
 export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions {
+  const { clock } = parts.context;
   const isSupported = parts.supervisor !== undefined;
   // Another member may create the record.
   const hasOtherMembers = () => parts.membership.map.nodes.length > 0;
@@ -43,18 +44,18 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
     return isKnownAbsent || isClosed ? undefined : open();
   };
   const existing = async () => {
-    const found = await find();
-    if (found !== undefined) return found.calls;
+    const link = await find();
+    if (link !== undefined) return link.calls;
     const message = 'This cloud has not joined any region. Begin with pileus region invite';
     throw new Failure('missing', 'region-missing', message);
   };
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     await find().catch((error: unknown) => {
       // `status` already reports a ring without quorum.
       const level = isFailure(error, 'unreachable') ? 'debug' : 'error';
       parts.context.log[level]({ err: error }, 'cannot open the joined regions; retrying');
     });
-    if (regions === undefined && !isClosed) timer = systemClock.after(lookMs, () => void look());
+    if (regions === undefined && !isClosed) timer = clock.after(pollMs, () => void poll());
   };
   opened.add(async () => {
     isClosed = true;
@@ -74,11 +75,7 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
     },
     status: () => regions?.status(),
     start: async () => {
-      if (!isSupported) return;
-      await Promise.race([
-        look(),
-        new Promise<void>((resolve) => systemClock.after(startMsMax, resolve)),
-      ]);
+      if (isSupported) await unlessLate(clock, startMsMax, poll());
     },
   };
 }

@@ -1,0 +1,110 @@
+/**
+ * One member's end of the link between regions. Once a second it:
+ *
+ *  1. reads the region's record, which other members may have changed;
+ *  2. opens the roles and the region port, unless they are open;
+ *  3. renews or takes the sender's lease;
+ *  4. publishes its API and dashboard URLs, if it is the sender or there are none.
+ */
+import { type Address, type Logger, repeat, Undo } from '#common';
+import { onceSuccessful } from '#common/work/once-successful';
+import type { RegionHandlers } from './call-table.ts';
+import { type ControlPlanePeer, connectControlPlane } from './control-plane-relay.ts';
+import { addressesMax } from './directory.ts';
+import { JoinedRegions } from './joined-regions.ts';
+import { admissionAccess } from './joining.ts';
+import { listenForRegions } from './link/listener.ts';
+import type { RegionListener, Transport } from './link/transport.ts';
+import { regionCalls } from './region-calls.ts';
+import type { IdentityControl, Regions } from './region-interfaces.ts';
+import { RegionStore, type RegionStoreParts } from './region-store.ts';
+
+export interface LinkEndpointParts extends RegionStoreParts {
+  readonly transport: Transport;
+  readonly log: Logger;
+  /** Identifies this member as the holder of the sender's lease. */
+  readonly member: string;
+  readonly listenAddress: Address;
+  /** The `host:port` that other regions dial. */
+  readonly advertisedAddress: string;
+  readonly endpoints: { readonly api: string; readonly dashboard: string };
+  readonly identity: IdentityControl;
+  readonly controlPlane: ControlPlanePeer;
+  /** Users of the link. They open in order at the first join, when the region's name is final. */
+  readonly roles: readonly ((regions: Regions) => Promise<void>)[];
+}
+
+export interface LinkEndpoint {
+  readonly store: RegionStore;
+  readonly regions: JoinedRegions;
+  readonly commands: RegionHandlers;
+  readonly controlPlaneCalls: ReturnType<typeof connectControlPlane>;
+  /** Fails the calls in flight, so that the roles can close without waiting for them. */
+  disconnect(): Promise<void>;
+}
+
+const refreshMs = 1_000;
+
+export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEndpoint> {
+  const { clock, log } = parts;
+  const store = await RegionStore.open(parts);
+  await advertise(store, parts.advertisedAddress);
+  const regions = new JoinedRegions({ ...parts, store });
+  const controlPlaneCalls = connectControlPlane(store, regions, parts.controlPlane);
+  const joining = { ...parts, store, regions };
+
+  const roles = parts.roles.map((open) => onceSuccessful(() => open(regions)));
+  const openRoles = async () => {
+    if (store.wasJoined) for (const open of roles) await open();
+  };
+  let listener: RegionListener | undefined;
+  const listen = onceSuccessful(async () => {
+    listener = await listenForRegions({
+      ...parts,
+      address: parts.listenAddress,
+      own: store.own,
+      authenticate: async (fingerprint, secret) => {
+        if (secret !== undefined) return admissionAccess(joining, { secret, fingerprint });
+        const access = regions.authenticate(fingerprint);
+        await openRoles();
+        return access;
+      },
+    });
+  });
+  const ready = async () => {
+    await openRoles();
+    await listen();
+  };
+  const run = async () => {
+    await store.refresh();
+    await ready();
+    if (store.wasJoined) await regions.renewLease();
+    const { api, dashboard } = parts.endpoints;
+    const isStale = store.self.api !== api || store.self.dashboard !== dashboard;
+    if (isStale && (regions.isSender() || store.self.api === ''))
+      await store.updateSelf(() => ({ api, dashboard }));
+  };
+
+  // The worker repeats a failed first run, and reports it in `status`.
+  await run().catch((error: unknown) => log.error({ err: error }, 'cannot open the region link'));
+  const worker = new Undo();
+  repeat({ name: 'region link', everyMs: refreshMs, clock, log, run }, worker);
+  return {
+    store,
+    regions,
+    commands: regionCalls({ ...joining, ready }),
+    controlPlaneCalls,
+    disconnect: async () => {
+      await worker.run();
+      listener?.close();
+      regions.close();
+    },
+  };
+}
+
+const advertise = (store: RegionStore, address: string): Promise<void> =>
+  store.updateSelf(({ addresses }, { hasFixedAddresses }) =>
+    hasFixedAddresses || addresses.includes(address)
+      ? {}
+      : { addresses: [...addresses, address].slice(-addressesMax) },
+  );
