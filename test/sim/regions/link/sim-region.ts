@@ -1,0 +1,192 @@
+/** A region whose members run the real link. Its storage and the replicated data are models. */
+import type { Rows } from '#cluster';
+import { ControlRecords } from '#cluster/control-records';
+import { assert, Failure, isFailure, type Logger, silentLogger } from '#common';
+import { type LinkEndpoint, openLinkEndpoint } from '#replicator/regions/link-endpoint';
+import type { IdentityControl, Regions } from '#replicator/regions/region-interfaces';
+import { RegionRecord, RegionStore } from '#replicator/regions/region-store';
+import { MemoryStore } from '../../../../block-gateway/testing/memory-store.ts';
+import type { Scene } from '../../failover/scene.ts';
+import { HostClock } from '../../simulation/host-clock.ts';
+import type { NetworkHost, RegionNetwork } from './network.ts';
+
+export interface LinkWorld {
+  readonly scene: Scene;
+  readonly network: RegionNetwork;
+  /** By `from to`: the time until which `to` really has the writes of `from`. */
+  readonly receivedUntilUs: Map<string, number>;
+}
+
+interface WriteCalls {
+  receive(untilUs: number): Promise<void>;
+}
+
+const salt = Buffer.alloc(32, 1);
+const port = 8096;
+
+export class SimRegion {
+  readonly name: string;
+  readonly world: LinkWorld;
+  readonly tables: Rows = new MemoryStore().tables;
+  readonly skew: { us: number };
+  readonly members: RegionMember[] = [];
+  /** The last moment at which the sender's lease could not be expected to have a holder. */
+  disturbedAtMs = 0;
+  /** The last moment at which a controller claimed the sender's lease. */
+  claimedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(name: string, world: LinkWorld) {
+    this.name = name;
+    this.world = world;
+    this.skew = { us: world.scene.pick([0, 0.3, -2, 600, -86_400]) * 1e6 };
+  }
+
+  get running(): RunningMember[] {
+    return this.members.filter((one): one is RunningMember => one.clock.isAlive && !!one.link);
+  }
+
+  /** Generating a key takes real time, so this must finish before virtual time starts. */
+  async createRecord(): Promise<void> {
+    const { clock, random } = this.world.scene;
+    const { tables, skew } = this;
+    await RegionStore.open({ tables, salt, clock: new HostClock(clock, skew), random });
+  }
+
+  async storedRecord(): Promise<RegionRecord> {
+    const record = await new ControlRecords(this.tables, 'region', RegionRecord).find('self');
+    assert(record !== undefined, 'the record was created');
+    return record;
+  }
+
+  start(index: number): Promise<void> {
+    const member = new RegionMember(this, `${this.name}-${index}`);
+    this.members[index] = member;
+    return member.open();
+  }
+}
+
+export type RunningMember = RegionMember & { readonly link: LinkEndpoint };
+
+/** One process, from its start to its crash. */
+export class RegionMember implements NetworkHost {
+  readonly region: string;
+  readonly address: string;
+  readonly clock: HostClock;
+  link: LinkEndpoint | undefined;
+  hasQuorum = true;
+  lagSource: 'working' | 'failing' | 'slow' = 'working';
+  private readonly owner: SimRegion;
+  private readonly host: string;
+
+  constructor(owner: SimRegion, host: string) {
+    this.owner = owner;
+    this.host = host;
+    this.region = owner.name;
+    this.address = `${host}:${port}`;
+    this.clock = new HostClock(owner.world.scene.clock, owner.skew);
+  }
+
+  crash(): void {
+    this.clock.isAlive = false;
+  }
+
+  async open(): Promise<void> {
+    const { scene, network } = this.owner.world;
+    const { clock, address, host } = this;
+    const open = async () => {
+      this.link = await openLinkEndpoint({
+        tables: this.tables(),
+        salt,
+        clock,
+        random: scene.random,
+        log: this.log(),
+        transport: network.transportOf(this),
+        member: address,
+        listenAddress: { host, port },
+        advertisedAddress: address,
+        endpoints: { api: `https://${host}`, dashboard: '' },
+        identity: this.identity(),
+        controlPlane: {
+          answer: async () => undefined,
+          identityLag: async () => [],
+          volumeLag: async () => [],
+        },
+        roles: [async (regions) => this.replicateWrites(regions)],
+      });
+    };
+    while ((await scene.attempt(open)) !== undefined) await clock.sleep(2_000);
+  }
+
+  /** A region writes all the time, so a batch is modelled by the time at which it was sent. */
+  private replicateWrites(regions: Regions): void {
+    const { scene, receivedUntilUs } = this.owner.world;
+    const confirmedUs = new Map<string, number>();
+    regions.offer<WriteCalls>('writes', (from) => ({
+      receive: async (untilUs) => {
+        const key = `${from.name} ${this.region}`;
+        receivedUntilUs.set(key, Math.max(untilUs, receivedUntilUs.get(key) ?? 0));
+      },
+    }));
+    regions.addLag(async () => {
+      if (this.lagSource === 'failing') throw new Error('the source is down');
+      if (this.lagSource === 'slow') await this.clock.sleep(5_000);
+      return regions.list().map(({ name, id }) => {
+        const syncedUntilUs = confirmedUs.get(id) ?? 0;
+        return { region: name, kind: 'bucket', name: 'writes', syncedUntilUs };
+      });
+    });
+    const send = () => {
+      this.clock.after(2_000, send);
+      const untilUs = this.clock.nowUs();
+      for (const { name, id } of regions.isSender() ? regions.list() : [])
+        void scene.attempt(async () => {
+          await regions.of<WriteCalls>(name, 'writes').receive(untilUs);
+          confirmedUs.set(id, untilUs);
+        });
+    };
+    send();
+  }
+
+  /** Quorum is checked before and after a request, so a failed write may have taken effect. */
+  private tables(): Rows {
+    const { tables, world } = this.owner;
+    const travel = async () => {
+      await this.clock.sleep(1 + 100 * world.scene.random.unit() ** 8);
+      if (!this.hasQuorum) throw new Failure('unreachable', 'no-quorum', 'There is no quorum');
+    };
+    const request = async <T>(run: () => Promise<T>) => {
+      await travel();
+      const result = await run();
+      await travel();
+      return result;
+    };
+    return Object.assign(Object.create(tables), {
+      get: (...args) => request(() => tables.get(...args)),
+      update: (...args) => request(() => tables.update(...args)),
+    } satisfies Pick<Rows, 'get' | 'update'>);
+  }
+
+  private identity(): IdentityControl {
+    const work = () => this.clock.sleep(this.owner.world.scene.random.below(1_000));
+    return {
+      beginJoin: () => work().then(() => Buffer.alloc(0)),
+      completeJoin: work,
+      endJoin: async () => {},
+      isFollowing: async () => true,
+      admit: () => work().then(() => []),
+      handOver: async (region) => this.link?.controlPlaneCalls.moveHome(region),
+    };
+  }
+
+  /** Background work may fail only in the ways that faults cause. */
+  private log(): Logger {
+    const { scene } = this.owner.world;
+    const write = (fields: string | { err?: unknown; region?: string }, message = fields) => {
+      const { err, region = '' } = typeof fields === 'string' ? {} : fields;
+      const isExpected = err === undefined || (isFailure(err) && err.kind !== 'bug');
+      scene.check(isExpected, `${this.host} failed with ${err}`);
+      scene.note(`${this.host}: ${message} ${region}`);
+    };
+    return Object.assign(Object.create(silentLogger), { error: write, warn: write, info: write });
+  }
+}

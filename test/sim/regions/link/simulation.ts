@@ -1,0 +1,62 @@
+/** Three regions join, leave and rejoin over the real link, under faults (../DESIGN.md). */
+import { Scene } from '../../failover/scene.ts';
+import { drive } from '../../simulation/drive.ts';
+import type { SimulationOptions, SimulationReport } from '../../simulation/simulation.ts';
+import { checkConverged, checkInvariants } from './checks.ts';
+import { healRegion, linkFaults } from './faults.ts';
+import { RegionNetwork } from './network.ts';
+import { RegionOperator } from './operator.ts';
+import { SimRegion } from './sim-region.ts';
+
+const checkEveryMs = 250;
+const faultsPerEpisode = 12;
+/** Long enough for a takeover of the lease and a few heartbeats. */
+const recoveryMs = 25_000;
+
+export async function simulateRegionLink(options: SimulationOptions): Promise<SimulationReport> {
+  const scene = new Scene(options);
+  const world = { scene, network: new RegionNetwork(scene), receivedUntilUs: new Map() };
+  const regions = ['paris', 'oslo', 'rome'].map((name) => new SimRegion(name, world));
+  for (const region of regions) await region.createRecord();
+  await drive(scene.clock, { failure: undefined }, run(scene, regions, options.without ?? []));
+  return scene.report();
+}
+
+async function run(scene: Scene, regions: readonly SimRegion[], without: readonly string[]) {
+  for (const region of regions) {
+    const size = scene.pick([1, 2, 2, 3]);
+    await Promise.all(Array.from({ length: size }, (_, index) => region.start(index)));
+  }
+  const check = () => {
+    for (const region of regions) checkInvariants(region);
+    scene.clock.after(checkEveryMs, check);
+  };
+  check();
+  const operator = new RegionOperator(scene, regions);
+  while (!scene.isOver) {
+    const command = scene.clock.sleep(scene.random.below(15_000)).then(() => operator.act());
+    await Promise.all([command, injectFaults(scene, regions, without)]);
+    await scene.clock.sleep(recoveryMs);
+    await checkConverged(operator.joined, operator.outsiders);
+    await operator.reuseToken();
+  }
+}
+
+async function injectFaults(
+  scene: Scene,
+  regions: readonly SimRegion[],
+  without: readonly string[],
+): Promise<void> {
+  const faults = Object.entries(linkFaults).filter(([name]) => !without.includes(name));
+  for (let count = 0; count < faultsPerEpisode && faults.length > 0; count++) {
+    const [name, fault] = scene.pick(faults);
+    const region = scene.pick(regions);
+    const member = scene.pick(region.members);
+    const other = scene.pick(regions.filter((one) => one !== region));
+    scene.fault(`fault ${name}: ${member.address}, ${other.name}`);
+    fault(region, member, other);
+    await scene.clock.sleep(scene.pick([100, 1_000, 2_000, 10_000]));
+  }
+  scene.note('faults end');
+  for (const region of regions) healRegion(region);
+}
