@@ -1,14 +1,15 @@
 /**
- * Tracks devices that may have missed writes. A remote device is *catching up* from its node's return until a complete pass that began afterwards
- * has left it nothing to copy. In a cluster, all devices are when this process starts.
+ * Tracks devices that may have missed writes. A remote device is *catching up* from its node's
+ * return until a complete pass that began afterwards finds nothing to copy to it. In a cluster, all
+ * devices start in this state.
  */
 import type { Layout } from './layout.ts';
 import type { Peer } from './peer.ts';
 
-/** By device, how often it had returned when a pass began. */
+/** Each device's count of reconnections at the start of a pass. */
 export type Returns = ReadonlyMap<Peer, number>;
 
-/** A device that cannot catch up, for instance because it is full, must not keep repair at full speed. */
+/** A device that cannot catch up, such as a full one, must not keep repair at full speed. */
 const urgentPassesMax = 5;
 
 export class CatchUp {
@@ -24,7 +25,7 @@ export class CatchUp {
     return this.pending().map(({ device }) => device);
   }
 
-  /** A pass should run now, without pauses. */
+  /** Whether a pass should run immediately and without pauses. */
   get isUrgent(): boolean {
     return this.pending().some((peer) => this.failedPasses(peer, peer.returns) < urgentPassesMax);
   }

@@ -1,4 +1,4 @@
-/** How far each duty has come, kept across restarts. */
+/** Persists the position of each background job across restarts. */
 export interface CursorStore {
   load(name: string): Promise<string | number | undefined>;
   save(name: string, cursor: string | number | undefined): Promise<void>;

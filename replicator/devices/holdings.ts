@@ -1,11 +1,11 @@
-/** Decides whether a drained device is empty. The operator unplugs it on this answer. */
+/** Decides whether a drained device is empty, and so safe to unplug. */
 import { isFailure } from '#common';
 import type { Layout } from './layout.ts';
 import type { Peer } from './peer.ts';
 
 const badMax = 1000;
 
-/** False for one that is out of reach: it is lost or will be, and what it had is on others or is not anywhere. */
+/** False for an unreachable device, whose data cannot be copied anyway. */
 export async function holdsAnything(layout: Layout, device: number): Promise<boolean> {
   const [peer] = layout.peersOf([device]);
   if (peer === undefined) return false;

@@ -1,4 +1,4 @@
-/** Records of which no good copy was found: remembered by name, and left behind by whatever pass came upon them. */
+/** A bounded list of the records that have no intact replica. Passes skip them. */
 import type { RowKey } from '#wire';
 
 export interface Irreparable {
@@ -12,7 +12,7 @@ export interface Irreparable {
 export class IrreparableList {
   private readonly most: number;
   private readonly entries = new Map<string, Irreparable>();
-  /** Did not fit. */
+  /** The number of records that exceeded the list's limit. */
   unlisted = 0;
 
   constructor(most: number) {
@@ -30,7 +30,7 @@ export class IrreparableList {
     return this.entries.has(keyOf(entry));
   }
 
-  /** It was repaired after all. */
+  /** Call when the record has been repaired. */
   remove(entry: Pick<Irreparable, 'what' | 'name' | 'device'>): void {
     this.entries.delete(keyOf(entry));
   }
@@ -40,7 +40,7 @@ export class IrreparableList {
   }
 }
 
-/** Each record once, and at most `most`. */
+/** Removes duplicates, and returns at most `most` entries. */
 export function joinIrreparable(entries: readonly Irreparable[], most: number): Irreparable[] {
   const joined = new IrreparableList(most);
   for (const entry of entries) joined.add(entry);

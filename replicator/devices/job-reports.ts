@@ -34,7 +34,7 @@ export class JobReports {
     this.show(this.jobs());
   }
 
-  /** Another process has the work, or this one stops. */
+  /** Call when this process stops, or another one becomes the coordinator. */
   clear(): void {
     this.show([]);
   }
@@ -79,7 +79,7 @@ export class JobReports {
   }
 }
 
-/** Devices that lack something for want of space. */
+/** Devices that are missing data because they are full. */
 export function refusedBy({ current, refused }: Passes): number[] {
   const still = refused.filter((device) => current?.full.has(device) ?? true);
   return [...new Set([...still, ...(current?.refused ?? [])])];

@@ -1,8 +1,8 @@
 import { isFailure } from '#common';
 
 /**
- * Whether an error of a device call needs an operator if it recurs. Left out are races with clients, and devices that are away, full or being
- * refilled, which `status` names itself.
+ * Whether a device error needs an operator if it recurs. This excludes races with clients, and
+ * unreachable, full or refilling devices, which `status` reports separately.
  */
 export function isLasting(error: unknown): boolean {
   if (!isFailure(error) || error.code === 'disk-error') return true;

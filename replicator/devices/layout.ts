@@ -12,14 +12,14 @@ import { type Clock, Failure } from '#common';
 import type { DeviceService } from '#wire';
 import { Peer } from './peer.ts';
 
-/** What is asked of a ring (`#ring` has the real one). */
+/** The part of a ring that the replicator uses. */
 export interface ReplicatorRing {
   readonly partitionCount: number;
   primaries(partition: number): readonly { readonly id: number }[];
-  /** While replicas move: the rings on both sides; `primaries` are those of both. */
+  /** The old and the new ring of a joint ring, whose `primaries` are the union of both. */
   readonly before?: ReplicatorRing;
   readonly after?: ReplicatorRing;
-  /** Fragments go by these. */
+  /** The devices that determine fragment placement. */
   readonly devices?: readonly (FragmentDevice | undefined)[];
 }
 
@@ -28,11 +28,11 @@ export interface LayoutParts {
   readonly devices: ReadonlyMap<number, DeviceService>;
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** Of the cluster map that the ring is from. */
+  /** The epoch of the cluster map that contains the ring. */
   readonly epoch?: number;
 }
 
-/** A partition of which a replica arrives at or leaves a device. */
+/** A partition with a replica that moves to or from a device. */
 export interface Move {
   readonly partition: number;
   readonly before: readonly number[];
@@ -43,13 +43,13 @@ export class Layout {
   readonly partitionCount: number;
   /** The ring has 2^power partitions. */
   readonly power: number;
-  /** Rises with every ring. */
+  /** Incremented with every new ring. */
   generation = 0;
   epoch: number;
-  /** The last epoch of which it is known that no commit under an earlier one is in flight. */
+  /** The latest epoch for which no commit under an earlier one is in flight. */
   settledEpoch: number;
   peers: readonly Peer[] = [];
-  /** Whether fragments belong elsewhere than before; they are with their former owners as long as the ring is joint. */
+  /** Whether fragment placement changes. Former primaries keep theirs while the ring is joint. */
   fragmentsMove = false;
   private readonly parts: Pick<LayoutParts, 'clock' | 'timeoutMs'>;
   private ring: ReplicatorRing;
@@ -74,7 +74,7 @@ export class Layout {
     this.follow(ring, devices);
   }
 
-  /** Rings keep their number of partitions for life. */
+  /** The number of partitions never changes. */
   follow(ring: ReplicatorRing, devices: ReadonlyMap<number, DeviceService>): void {
     const { clock, timeoutMs } = this.parts;
     if (ring.before === undefined && this.isJoint) this.formerRing = this.ring;
@@ -84,7 +84,7 @@ export class Layout {
     this.following = new AbortController();
     this.known.clear();
     const fragmentDevices = JSON.stringify(ring.devices ?? []);
-    // The waves of a ring change have the same devices, and so the same places for fragments.
+    // All waves of a ring change have the same devices, and so the same fragment placement.
     if (fragmentDevices !== this.fragmentDevices) {
       this.fragmentDevices = fragmentDevices;
       this.placeFragments = fragmentsOver(ring);
@@ -100,24 +100,24 @@ export class Layout {
     before.abort(new Failure('closed', 'ring-changed', 'The ring has changed'));
   }
 
-  /** By partition; empty while nothing moves. */
+  /** Keyed by partition; empty outside a ring change. */
   get moves(): ReadonlyMap<number, Move> {
     return this.movesIn(this.ring);
   }
 
-  /** Those of the last wave that has ended. */
+  /** The moves of the last completed wave. */
   get formerMoves(): ReadonlyMap<number, Move> {
     return this.formerRing === undefined ? new Map() : this.movesIn(this.formerRing);
   }
 
-  /** Aborted by the next ring. */
+  /** Aborted when the ring changes. */
   get signal(): AbortSignal {
     return this.following.signal;
   }
 
   /**
-   * Runs what is right only under the ring that it was decided by: a deletion, or the end of a refill.
-   * `signal` includes that ring's. A copy needs no such care, since it is safe under any ring.
+   * Runs an action that is valid only under the ring that it was planned for: a deletion, or the
+   * end of a refill. `signal` must include that ring's signal. Copies are safe under any ring.
    */
   async commit<T>(signal: AbortSignal, run: () => Promise<T>): Promise<T> {
     signal.throwIfAborted();
@@ -130,7 +130,7 @@ export class Layout {
     }
   }
 
-  /** Follows a ring, and resolves when no commit under an earlier one is in flight. */
+  /** Switches to a ring, and resolves when no commit under an earlier one is in flight. */
   async adopt(
     ring: ReplicatorRing,
     devices: ReadonlyMap<number, DeviceService>,
@@ -168,14 +168,14 @@ export class Layout {
     return this.primariesOf(this.partitionOfHash(hash));
   }
 
-  /** A device that is being given this partition. */
+  /** Whether the partition is moving to this device. */
   isNewcomer(device: number, partition: number): boolean {
     const { before, after } = this.ring;
     if (before === undefined || after === undefined) return false;
     return idsOf(after, partition).includes(device) && !idsOf(before, partition).includes(device);
   }
 
-  /** One for each fragment; undefined where there is no way to it. */
+  /** The primary of each fragment; undefined if this process has no connection to it. */
   fragmentOwners({ k, m }: Code, hash: number): readonly (Peer | undefined)[] {
     const width = k + m;
     const ring = this.fragmentRings.get(width) ?? this.placeFragments(width);
@@ -201,7 +201,7 @@ export class Layout {
     return devices.flatMap((device) => this.byDevice.get(device) ?? []);
   }
 
-  /** The hashes of a partition: from the first, up to but without the second. */
+  /** The half-open hash range of a partition. */
   hashesOf(partition: number): readonly [from: number, until: number] {
     const width = 2 ** (32 - this.power);
     return [partition * width, (partition + 1) * width];

@@ -1,4 +1,7 @@
-/** Measures partition sizes by listing indexes: rows from one reachable primary, and blobs from all, since each may be missing some. */
+/**
+ * Measures partition sizes by listing indexes: rows from one reachable primary, and blobs from all,
+ * since each may be missing some.
+ */
 import { Failure, isFailure } from '#common';
 import { type BlobInfo, type SurveyedPartition, surveyEntriesMax } from '#wire';
 import { blobPages, compareBlobs } from './compare/blob-differences.ts';

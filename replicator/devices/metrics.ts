@@ -1,4 +1,4 @@
-/** The replicator's metrics. The coordinator reports the counters of the whole cluster, and the other machines zero. */
+/** The replicator's metrics. The coordinator reports cluster totals, and other machines zero. */
 import { Gauge, type Metrics } from '#common';
 import type { Layout } from './layout.ts';
 import type { ReplicatorStatus } from './replicator.ts';

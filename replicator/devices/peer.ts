@@ -1,4 +1,4 @@
-/** A device as the replicator sees it: every call with a deadline, and counted, so that tests can say what comparing costs. */
+/** Wraps a device for the replicator: adds a deadline to every call, and counts the traffic. */
 import { type Clock, Failure, isFailure } from '#common';
 import type { DeviceService, DeviceStatus, SurveyReply, SurveyRequest } from '#wire';
 
@@ -14,7 +14,7 @@ const distantMs = 10;
 export class Peer {
   readonly device: number;
   calls = 0;
-  /** Of copies that this machine made. */
+  /** The bytes of the copies that this machine has made. */
   readBytes = 0;
   writtenBytes = 0;
   private readonly parts: PeerParts;
@@ -32,22 +32,22 @@ export class Peer {
     return this.parts.service.contact !== undefined;
   }
 
-  /** Its node does not answer heartbeats, so passes skip it. */
+  /** Its node misses heartbeats, so passes skip it. */
   get isSilent(): boolean {
     return this.parts.service.contact?.isResponsive === false;
   }
 
-  /** Calls to it mostly wait for the network. */
+  /** Whether network latency dominates calls to the device. */
   get isDistant(): boolean {
     return (this.parts.service.contact?.roundTripMs ?? 0) > distantMs;
   }
 
-  /** 0 on this machine, 1 in this region, 2 beyond. */
+  /** 0 on this machine, 1 in this region, 2 in another region. */
   get remoteness(): number {
     return Number(this.isRemote) + Number(this.isDistant);
   }
 
-  /** Rises whenever its node returns. */
+  /** Incremented whenever its node reconnects. */
   get returns(): number {
     return this.parts.service.connections ?? 0;
   }
@@ -71,7 +71,7 @@ export class Peer {
     });
   }
 
-  /** Undefined if it does not answer. */
+  /** Undefined if the device does not respond. */
   async findStatus(): Promise<DeviceStatus | undefined> {
     try {
       return this.isSilent ? undefined : await this.call((service) => service.status());

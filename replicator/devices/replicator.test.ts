@@ -15,7 +15,7 @@ function keyIn(world: World, partition: string, sort: string): RowKey {
 }
 
 describe('repair', () => {
-  test('a device that was away gets what it missed: rows, tombstones and blobs', async () => {
+  test('a device that was unreachable receives the rows, tombstones and blobs it missed', async () => {
     const world = new World();
     const cluster = world.cluster();
     const value = (text: string) => ({
@@ -36,7 +36,7 @@ describe('repair', () => {
     await replicator.runOnce();
     expect(await world.differing()).toEqual([]);
     expect(replicator.status()).toMatchObject({ irreparable: [], away: [] });
-    // Whoever alone is left answers the newest.
+    // Each replica alone must return the newest version.
     for (let at = 0; at < 60; at++) {
       const key = keyIn(world, `p${at % 7}`, `s${at}`);
       for (const device of world.primariesOf(key.hash)) {
@@ -65,7 +65,7 @@ describe('repair', () => {
       );
   });
 
-  test('comparing replicas that agree costs a message each, whatever they hold', async () => {
+  test('comparing equal replicas costs one message each, regardless of their size', async () => {
     const world = new World({ devices: 3 });
     for (let at = 0; at < 1500; at++)
       for (const device of [0, 1, 2])
@@ -78,7 +78,7 @@ describe('repair', () => {
     expect(world.calls.get('survey-versions')).toBeUndefined();
   });
 
-  test('rows that differ cost in proportion to them, not to the rows around them', async () => {
+  test('the cost of repair grows with the differing rows, not with all rows', async () => {
     const world = new World({ devices: 3, power: 0 });
     const rows = 6000;
     const sortOf = (at: number) => String(at).padStart(6, '0');
@@ -89,7 +89,7 @@ describe('repair', () => {
       }
     await world.replicator().runOnce();
     expect(await world.differing()).toEqual([]);
-    // Twice around the ring, the partition keys, the buckets; then what is listed, and the 20 rows.
+    // Two ring scans, the partition keys and the buckets; then the listings and the 20 rows.
     expect(world.calls.get('survey-digests')).toBe(9);
     expect(world.calls.get('survey-versions')).toBe(3);
     expect(world.calls.get('readRow')).toBe(20);
@@ -97,8 +97,8 @@ describe('repair', () => {
   });
 });
 
-describe('hand-back', () => {
-  test('a blob on a handoff goes to its owner, and only then from the handoff', async () => {
+describe('handoff cleanup', () => {
+  test('a blob is deleted from a handoff only after its primary has it', async () => {
     const world = new World();
     const cluster = world.cluster();
     world.away.add(2);
@@ -107,7 +107,7 @@ describe('hand-back', () => {
       kept.push((await cluster.blobs.put([Buffer.alloc(999, at)])).id);
     const replicator = world.replicator();
     await replicator.runOnce();
-    // Its owner is away: the handoff's copy stays.
+    // The primary is unreachable, so the handoff keeps its copy.
     expect(replicator.status().handedBack).toBe(0);
     world.away.clear();
     await replicator.runOnce();
@@ -122,7 +122,7 @@ describe('hand-back', () => {
     }
   });
 
-  test('rows on a handoff go to their owners, and only then from the handoff', async () => {
+  test('rows are deleted from a handoff only after their primaries have them', async () => {
     const world = new World();
     const cluster = world.cluster();
     const refOf = (at: number) => ({ table: 't', partition: `p${at % 7}`, sort: `s${at}` });
@@ -148,20 +148,20 @@ describe('hand-back', () => {
     expect(kept).toBeGreaterThan(0);
     const replicator = world.replicator();
     await replicator.runOnce();
-    // Their owner is away.
+    // The primary is unreachable.
     expect(await heldByStrangers()).toBe(kept);
     world.away.clear();
     await replicator.runOnce();
     expect(await heldByStrangers()).toBe(0);
     expect(replicator.status().handedBack).toBe(kept);
     expect(await world.differing()).toEqual([]);
-    // A further pass has nothing to look at.
+    // Another pass finds no differences.
     world.calls.clear();
     await replicator.runOnce();
     expect(world.calls.get('survey-partitions')).toBeUndefined();
   });
 
-  test('of a long partition key on a handoff only what it holds is listed', async () => {
+  test('lists only the rows that a handoff holds of a large partition key', async () => {
     const world = new World({ devices: 4, power: 0 });
     const sortOf = (at: number) => String(at).padStart(6, '0');
     for (let at = 0; at < 5000; at++)
@@ -176,7 +176,7 @@ describe('hand-back', () => {
     expect(world.calls.get('readRow')).toBe(30);
   });
 
-  test('a handoff keeps its blob while an owner has only a bad copy', async () => {
+  test("a handoff keeps its blob while a primary's replica is corrupt", async () => {
     const world = new World({ devices: 4, power: 0 });
     const key = world.blobKey('ab'.repeat(16));
     const [one, two, three] = world.primariesOf(key.hash);
@@ -194,7 +194,7 @@ describe('hand-back', () => {
 });
 
 describe('a replaced device', () => {
-  test('is refilled, and answers readers only then', async () => {
+  test('serves reads only after it is refilled', async () => {
     const world = new World();
     const cluster = world.cluster();
     const refOf = (at: number) => ({ table: 't', partition: `p${at % 9}`, sort: `s${at}` });
@@ -220,12 +220,12 @@ describe('a replaced device', () => {
     expect((await cluster.blobs.read(id, 0, 10)).length).toBe(10);
   });
 
-  test('is not whole while too few of the others can be asked', async () => {
+  test('keeps refilling while too few other replicas are reachable', async () => {
     const world = new World({ devices: 3 });
     const key = keyIn(world, 'p', 's');
     await world.memory(1).acceptRow(rowWrite(key, 1));
     world.replace(0);
-    // The one that holds it is away: what it acknowledged with the lost disk can't be known of.
+    // The only other holder of the acknowledged write is unreachable.
     world.away.add(1);
     const replicator = world.replicator();
     await replicator.runOnce();
@@ -245,7 +245,7 @@ describe('a replaced device', () => {
     expect((await world.memory(1).status()).refilling).toBeUndefined();
   });
 
-  test('knows every fence again', async () => {
+  test('receives all fences again', async () => {
     const world = new World({ devices: 3 });
     const fence = { scope: 'volume', epoch: 7 };
     await world.memory(0).raiseFence(fence);
@@ -259,8 +259,8 @@ describe('a replaced device', () => {
   });
 });
 
-describe('bad copies', () => {
-  test('are replaced by good ones', async () => {
+describe('corrupt replicas', () => {
+  test('are replaced by intact ones', async () => {
     const world = new World({ devices: 3 });
     const key = keyIn(world, 'p', 's');
     const blob = world.blobKey('ef'.repeat(16));
@@ -277,7 +277,7 @@ describe('bad copies', () => {
     expect(replicator.status().irreparable).toEqual([]);
   });
 
-  test('without any good one are named, and do not hold up the rest', async () => {
+  test('without an intact replica are reported, and do not block other repairs', async () => {
     const world = new World({ devices: 3 });
     const lost = keyIn(world, 'p', 'lost');
     const fine = keyIn(world, 'p', 'fine');
@@ -294,7 +294,7 @@ describe('bad copies', () => {
     expect(await world.memory(2).readRow(fine, { body: false })).toBeDefined();
   });
 
-  test('without any good one are tried again after a minute, when one may have come', async () => {
+  test('without an intact replica are retried after a minute', async () => {
     const world = new World({ devices: 3 });
     let laterMs = 0;
     world.clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + laterMs };
@@ -311,7 +311,7 @@ describe('bad copies', () => {
     expect(await world.memory(0).readRow(key, { body: false })).toBeDefined();
   });
 
-  test('without any good one are named until somebody writes or deletes them', async () => {
+  test('without an intact replica are reported until they are overwritten or deleted', async () => {
     const world = new World({ devices: 3 });
     const cluster = world.cluster();
     const keys = ['written', 'deleted', 'neither'].map((sort) => keyIn(world, 'p', sort));
@@ -390,8 +390,8 @@ describe('random histories', () => {
   });
 });
 
-describe('what a handoff keeps', () => {
-  test('goes although it holds exactly what the owners do', async () => {
+describe('a row on a handoff', () => {
+  test('is deleted even if it matches the primaries', async () => {
     const world = new World();
     const key = keyIn(world, 'p', 's');
     for (const device of [0, 1, 2, 3]) await world.memory(device).acceptRow(rowWrite(key, 5));
@@ -405,7 +405,7 @@ describe('what a handoff keeps', () => {
     );
   });
 
-  test('reaches owners who promised to wait for a change that never came', async () => {
+  test('reaches primaries that hold a promise for an abandoned ballot', async () => {
     const world = new World();
     const cluster = world.cluster();
     const key = keyIn(world, 'p', 's');
@@ -433,7 +433,7 @@ test.each([
   { holders: 'two owners', places: [0, 1] },
   { holders: 'one owner', places: [0] },
   { holders: 'a stand-in', places: [3] },
-])('owners that promised to wait and never had a row get it from $holders', async ({ places }) => {
+])('primaries with a promise but no row receive the row from $holders', async ({ places }) => {
   const world = new World();
   const cluster = world.cluster();
   const key = keyIn(world, 'p', 's');
@@ -454,7 +454,7 @@ test.each([
 });
 
 test.each(['is being refilled', 'has a bad copy'])(
-  'an owner that promised to wait gets the row although it %s',
+  'a primary with a promise receives the row although it %s',
   async (trouble) => {
     const world = new World();
     const cluster = world.cluster();

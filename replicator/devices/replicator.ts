@@ -1,7 +1,7 @@
 /**
- * Joins the duties, each a worker of its own, and tells how far they are. Every machine runs a
- * replicator, which scrubs and heals its devices and runs tasks. The one that is not paused is the
- * coordinator: it also runs the passes, and collects garbage.
+ * Starts the replicator's workers and reports their progress. Every machine runs a replicator,
+ * which scrubs and heals its devices and runs tasks. The one that is not paused is the coordinator:
+ * it also runs the passes and collects garbage.
  */
 import type { Code, Referrers, RowSweep } from '#cluster';
 import {
@@ -43,39 +43,42 @@ import { Scrubs } from './workers/scrubs.ts';
 
 export interface ReplicatorParts {
   readonly ring: ReplicatorRing;
-  /** By the ring's device numbers. */
+  /** Keyed by the ring's device IDs. */
   readonly devices: ReadonlyMap<number, DeviceService>;
-  /** Of the cluster map that the ring is from. */
+  /** The epoch of the cluster map that contains the ring. */
   readonly epoch?: number;
   readonly cursors: CursorStore;
   readonly clock: Clock;
   readonly settings: ReplicatorSettings;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Every table there is, with the blobs that its rows refer to; without it nothing is reclaimed. */
+  /** The blob references of every table. Without it, no garbage is collected. */
   readonly referrers?: Referrers;
-  /** There may be erasure-coded blobs; without it nobody looks for them. */
+  /** Enables the passes over erasure-coded blobs. */
   readonly hasFragments?: boolean;
-  /** `Cluster.renew`, for rows that owners take no copy of; without it they wait for somebody to write the row again. */
+  /**
+   * `Cluster.renew`, for rows whose copies a primary refuses. Without it, they stay stale until
+   * they are written again.
+   */
   readonly renew?: RenewRow;
-  /** Asked about a blob before it is freed: whether something refers to it that reading all rows may have missed. */
+  /** Called before a blob is deleted, to find references that the row scan may have missed. */
   readonly stillNeeded?: (blobId: string) => Promise<boolean>;
-  /** Takes part in the passes of reclaim. */
+  /** Deletes orphaned rows during garbage collection. */
   readonly orphanRows?: RowSweep;
   /** For the files of garbage collection; by default they are kept in memory. */
   readonly scratch?: WorkFolder;
-  /** How often devices are asked for quarantined records; by default every second. */
+  /** How often devices are polled for quarantined records; by default every second. */
   readonly healEveryMs?: () => number;
   /** Counts the device calls of this machine's clients; without it, copies do not yield to them. */
   readonly clientCalls?: () => number;
-  /** Its controller scrubs and heals for it while some device is not served to it. */
+  /** The controller scrubs and heals for a storage node that cannot reach every device. */
   readonly isStorageNode?: boolean;
   /** While true, another process is the coordinator. */
   readonly isPaused?: (() => boolean) | undefined;
 }
 
 export interface ReplicatorStatus extends RepairProgress {
-  /** Devices that lack something for want of space. */
+  /** Devices that are missing data because they are full. */
   readonly full: readonly number[];
   readonly copiedRows: number;
   readonly copiedBlobs: number;
@@ -89,23 +92,23 @@ export interface ReplicatorStatus extends RepairProgress {
   readonly freedBlobs: number;
   readonly freedBytes: number;
   readonly forgottenRows: number;
-  /** Partitions of which a replica moves, and how many of them need their old owner no more. */
+  /** The moving partitions, and how many of them no longer need their old primary. */
   readonly moves: MoveProgress;
   /** Devices that keep moving partitions from being settled. */
   readonly movesWaitFor: readonly number[];
-  /** Bytes brought to devices that are being given partitions. */
+  /** Bytes copied to new primaries during ring changes. */
   readonly movedBytes: number;
   readonly fragments: RebuildProgress & { readonly rebuilt: number };
 }
 
 export interface Replicator {
-  /** What the coordinator calls on this machine. */
+  /** The calls that this machine serves to the coordinator. */
   readonly service: RepairService;
-  /** Lists other machines that run a replicator. It is asked again before each use. */
+  /** `machines` lists the other replicators, and is called before each use. */
   shareWith(machines: () => readonly RepairMachine[]): void;
-  /** On the coordinator, of the whole cluster. */
+  /** On the coordinator, this covers the whole cluster. */
   status(): ReplicatorStatus;
-  /** Everything once, now; for tests and operators who will not wait. */
+  /** Runs every background job once, immediately. */
   runOnce(signal?: AbortSignal): Promise<void>;
   /** One complete pass that compares and repairs replicas. */
   repairOnce(signal?: AbortSignal): Promise<void>;
@@ -113,23 +116,26 @@ export interface Replicator {
   rebuildOnce(signal?: AbortSignal): Promise<void>;
   /** One complete scrub of every device, all at the same time. */
   scrubOnce(signal?: AbortSignal): Promise<void>;
-  /** Lets the refills of these devices end although too few other replicas are left. Holds until the ring changes. */
+  /**
+   * Lets the refills of these devices end although too few other replicas are left. Holds until the
+   * ring changes.
+   */
   acceptLoss(devices: readonly number[]): void;
-  /** One search for what nothing refers to. */
+  /** One complete pass of garbage collection. */
   reclaimOnce(signal?: AbortSignal): Promise<void>;
-  /** Goes by another ring, over these devices. Resolves when this machine deletes nothing by the one before any more. */
+  /** Switches to a new ring. Resolves when no deletion under the previous one is in flight. */
   follow(
     ring: ReplicatorRing,
     devices: ReadonlyMap<number, DeviceService>,
     map?: { readonly epoch: number },
   ): Promise<void>;
-  /** Whether something that can be read is stored on this device; false when it does not answer. */
+  /** Whether the device stores any readable record; false if it does not respond. */
   holds(device: number): Promise<boolean>;
-  /** The erasure codes of the blobs on the devices that answer; lists every blob. */
+  /** The erasure codes in use on the reachable devices. This lists every blob. */
   storedCodes(): Promise<readonly Code[]>;
-  /** Before the old owners are let go: new ones hear of every fence. */
+  /** Copies all fences to the new primaries. Call before the old ones are released. */
   bringFences(): Promise<void>;
-  /** Bytes of rows and blobs of each of these partitions, by what its owners have now. */
+  /** The bytes of rows and blobs in each of these partitions, measured on its primaries. */
   measure(
     partitions: readonly number[],
     signal?: AbortSignal,
@@ -138,7 +144,7 @@ export interface Replicator {
 }
 
 const idleMs = 1000;
-/** Between passes, the coordinator asks the machines for their counters this often. */
+/** Between passes, the coordinator polls the machines' counters this often. */
 const reportsEveryMs = 5000;
 
 export function createReplicator(parts: ReplicatorParts): Replicator {
@@ -159,7 +165,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   const isCoordinator = () => isPaused?.() !== true;
   const covered = () => {
     const coversOthers = isCoordinator();
-    // Healing needs every device that may have a good copy.
+    // Healing needs every device that may have an intact replica.
     if (parts.isStorageNode === true && !layout.reachesAll) return [];
     return layout.peers.filter(
       ({ device, isRemote }) => !isRemote || (coversOthers && !machines.isElsewhere(device)),
@@ -285,7 +291,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     return true;
   };
   void scrubs.follow(covered());
-  // Repair, rebuild and reclaim rest within their steps.
+  // Repair, rebuild and garbage collection pause within their own steps.
   const workers: RunningWorker[] = settings.enabled
     ? [
         start('repair', repair.passes, { isPaused }),

@@ -1,4 +1,4 @@
-/** Partitions move between devices, some of which are away at times, while rows and blobs are written: nothing acknowledged is lost on the way. */
+/** Ring changes lose no acknowledged write, under client load and device outages. */
 import { describe, expect, test } from 'vitest';
 import type { Cluster } from '#cluster';
 import { Failure, isFailure, type Random } from '#common';
@@ -19,7 +19,7 @@ function ringOf(weights: readonly number[], replicas = 3, old?: Ring): Ring {
   return buildRing(parseRingSpec({ part_power: 4, replicas, overload: 0, devices }), old).ring;
 }
 
-/** What clients wrote and were told is there. */
+/** The acknowledged writes. */
 class Written {
   readonly rows = new Map<string, string>();
   readonly blobs: { readonly id: string; readonly length: number }[] = [];
@@ -96,7 +96,7 @@ describe('a ring change', () => {
     ['one copy more', [100, 100, 100, 100, 0], 4],
     ['one copy less', [100, 100, 100, 100, 0], 2],
   ] as const)
-    test(`${name}: nothing acknowledged is lost, whichever device is away next`, async () => {
+    test(`${name}: no acknowledged write is lost if any one device fails afterwards`, async () => {
       const first = ringOf([100, 100, 100, 100, 0]);
       const target = ringOf(weights, replicas, first);
       const world = new World({ devices: 5, ring: first });
@@ -121,7 +121,7 @@ describe('a ring change', () => {
           during: () => awayFor((wave + 1) % 5, () => written.more(30)),
         });
         ring = next;
-        // Whichever one device of the new owners is away, the others know.
+        // The data must be readable with any one of the new primaries down.
         if (replicas !== 2) await awayFor((wave + 2) % 5, () => written.check());
         else await written.check();
       }
@@ -132,7 +132,7 @@ describe('a ring change', () => {
       expect(await world.strangers()).toEqual([]);
     });
 
-  test('what will be moved is known beforehand, to the byte', async () => {
+  test('the bytes to move are predicted exactly', async () => {
     const first = ringOf([100, 100, 100, 0]);
     const target = ringOf([100, 100, 100, 100], 3, first);
     const world = new World({ devices: 4, ring: first });
@@ -154,7 +154,7 @@ describe('a ring change', () => {
     expect(sum).toBeGreaterThan(0);
   });
 
-  test('it is not over while too few of the old owners can be asked', async () => {
+  test('does not finish while too few old primaries are reachable', async () => {
     const first = ringOf([100, 100, 100, 0]);
     const target = ringOf([100, 100, 0, 100], 3, first);
     const world = new World({ devices: 4, ring: first });
@@ -168,7 +168,7 @@ describe('a ring change', () => {
     await replicator.repairOnce();
     expect(replicator.status().moves).toEqual({ settled: 0, partitions: 16 });
     expect(replicator.status().movesWaitFor).toEqual([1]);
-    // The one that leaves need not be there.
+    // The departing device need not be reachable.
     world.away.clear();
     world.away.add(2);
     await replicator.repairOnce();
@@ -176,7 +176,7 @@ describe('a ring change', () => {
     expect(replicator.status().movesWaitFor).toEqual([]);
   });
 
-  test('a device without room for its copies is named', async () => {
+  test('reports a device that has no space for its new replicas', async () => {
     const first = ringOf([100, 100, 100, 0]);
     const target = ringOf([100, 100, 100, 100], 3, first);
     const world = new World({ devices: 4, ring: first });

@@ -1,6 +1,6 @@
 /** Counters since startup, for metrics and status. */
 
-/** Those that every machine has. The others count garbage collection, which only the coordinator runs. */
+/** The counters of every machine. The others count the coordinator's garbage collection. */
 const sharedNames = [
   'rows',
   'blobs',
@@ -19,18 +19,18 @@ export class Tally {
   rows = 0;
   blobs = 0;
   bytes = 0;
-  /** Of them, what was brought to devices that are being given partitions. */
+  /** The part of the copied bytes that went to new primaries. */
   movedBytes = 0;
   handedBack = 0;
   /** Reconstructed fragments. */
   rebuilt = 0;
-  /** Bad copies that a good one replaced. */
+  /** Corrupt replicas that were replaced. */
   healed = 0;
   scrubbedBytes = 0;
   scrubbedRecords = 0;
   foundBad = 0;
   freedBlobs = 0;
-  /** Of all copies. */
+  /** Counts every replica. */
   freedBytes = 0;
   forgottenRows = 0;
 

@@ -1,13 +1,13 @@
-/** What `pileus policy` and `pileus conflict` print as JSON. */
+/** The JSON output of `pileus policy` and `pileus conflict`. */
 
 export interface BucketCopies {
   readonly account: string;
   readonly container: string;
   readonly policy: string;
-  /** Null, with no regions, for a container that is only here. */
+  /** Null for a container that exists only in this region; `regions` is then empty. */
   readonly home: string | null;
   readonly regions: readonly string[];
-  /** These send what they have to the home, and then erase their copies. */
+  /** Regions that are sending their writes to the home before they erase their copies. */
   readonly leaving: readonly string[];
 }
 

@@ -24,7 +24,7 @@ const three: Directory = {
   home: { name: 'paris', term: 1 },
 };
 
-test('concurrent changes merge to one directory whose home is a member', () => {
+test('concurrent changes merge to one directory whose home is a joined region', () => {
   const variants = [
     three,
     withHome(three, 'oslo'),

@@ -1,6 +1,7 @@
 /**
- * The list of joined regions. Each region stores a copy, and heartbeats merge the copies: a region alone changes its own entry,
- * a removal is final for that ID, and the home of the highest term wins. All functions are pure.
+ * The list of joined regions. Each region stores a copy, and heartbeats merge the copies: a region
+ * alone changes its own entry, a removal is final for that ID, and the home of the highest term
+ * wins. All functions are pure.
  */
 import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
@@ -23,11 +24,11 @@ export const RegionEntry = Type.Object({
 export type RegionEntry = Static<typeof RegionEntry>;
 
 export const Directory = Type.Object({
-  /** Chosen by the first region. A region that brings the same ID to a join was a member before. */
+  /** Chosen by the first region. A joining region that has the same ID was joined before. */
   id: text,
   regions: Type.Array(RegionEntry),
   removed: Type.Array(Type.Object({ ...identity, successor: text, atUs: Type.Number() })),
-  /** Identity's home. */
+  /** The one region in which users and projects can be changed. */
   home: Type.Object({ name: text, term: Type.Integer() }),
 });
 export type Directory = Static<typeof Directory>;

@@ -1,4 +1,7 @@
-/** Tokens of `pileus region invite`. Each admits one region within an hour; that region may repeat an interrupted join with it. */
+/**
+ * Tokens of `pileus region invite`. Each admits one region within an hour; that region may repeat
+ * an interrupted join with it.
+ */
 import { createHash } from 'node:crypto';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -17,7 +20,7 @@ export type Invitation = Static<typeof Invitation>;
 
 export interface Claim {
   readonly secret: string;
-  /** Of the newcomer's certificate. */
+  /** The fingerprint of the joining region's certificate. */
   readonly fingerprint: string;
 }
 
@@ -48,7 +51,7 @@ export function parseInvitation(token: string): Invitation {
   throw new Failure('invalid', 'bad-token', message);
 }
 
-/** Returns the invitations with this one marked as used; throws if it is not valid for this newcomer. */
+/** Returns the invitations with this one marked as used. Throws if the claim is invalid. */
 export function claimInvitation(
   { invitations, directory }: Pick<RegionRecord, 'invitations' | 'directory'>,
   { secret, fingerprint }: Claim,

@@ -1,4 +1,4 @@
-/** `Regions` over the directory: one `Peer` for each other region, the offered services, and the heartbeat that merges directories. */
+/** Implements `Regions`: a `Peer` for each other region, services, and directory heartbeats. */
 import { createHash } from 'node:crypto';
 import { Value } from 'typebox/value';
 import type { Rows } from '#cluster';
@@ -29,7 +29,7 @@ interface Heartbeat {
 }
 
 const silentMsMax = 5_000;
-/** A member that has not reached its own ring for this long refuses heartbeats, so that peers turn to another member. */
+/** A member without quorum for this long refuses heartbeats, so that peers dial another. */
 const isolatedMs = 10_000;
 
 const digestOf = (directory: Directory): string =>
@@ -111,7 +111,7 @@ export class JoinedRegions implements Regions {
     }
   }
 
-  /** Sends the directory to the reachable peers now. The others get it with their next heartbeat. */
+  /** Sends the directory to the reachable peers. The others get it with their next heartbeat. */
   async announce(): Promise<void> {
     const invocation = { service: 'link', method: 'merge', args: [this.parts.store.directory] };
     await Promise.allSettled([...this.peers.values()].map((peer) => peer.call(invocation, true)));

@@ -1,11 +1,14 @@
 /**
  * Both sides of `pileus region join`.
  *
- *  1. The newcomer asks identity's home for its name. The home checks that it can reach the newcomer in turn.
- *  2. The newcomer stops changing its identity tables and sends them. The home merges them, then adds the region to the directory.
+ *  1. The newcomer asks identity's home for its name. The home checks that it can reach the
+ *     newcomer in turn.
+ *  2. The newcomer stops changing its identity tables and sends them. The home merges them, then
+ *     adds the region to the directory.
  *  3. The newcomer stores its former names, then the directory. From here on it follows the home.
  *
- * Until the end of step 3 the newcomer is a cloud of its own. Repeating the command repeats all steps harmlessly.
+ * Until the end of step 3 the newcomer is a cloud of its own. Repeating the command repeats all
+ * steps harmlessly.
  */
 import { Value } from 'typebox/value';
 import { type Clock, Failure, messageOf, type Random, randomHex } from '#common';
@@ -79,7 +82,7 @@ export async function joinRegion(
   }
 }
 
-/** What the holder of an invitation may call. */
+/** The calls that the holder of an invitation may make. */
 export async function admissionAccess(parts: JoiningParts, claim: Claim): Promise<Access> {
   const { store, clock } = parts;
   await store.refresh();

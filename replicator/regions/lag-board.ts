@@ -1,7 +1,9 @@
 /**
- * The sender's lease and the lag that it reports. Both are one row of the ring, so every member can show the lag.
+ * The sender's lease and the lag that it reports. Both are one row of the ring, so every member can
+ * show the lag.
  *
- * Invariant: lag is stored as a point in time, never as a duration. A report that is no longer updated shows a growing lag.
+ * Invariant: lag is stored as a point in time, never as a duration. A report that is no longer
+ * updated shows a growing lag.
  */
 import { type Static, Type } from 'typebox';
 import type { Rows } from '#cluster';
@@ -18,7 +20,7 @@ const PeerReport = Type.Object({
   receivedUntilUs: Type.Number(),
   pendingObjects: Type.Number(),
   pendingBytes: Type.Number(),
-  /** The furthest behind first. */
+  /** Sorted by lag, the greatest first. */
   resources: Type.Array(
     Type.Object({
       kind: Type.String(),
@@ -49,7 +51,7 @@ export interface LagBoardParts {
 
 interface Source {
   readonly poll: () => Promise<readonly Lag[]>;
-  /** The last answer, and when it was asked for. */
+  /** The last result, and the time at which its poll began. */
   last?: { readonly lags: readonly Lag[]; readonly atUs: number };
   error?: string | undefined;
   polling?: Promise<void> | undefined;
@@ -85,7 +87,10 @@ export class LagBoard {
     this.sources.push({ poll });
   }
 
-  /** Called on the controller. It sends the volumes, so it takes the lease too: then one member keeps the bandwidth limit. */
+  /**
+   * Called on the controller. It sends the volumes, so it takes the lease too, and one member
+   * enforces the whole bandwidth limit.
+   */
   claim(): void {
     this.claimedUntilMs = this.parts.clock.monotonicMs() + claimMs;
   }
@@ -94,7 +99,7 @@ export class LagBoard {
     this.heartbeats.set(id, { atUs: this.parts.clock.nowUs(), receivedUntilUs });
   }
 
-  /** Renews the lease, or takes it once it has not changed for `takeoverMs`. No wall clocks are compared. */
+  /** Renews the lease, or takes one that is unchanged for `takeoverMs`. Uses no wall clock. */
   async renew(): Promise<void> {
     const { clock, member, peers } = this.parts;
     await this.poll();
@@ -119,7 +124,7 @@ export class LagBoard {
     if (isHeld) this.heldUntilMs = nowMs + leaseMs;
   }
 
-  /** Asks the sources. A slow one keeps its previous answer. */
+  /** Polls the lag sources. A slow source keeps its previous result. */
   async poll(): Promise<void> {
     if (!this.isSender) return;
     const polls = this.sources.map(
@@ -151,7 +156,7 @@ export class LagBoard {
       .sort((one, other) => one.syncedUntilUs - other.syncedUntilUs);
     const bounds = [
       this.parts.isReachable(name) ? this.parts.clock.nowUs() : known.heardAtUs,
-      // A source says nothing about resources that were created after its last answer.
+      // A result does not cover resources or peers that were added after its poll began.
       ...this.sources.map(({ last }) => last?.atUs ?? known.syncedUntilUs),
       ...resources.slice(0, 1).map((worst) => worst.syncedUntilUs),
     ];
@@ -175,7 +180,7 @@ export class LagBoard {
   }
 }
 
-/** A source that does not know its position yet reports 0, and gets the time that was last stored. */
+/** A source reports 0 until it has loaded its position. The last stored time is used instead. */
 function resourcesOf(source: Source, peer: string, storedUs: number): PeerReport['resources'] {
   const lags = (source.last?.lags ?? []).filter(({ region }) => region === peer);
   if (lags.length === 0 && source.error !== undefined)

@@ -13,11 +13,11 @@ export interface RegionCallParts extends JoiningParts {
   ready(): Promise<void>;
 }
 
-/** What the commands ask of other regions. */
+/** The calls that the commands make to other regions. */
 interface OperatorCalls {
   invite(): Promise<string>;
   handOverIdentity(region: string): Promise<void>;
-  /** Resolves when all regions have what the called region had acknowledged before the call. */
+  /** Resolves when all regions have the writes that the called region has acknowledged so far. */
   drain(): Promise<void>;
 }
 

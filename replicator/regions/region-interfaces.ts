@@ -1,19 +1,21 @@
-/** Joined regions, as the data plane of each member sees them. */
+/** The interfaces between the link and its users in the data plane. */
 
 export interface Region {
-  /** As in the Keystone catalog. It never changes. */
+  /** The name in the Keystone catalog. It never changes. */
   readonly name: string;
   /** New each time the region joins. Cursors and confirmations of an earlier ID are void. */
   readonly id: string;
 }
 
 export interface RemovedRegion extends Region {
-  /** The region that removed it, and that takes over what it was the home of. */
+  /** The region that becomes the home of the removed region's resources. */
   readonly successor: string;
 }
 
 export interface CallOptions {
-  /** For small calls that a client waits for: they use a connection of their own and are exempt from the bandwidth limit. */
+  /**
+   * For small calls that a client waits for. They have their own connection and no bandwidth limit.
+   */
   readonly urgent?: boolean;
 }
 
@@ -23,11 +25,14 @@ export interface Lag {
   /** `bucket`, `volume` or `identity`. */
   readonly kind: string;
   readonly name: string;
-  /** Everything that this region acknowledged before this time, by its own clock, is at the peer. The lag is the time since. */
+  /**
+   * Everything that this region acknowledged before this time, by its own clock, is at the peer.
+   * The lag is the time since.
+   */
   readonly syncedUntilUs: number;
   readonly pendingObjects?: number;
   readonly pendingBytes?: number;
-  /** Why it makes no progress. */
+  /** Why replication makes no progress. */
   readonly error?: string;
 }
 
@@ -36,25 +41,26 @@ export interface Regions {
   /** The other regions, in order of joining. */
   list(): readonly Region[];
   removed(): readonly RemovedRegion[];
-  /** Called when `list`, `isReachable` or `isSender` changes. Returns a function that unsubscribes. */
+  /** `listener` runs when `list`, `isReachable` or `isSender` changes. The result unsubscribes. */
   follow(listener: () => void): () => void;
   isReachable(region: string): boolean;
   /**
-   * Whether this member holds the lease to run the region's background transfers. It passes to another member about 10 s after
-   * a death. It is not a fence: two members may both believe so for a moment.
+   * Whether this member holds the lease for the region's background transfers. Another member takes
+   * over about 10 s after a crash. It is not a fence: two members may overlap briefly.
    */
   isSender(): boolean;
   /**
-   * `calls` returns a plain object of async functions. Arguments and results are plain data and Buffers, at most 32 MiB each way.
-   * A thrown `Failure` keeps its kind, code and facts.
+   * `calls` returns a plain object of async functions. Arguments and results are plain data and
+   * Buffers, at most 32 MiB each way. A thrown `Failure` keeps its kind, code and facts.
    */
   offer<Calls extends object>(service: string, calls: (from: Region) => Calls): void;
   /**
-   * Calls go to one living member of the peer, concurrently, and take one round trip. They fail `unreachable` (region-unreachable)
-   * within about 6 s of silence, and at once from then on. They are never retried. Keep about 16 MiB in flight to fill a link.
+   * Calls go to one living member of the peer, concurrently, and take one round trip. They fail
+   * `unreachable` (region-unreachable) within about 6 s of silence, and at once from then on. They
+   * are never retried. Keep about 16 MiB in flight to fill a link.
    */
   of<Calls extends object>(region: string, service: string, options?: CallOptions): Calls;
-  /** Polled about once a second, on the sender only. An idle source must advance `syncedUntilUs` too. */
+  /** Polled every second on the sender. An idle source must advance `syncedUntilUs` too. */
   addLag(source: () => Promise<readonly Lag[]>): void;
 }
 
@@ -65,7 +71,7 @@ export interface FormerName {
   readonly new_name: string;
 }
 
-/** What joining and leaving need of the identity service. */
+/** The calls to the identity service that joining and removal need. */
 export interface IdentityControl {
   /** Refuses changes until `endJoin`, and returns all rows. */
   beginJoin(): Promise<Buffer>;

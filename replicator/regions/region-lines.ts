@@ -1,4 +1,4 @@
-/** The results of `pileus region`, which `status --json` and the control API show too. Times are ISO 8601. */
+/** The JSON results of `pileus region`, also used by `status`. Times are ISO 8601. */
 
 export interface ResourceLag {
   readonly kind: string;
@@ -22,10 +22,10 @@ export interface ReplicationLine {
   readonly round_trip_ms: number | null;
   /** Bytes a second. */
   readonly bandwidth_limit: number | null;
-  /** By this member since its start. */
+  /** Counts only this member's traffic since its start. */
   readonly sent_bytes: number;
   readonly error: string | null;
-  /** The furthest behind first. */
+  /** Sorted by lag, the greatest first. */
   readonly resources: readonly ResourceLag[];
 }
 

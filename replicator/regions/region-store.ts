@@ -1,4 +1,4 @@
-/** This region's key, settings and directory. They are one row of the ring, so all members share them (docs/formats/region-link.md). */
+/** The region's key, settings and directory, in one shared row (docs/formats/region-link.md). */
 import { hkdfSync, X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type Static, Type } from 'typebox';
@@ -48,7 +48,7 @@ const recordId = 'self';
 export class RegionStore {
   readonly own: CertificateAndKey;
   record: RegionRecord;
-  /** When the ring last answered. */
+  /** When the record was last read successfully. */
   readAtMs: number;
   private readonly records: ControlRecords<typeof RegionRecord>;
   private readonly clock: Clock;
@@ -90,7 +90,7 @@ export class RegionStore {
     return this.directory.regions.filter(({ id }) => id !== this.record.selfId);
   }
 
-  /** From its first peer on, the region's name is fixed. */
+  /** The region's name is fixed once it has had a peer. */
   get wasJoined(): boolean {
     return this.peers.length + this.directory.removed.length > 0;
   }

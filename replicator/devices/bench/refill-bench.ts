@@ -1,6 +1,8 @@
 /**
- * How near the refilling of a replaced disk comes to plain writing of the same, and what clients feel of it meanwhile:
- * `node replicator/devices/bench/refill-bench.ts [objects] [folder] [bytes per second]`. Sizes are mixed, 90 KiB on average; the rounds are interleaved.
+ * Compares the refill of a replaced disk with plain writes of the same data, and measures client
+ * latency during both. Objects average 90 KiB; the rounds are interleaved.
+ *
+ * Usage: `node replicator/devices/bench/refill-bench.ts [objects] [folder] [bytes per second]`
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +23,7 @@ const folder = process.argv[3] ?? '/tmp/pileus-refill-bench';
 const copyBytesPerSecond = Number(process.argv[4] ?? 10_000 * 1024 * 1024);
 const rounds = 2;
 const kibibyte = 1024;
-/** Of a hundred objects: so many of that size. Up to 16 KiB they are stored in their rows. */
+/** Object sizes and their percentages. Objects of up to 16 KiB are stored in their rows. */
 const sizes = [
   ...Array.from({ length: 60 }, () => 4 * kibibyte),
   ...Array.from({ length: 30 }, () => 64 * kibibyte),
@@ -65,7 +67,7 @@ function open(name: string, replaced = false): Promise<DeviceStore> {
   return openDevice({ ...where, ...around, metrics: createMetrics() });
 }
 
-/** Runs `work` while a client reads and writes small rows, a hundred times a second; tells what both took. */
+/** Runs `work` while a client uses small rows 100 times a second, and reports both timings. */
 async function beside(client: DeviceStore, what: string, work: () => Promise<unknown>) {
   const took: number[] = [];
   const stop = new AbortController();

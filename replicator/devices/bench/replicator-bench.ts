@@ -1,6 +1,8 @@
 /**
- * What comparing and refilling cost on three disk devices in one process: `node replicator/devices/bench/replicator-bench.ts [rows] [folder] [bytes of each]`.
- * Rows are stored in one partition key; 100 of them are missing on one device, then one device is replaced by an empty one.
+ * Measures comparison and refill on three disk devices, with all rows in one partition key. First
+ * one device is missing 100 rows, then one device is replaced by an empty one.
+ *
+ * Usage: `node replicator/devices/bench/replicator-bench.ts [rows] [folder] [bytes of each]`
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Finds the blobs of one ring partition that some of its owners lack, and those that others keep for them. */
+/** Finds the blobs of a partition that are missing from a primary or stored on a handoff. */
 import { isFragmentId } from '#cluster';
 import { type BlobInfo, type BlobKey, surveyEntriesMax } from '#wire';
 import type { Peer } from '../peer.ts';
@@ -18,7 +18,7 @@ export async function* blobDifferences(
   const lists = [...owners, ...strangers].map((peer) => paged(blobPages(peer, hashes)));
   for await (const found of merged(lists, compareBlobs)) {
     const blob = found.find((one) => one !== undefined);
-    // Fragments are no copies of each other: `copy/stripe-repairer.ts`.
+    // Fragments are not replicas of each other; `copy/stripe-repairer.ts` repairs them.
     if (blob === undefined || isFragmentId(blob.id)) continue;
     const behind = owners.filter((_, at) => found[at] === undefined);
     const keepers = strangers.filter((_, at) => found[owners.length + at] !== undefined);
@@ -32,13 +32,13 @@ export function blobPages(peer: Peer, [from, until]: readonly [number, number]) 
     const infos = await peer.call((service) =>
       service.listBlobs({ until, limit: surveyEntriesMax, ...(after && { after }) }),
     );
-    // A device of an older version goes on past it.
+    // Devices of older releases list beyond `until`.
     const items = infos.filter(({ hash }) => hash < until);
     return { items, more: items.length === surveyEntriesMax };
   };
 }
 
-/** The last id that a smaller hash could have. */
+/** The greatest key with a smaller hash. */
 function beforeFirst(hash: number): BlobKey | undefined {
   return hash === 0 ? undefined : { hash: hash - 1, id: 'f'.repeat(32) };
 }

@@ -14,20 +14,20 @@ import { surveyDevices } from './survey-devices.ts';
 /** The blobs of one code in one partition. */
 export interface StripeGroup {
   readonly code: Code;
-  /** At least so many. */
+  /** A lower bound. */
   readonly stripes: number;
-  /** How many more fragments of each can be lost, as far as the counts tell. */
+  /** How many more fragments each blob can lose, estimated from the counts. */
   readonly spare: number;
-  /** The primaries that answered. */
+  /** The primaries that responded. */
   readonly owners: readonly number[];
-  /** Those of them that may lack a fragment. */
+  /** The responding primaries that may be missing a fragment. */
   readonly targets: readonly number[];
-  /** About how many fragments they lack. */
+  /** The estimated number of missing fragments. */
   readonly lacking: number;
   readonly holders: readonly number[];
-  /** Devices that have a fragment of which they are not the primary. */
+  /** Handoffs: devices that hold a fragment for which they are not the primary. */
   readonly strangers: readonly number[];
-  /** A primary did not answer. */
+  /** A primary did not respond. */
   readonly isIncomplete: boolean;
 }
 
@@ -54,7 +54,7 @@ export function fragmentDigests(layout: Layout, survey: Survey): Promise<Surveye
   });
 }
 
-/** By partition. */
+/** The result is keyed by partition. */
 export function stripeGroupsIn(
   layout: Layout,
   surveyed: Surveyed<FragmentDigest>,
@@ -90,7 +90,7 @@ function groupOf(
       ? []
       : [{ device, entry: held.find((one) => one.device === device && one.index === index) }],
   );
-  // A device with fewer fragments than the fullest may still have one that all primaries lack.
+  // Even a device with few fragments may hold one that no primary has.
   const isAgreed = held.every(isSame);
   const lagging = places.filter(({ entry }) => !isSame(entry));
   const copiesOf = (index: number) =>

@@ -5,10 +5,10 @@ export interface Page<T> {
   readonly more: boolean;
 }
 
-/** The page after `last`, or the first. */
+/** Returns the page after `last`, or the first page. */
 export type NextPage<T> = (last: T | undefined) => Promise<Page<T>>;
 
-/** The next page is fetched while this one is gone through. */
+/** Prefetches the next page while the current one is consumed. */
 export async function* paged<T>(next: NextPage<T>): AsyncGenerator<T, void> {
   let coming: Promise<Page<T>> | undefined = next(undefined);
   while (coming !== undefined) {

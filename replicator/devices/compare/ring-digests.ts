@@ -12,9 +12,9 @@ export interface Difference {
   readonly partition: number;
   readonly rows: boolean;
   readonly blobs: boolean;
-  /** By primary that answered; `emptyDigest` where it holds nothing. */
+  /** The digest of each primary that responded; `emptyDigest` for an empty replica. */
   readonly owners: ReadonlyMap<number, string>;
-  /** Devices that hold something of it without being a primary. */
+  /** Handoffs: devices that hold data of the partition without being a primary. */
   readonly strangers: readonly number[];
 }
 

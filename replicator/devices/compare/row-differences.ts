@@ -2,7 +2,8 @@
  * Finds the rows of a ring partition that differ between replicas:
  * 1. Compare the digests of partition keys.
  * 2. For a large key that differs, compare 4,096 hash buckets of its sort keys.
- * 3. Compare row versions. If a replica is missing most rows, the fullest one sends their contents too.
+ * 3. Compare row versions. If a replica is missing most rows, the fullest one sends their contents
+ *    too.
  */
 import { compareUtf8 } from '#common';
 import {
@@ -21,13 +22,13 @@ import { merged, type Page, paged } from './merge.ts';
 
 export interface RowDifference {
   readonly key: RowKey;
-  /** Who has the newest version. */
+  /** The devices with the newest version. */
   readonly holders: readonly Peer[];
-  /** Who should have it. */
+  /** The primaries that are missing the newest version. */
   readonly behind: readonly Peer[];
-  /** Who has some version of it, and should have nothing. */
+  /** The versions on handoffs, which are to be deleted. */
   readonly kept: readonly KeptRow[];
-  /** The newest version itself, where it came along, and when it was asked for. */
+  /** The newest version and the time of the request, if the listing included row contents. */
   readonly sent?: SentRow;
 }
 
@@ -42,19 +43,19 @@ export interface KeptRow {
 }
 
 export interface RowSides {
-  /** Who should all have the same. */
+  /** The primaries, which should be identical. */
   readonly owners: readonly Peer[];
-  /** Who may have something newer, and should have nothing. */
+  /** The handoffs, which may hold newer versions and should end up empty. */
   readonly strangers: readonly Peer[];
 }
 
-/** Above so many rows buckets are asked for first; below, a page or two of versions cost less. */
+/** Larger keys are compared by hash bucket first. Smaller ones are cheaper to list. */
 const listedRowsMax = 2000;
-/** A device reads all rows of a key for one reply of buckets. Above so many, that could outlast the deadline. */
+/** Computing buckets reads all rows of a key, which could miss the deadline above this size. */
 const bucketedRowsMax = 1_000_000;
 const bucketPower = 12;
 const noRows = Buffer.alloc(digestBytes);
-/** With more buckets than this different, a list of everything is as good. */
+/** If more buckets differ, a full listing costs no more. */
 const bucketsMax = 1024;
 const pageContentBytes = 256 * 1024;
 
@@ -75,7 +76,7 @@ export async function* rowDifferences(
 interface Counts {
   /** The row count of the fullest replica. */
   readonly most: number;
-  /** Who has them, when an owner has less than half as many. */
+  /** The fullest replica, if a primary has less than half as many rows. */
   readonly giver: Peer | undefined;
 }
 
@@ -84,7 +85,7 @@ function countsOf(
   peers: readonly Peer[],
   owners: number,
 ): Counts {
-  // Tombstones do not count, so this is but a guess of what is the least to send.
+  // The counts exclude tombstones, so the choice of the cheapest method is a heuristic.
   const rows = found.map((one) => one?.aggregate.rows ?? 0);
   const most = Math.max(...rows);
   const isAnyBehind = rows.slice(0, owners).some((count) => count < most / 2);
@@ -93,7 +94,7 @@ function countsOf(
 
 function isAgreed(found: readonly (SurveyedPartition | undefined)[], owners: number): boolean {
   const digest = found[0]?.aggregate.digest;
-  // A handoff that holds the very same still has to give it back.
+  // A handoff must be emptied even if it matches the primaries.
   return found.every((one, at) =>
     at >= owners ? one === undefined : one?.aggregate.digest === digest,
   );
@@ -112,7 +113,7 @@ function nameOf({ table, partition, hash }: PartitionName): PartitionName {
   return { table, partition, hash };
 }
 
-/** The order in which devices list them: that of their index's texts. */
+/** The order in which devices list partition keys, which is that of their index keys. */
 export function comparePartitions(a: PartitionName, b: PartitionName): number {
   return (
     a.hash - b.hash ||
@@ -141,7 +142,7 @@ async function* differencesOf(
   }
 }
 
-/** Where owners differ, or a handoff has anything. */
+/** The buckets in which the primaries differ or a handoff has rows. */
 async function differingBuckets(
   { owners, strangers }: RowSides,
   within: PartitionName,
@@ -194,7 +195,7 @@ function compareSorts(a: SurveyedVersion, b: SurveyedVersion): number {
   return compareUtf8(a.sort, b.sort);
 }
 
-/** Invariant: only the newest version is ever spread; an older one never replaces it. */
+/** Invariant: only the newest version is copied; an older one never replaces it. */
 function judge(
   { owners, strangers }: RowSides,
   name: PartitionName,

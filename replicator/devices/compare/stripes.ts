@@ -1,4 +1,4 @@
-/** Finds the erasure-coded blobs of which some owner lacks its fragment, or some other device has one. */
+/** Finds erasure-coded blobs with a fragment missing from its primary or stored on a handoff. */
 import { type Code, codeOfId, fragmentOf, isFragmentId } from '#cluster';
 import type { BlobInfo } from '#wire';
 import type { Layout } from '../layout.ts';
@@ -10,13 +10,13 @@ export interface Stripe {
   readonly blobId: string;
   readonly hash: number;
   readonly code: Code;
-  /** Of every fragment. */
+  /** All fragments of a blob have the same length. */
   readonly fragmentLength: number;
-  /** By fragment. */
+  /** Keyed by fragment index. */
   readonly holders: ReadonlyMap<number, readonly Peer[]>;
 }
 
-/** The stripes that these devices know of in a range of hashes, in order of place. */
+/** Yields the stripes on these devices within a hash range, in listing order. */
 export async function* stripesOn(
   peers: readonly Peer[],
   hashes: readonly [from: number, until: number],
@@ -53,9 +53,9 @@ function* stripeOf(open: {
 }
 
 export interface Amiss {
-  /** Fragments that their owner, who answers, does not have. */
+  /** Fragments that are missing from a reachable primary. */
   readonly lacking: readonly number[];
-  /** Fragments kept by others than their owner. */
+  /** Fragments that are stored on a handoff. */
   readonly strange: readonly number[];
 }
 

@@ -1,4 +1,4 @@
-/** Asks devices side by side, and each for one range of partitions after the other. */
+/** Scans devices concurrently, with one range of partitions at a time on each. */
 import { isFailure } from '#common';
 import type { Layout } from '../layout.ts';
 import type { Chunk, Survey, Surveyed } from '../machines/protocol.ts';

@@ -9,12 +9,12 @@ const blob = { id: 'b'.repeat(32), hash: 3, length: 100 };
 const peerOf = (service: DeviceService, timeoutMs = 600_000) =>
   new Peer({ device: 1, service, clock: systemClock, timeoutMs });
 
-test('a device holds a blob only when it can read some of it', async () => {
+test('a device counts as holding a blob only if the blob is readable', async () => {
   const device = createMemoryDevice();
   expect(await holdingOf(peerOf(device), blob)).toBe('missing');
   await device.putBlob(blob, [Buffer.alloc(blob.length)], {});
   expect(await holdingOf(peerOf(device), blob)).toBe('good');
-  // One that knows of the blob and has lost its file, as an earlier version answers.
+  // A device of an earlier release that has the index entry but has lost the file.
   const readBlob: DeviceService['readBlob'] = async (_, offset, length) => {
     if (offset < blob.length && length > 0)
       throw new Failure('missing', 'file-missing', 'There is no such file or directory');

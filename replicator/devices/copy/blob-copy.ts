@@ -1,4 +1,4 @@
-/** Copies a blob from the first that has a good copy: a small one in one piece, others a mebibyte at a time. */
+/** Copies a blob from the first device with an intact replica, in chunks of up to 1 MiB. */
 import { giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax } from '#wire';
 import { nearFirst, type Peer } from '../peer.ts';
@@ -27,7 +27,7 @@ export async function copyBlob(
   }
   if (failed !== undefined) return { outcome: 'failed', error: failed };
   if (corrupt) return { outcome: 'irreparable', reason: 'no intact replica of the blob' };
-  // Deleted meanwhile.
+  // The blob was deleted concurrently.
   return { outcome: 'copied', bytes: 0, written: 0 };
 }
 
@@ -54,7 +54,7 @@ async function stream(
     }
     await target.call(() => writer.commit());
   } catch (error) {
-    // Not waited for: a device that hangs would hold up all other copies.
+    // Not awaited, because a hung device would block all other copies.
     void writer.abort();
     throw error;
   }
@@ -62,7 +62,10 @@ async function stream(
 
 export type Holding = 'good' | 'bad' | 'missing' | 'unknown';
 
-/** Whether a device can serve the blob: `bad` is quarantined, `unknown` could not be asked. Its last byte is read, as who knows of a blob may have lost its file. */
+/**
+ * Whether a device can serve the blob: `bad` means quarantined, and `unknown` that the call failed.
+ * Reads the last byte, because an index entry may have outlived its file.
+ */
 export async function holdingOf(
   peer: Peer,
   { id, hash, length = 1 }: BlobKey & { readonly length?: number },

@@ -4,7 +4,7 @@ import { blobReadBytesMax } from '#wire';
 
 const placeBytes = blobReadBytesMax / 8;
 
-/** Comparison waits at this gate before it looks for the next difference. */
+/** The comparison waits for a free slot before it looks for the next difference. */
 export function copySlots(copiesInFlightMax: number): Gate {
   return new Gate({ name: 'copies', inFlightMax: copiesInFlightMax, waitingMax: 1024 });
 }

@@ -1,4 +1,4 @@
-/** Brings every fence in force to devices that are new, or were put in place empty. Each source is read once. */
+/** Copies all active fences to new or replaced devices. Each source is read once. */
 import { isFailure } from '#common';
 import { type Fence, surveyEntriesMax } from '#wire';
 import { paged } from '../compare/merge.ts';
@@ -10,14 +10,14 @@ export interface FencesRead {
   /** The highest epoch of each scope: one entry for each volume. */
   readonly fences: ReadonlyMap<string, number>;
   readonly heard: ReadonlySet<number>;
-  /** Of a device that was not heard. */
+  /** The error of a source that could not be read. */
   readonly failure: unknown;
 }
 
 const readsMax = 16;
 const raisesMax = 128;
 
-/** Fails unless all of `from` are heard. */
+/** Fails unless every device of `from` responds. */
 export async function copyFences(from: readonly Peer[], to: Peer): Promise<void> {
   const { fences, heard, failure } = await readFences(from);
   if (heard.size < from.length) throw failure;

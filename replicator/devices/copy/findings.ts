@@ -4,7 +4,7 @@ import type { Irreparable } from '../irreparable.ts';
 import { isLasting } from '../lasting-error.ts';
 import type { TaskResult } from '../machines/protocol.ts';
 
-/** After so many copies in a row that a device did not answer, the task sends it no more. */
+/** A task stops copying to a device after this many consecutive copies without a response. */
 const unreachableMax = 16;
 
 export class Findings {
@@ -22,7 +22,7 @@ export class Findings {
     this.irreparableMax = irreparableMax;
   }
 
-  /** The device is full or gone: nothing more is read for it. It is already `behind`. */
+  /** Whether copies to the device are skipped as full or unreachable. It is already `behind`. */
   isGivenUp(device: number): boolean {
     return this.full.has(device) || (this.unreachable.get(device) ?? 0) >= unreachableMax;
   }
@@ -31,7 +31,7 @@ export class Findings {
     if (!this.isGivenUp(device)) this.unreachable.delete(device);
   }
 
-  /** One of these devices, or a source, failed. */
+  /** Records a failure of one of these devices, or of a source. */
   failed(devices: readonly number[], error: unknown): void {
     if (isLasting(error)) this.error = messageOf(error);
     const isGone = isFailure(error, 'unreachable') && error.code !== 'disk-error';

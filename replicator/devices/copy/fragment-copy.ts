@@ -1,4 +1,7 @@
-/** Reconstructs a fragment from k others, chunk by chunk, regardless of segment boundaries. Corrupt or unreachable sources are replaced on the fly. */
+/**
+ * Reconstructs a fragment from k others, chunk by chunk, regardless of segment boundaries. Corrupt
+ * or unreachable sources are replaced on the fly.
+ */
 import {
   type Code,
   codeOfId,
@@ -22,7 +25,7 @@ export interface FragmentSource {
 }
 
 export interface FragmentWork {
-  /** The fragment that is to be made. */
+  /** The fragment to reconstruct. */
   readonly key: BlobKey;
   readonly length: number;
   readonly sources: readonly FragmentSource[];
@@ -56,7 +59,7 @@ export async function makeFragment(work: FragmentWork): Promise<CopyOutcome> {
       await target.call(() => writer.append([encodeTrailer({ ...trailer, index })]));
       await target.call(() => writer.commit());
     } catch (error) {
-      // Not waited for: a device that hangs would hold up all other copies.
+      // Not awaited, because a hung device would block all other copies.
       void writer.abort();
       throw error;
     }
@@ -70,7 +73,7 @@ export async function makeFragment(work: FragmentWork): Promise<CopyOutcome> {
 
 const tooFew = new Error('too few fragments');
 
-/** k of the sources at a time. */
+/** Reads from k sources, and replaces one that fails with a spare. */
 class Sources {
   private readonly key: BlobKey;
   private readonly blobId: string;
@@ -92,7 +95,7 @@ class Sources {
     }
   }
 
-  /** What all of them say of the blob; who says something else is none of them. */
+  /** Returns the trailer that the sources share. A source with a different one is rejected. */
   async trailer(dataBytes: number) {
     const ends = await this.read(dataBytes, trailerBytes, (bytes, index) => {
       decodeTrailer(bytes, this.blobId, this.code, index);
@@ -126,7 +129,7 @@ class Sources {
     }
   }
 
-  /** Of what was in reach too little is good; what was out of reach may have more. */
+  /** Too few reachable fragments are intact, but an unreachable device may hold more. */
   verdict(): CopyOutcome {
     if (this.away !== undefined) return { outcome: 'failed', error: this.away };
     return {

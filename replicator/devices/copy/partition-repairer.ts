@@ -1,4 +1,4 @@
-/** Repairs one ring partition: copies missing rows and blobs to its primaries, and empties its handoffs. */
+/** Repairs one partition: copies missing rows and blobs to primaries, and empties handoffs. */
 import { type Gate, isFailure, type Logger, messageOf } from '#common';
 import { type BlobInfo, compareVersions, type Row, type RowKey, type Version } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
@@ -108,7 +108,7 @@ export class PartitionRepairer {
     }
   }
 
-  /** Invariant: a handoff's row is deleted only when every primary has that version or a newer one. */
+  /** Invariant: a handoff's row is deleted only when every primary has it or a newer version. */
   private async handBackRow(
     key: RowKey,
     kept: readonly KeptRow[],
@@ -139,7 +139,8 @@ export class PartitionRepairer {
       signal.throwIfAborted();
       const repair = async () => {
         await wait(0);
-        // The primaries' copies are verified before a handoff's is deleted. Otherwise corrupt copies are left to `workers/heal.ts`.
+        // The primaries' copies are verified before a handoff's is deleted. Otherwise corrupt
+        // copies are left to `workers/heal.ts`.
         const targets = strangers.length > 0 ? await withoutGood(owners, blob) : lacking;
         const sources = [...owners.filter((owner) => !targets.includes(owner)), ...strangers];
         for (const owner of targets) {
@@ -205,8 +206,8 @@ export class PartitionRepairer {
 }
 
 /**
- * A row that waited here for long, because little may be copied in a second, is read again: its tombstone may have come and been forgotten
- * since (`tombstoneSettleMs`).
+ * A row that the throttle delayed for long is read again: it may have been deleted, and its
+ * tombstone purged, in the meantime (`tombstoneSettleMs`).
  */
 function stillFresh(sent: SentRow | undefined, [target]: readonly Peer[]): Row | undefined {
   if (sent === undefined || target === undefined) return undefined;
@@ -224,7 +225,7 @@ interface Copied {
   readonly findings: Findings;
 }
 
-/** Undefined when the device has none, has a bad one, or cannot be asked. */
+/** Undefined if the row is missing or corrupt, or the device is unreachable. */
 async function versionAt(owner: Peer, key: RowKey): Promise<Version | undefined> {
   try {
     const row = await owner.call((service) => service.readRow(key, { body: false }));

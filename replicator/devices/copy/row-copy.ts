@@ -11,22 +11,22 @@ import {
 import type { Peer } from '../peer.ts';
 
 export type CopyOutcome =
-  /** `written`: how many took it; the others have something newer. */
+  /** `written` counts the targets that accepted the row; the others have a newer version. */
   | { readonly outcome: 'copied'; readonly bytes: number; readonly written: number }
-  /** Somebody could not be asked: the next pass tries again. */
+  /** A device was unreachable. The next pass retries. */
   | { readonly outcome: 'failed'; readonly error: unknown }
-  /** Nobody has a good copy. */
+  /** No device has an intact replica. */
   | { readonly outcome: 'irreparable'; readonly reason: string };
 
-/** `Cluster.renew`. */
+/** The signature of `Cluster.renew`. */
 export type RenewRow = (key: RowKey & { readonly epoch: number }, held: Row) => Promise<void>;
 
 export interface RowCopying {
   readonly wait: (bytes: number) => Promise<void>;
-  /** What one of the holders said it is, just now. */
+  /** The row, if it was just read from one of the holders. */
   readonly held?: Row | undefined;
   readonly renew?: RenewRow | undefined;
-  /** Is being given the partition: the move waits until it has the row. */
+  /** Whether the partition is moving to this device. The move waits until it has the row. */
   readonly isNewcomer?: (peer: Peer) => boolean;
 }
 
@@ -56,7 +56,7 @@ export async function copyRow(
   };
   const refusing = behind.filter((_, at) => !isTaken(at));
   try {
-    // Held up by a promise, it would stay behind until somebody writes the row again.
+    // A replica blocked by a Paxos promise would stay stale until the row is written again.
     const states = await Promise.all(refusing.map((peer) => heldBy(peer, key, row)));
     if (states.some((one) => one !== 'newer')) {
       await renew?.({ ...key, epoch: Math.max(...outcomes.map(refusingEpoch)) }, row);
@@ -72,14 +72,19 @@ export async function copyRow(
   return { outcome: 'copied', bytes: size * written, written };
 }
 
-/** A majority may accept a ballot whose epoch is too low for the one device that holds a promise. */
+/**
+ * A majority may accept a ballot whose epoch is too low for the one device that holds a promise.
+ */
 function refusingEpoch(answer: PromiseSettledResult<AcceptOutcome>): number {
   return answer.status === 'fulfilled' && answer.value.outcome === 'superseded'
     ? epochOf(answer.value.by)
     : 0;
 }
 
-/** What a device that refused a copy has of the row; to have none counts as `older`. Having forgotten a tombstone is no reason to refuse a copy; only a promise is. */
+/**
+ * The state of the row on a device that refused a copy; a missing row counts as `older`. Only a
+ * promise makes a device refuse a copy; a purged tombstone does not.
+ */
 async function heldBy(
   peer: Peer,
   key: RowKey,
@@ -89,7 +94,7 @@ async function heldBy(
     const found = await peer.call((service) => service.readRow(key, { body: false }));
     return found === undefined || compareVersions(found.version, version) < 0 ? 'older' : 'newer';
   } catch (error) {
-    // It cannot say, and stays so until it is given the row.
+    // The device cannot read the row until it receives a copy.
     if (isFailure(error) && (error.kind === 'corrupt' || error.code === 'device-refilling'))
       return 'unknown';
     throw error;
@@ -116,13 +121,14 @@ async function readFirst(
       return { row };
     } catch (error) {
       if (isFailure(error, 'corrupt')) corrupt = error;
-      // What only a device that is being refilled has, was never acknowledged; it comes to light when that is done.
+      // A version that only a refilling device has was never acknowledged. It is found after the
+      // refill.
       else if (!isFailure(error, 'busy')) failed = error;
     }
   }
   if (failed !== undefined) return { outcome: 'failed', error: failed };
   if (corrupt !== undefined)
     return { outcome: 'irreparable', reason: 'no intact replica of the row' };
-  // Gone from all in the meantime: nothing is left to copy.
+  // The row has disappeared from all holders, so nothing is left to copy.
   return { outcome: 'copied', bytes: 0, written: 0 };
 }

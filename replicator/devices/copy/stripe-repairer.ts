@@ -74,7 +74,7 @@ export class StripeRepairer {
     return run.findings.result;
   }
 
-  /** Replaces a fragment that went bad where it is. All devices are asked only if the primaries have too few. */
+  /** Replaces a corrupt fragment. Handoffs are searched only if the primaries have too few. */
   async heal(target: Peer, fragment: BlobKey, signal: AbortSignal): Promise<CopyOutcome> {
     const { layout } = this.parts;
     const code = codeOfId(fragment.id);
@@ -147,7 +147,7 @@ export class StripeRepairer {
           { device: owner.device, reason: outcome.reason },
           run,
         );
-        // Its other fragments still go to their primaries, or a drained device would never be empty.
+        // Its other fragments still move to their primaries, or a drain would never finish.
         if (isHopeless) continue;
         findings.behind.add(owner.device);
       } else if (outcome !== undefined) findings.failed([owner.device], outcome.error);
@@ -160,7 +160,10 @@ export class StripeRepairer {
     return 'done';
   }
 
-  /** Too few fragments are left, and the devices that are away cannot have the rest: mostly a write that was never acknowledged. */
+  /**
+   * Whether too few fragments exist, even counting unreachable devices. The usual cause is a write
+   * that was never acknowledged.
+   */
   private isHopeless(
     { blobId: name, code, hash, holders }: Stripe,
     why: { readonly device: number; readonly reason: string },
@@ -185,7 +188,7 @@ export class StripeRepairer {
         return { outcome: 'copied', bytes: 0, written: 0 };
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // A device that is being refilled cannot vouch for what it lacks; it takes it all the same.
+      // A refilling device cannot confirm that a fragment is missing, but accepts it.
       if (error.code !== 'device-refilling') return { outcome: 'failed', error };
     }
     const strangers = (stripe.holders.get(index) ?? []).filter((holder) => holder !== owner);
@@ -236,7 +239,7 @@ export class StripeRepairer {
         await layout.commit(signal, () => stranger.call((service) => service.deleteBlob(key)));
         tally.handedBack += 1;
       } catch (error) {
-        // It is asked again by the next pass.
+        // The next pass retries the device.
         if (!isFailure(error)) throw error;
       }
     }

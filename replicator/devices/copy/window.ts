@@ -5,7 +5,7 @@ export interface Window {
   run(work: () => Promise<void>, weight?: number): Promise<void>;
 }
 
-/** Ends when `feed` and all its tasks have, and then throws the first failure. Several windows may share a gate. */
+/** Waits for `feed` and all its tasks, then throws the first failure. Windows may share a gate. */
 export async function inWindow(
   slots: Gate,
   feed: (window: Window) => Promise<void>,

@@ -1,4 +1,4 @@
-/** The part of a replicator that works for the coordinator, which may be in this process. It decides nothing. */
+/** Runs the scans and tasks that the coordinator assigns, which may be in the same process. */
 import { type Clock, Failure } from '#common';
 import { fragmentDigests } from '../compare/fragment-digests.ts';
 import { replicaDigests } from '../compare/ring-digests.ts';
@@ -15,13 +15,13 @@ export interface ExecutorParts {
   readonly clock: Clock;
   readonly tally: Tally;
   readonly throttle: Throttle;
-  /** Of this machine's `Heal`. */
+  /** The list that this machine's `Heal` maintains. */
   readonly irreparable: IrreparableList;
   readonly partitions: PartitionRepairer;
   readonly stripes: StripeRepairer;
 }
 
-/** Several times what one coordinator sends: the tasks of one that died run to their end. */
+/** Well above what one coordinator sends, because the tasks of a dead one keep running. */
 const tasksMax = 256;
 const mapWaitMsMax = 3000;
 const mapWaitStepMs = 50;

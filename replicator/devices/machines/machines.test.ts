@@ -1,4 +1,4 @@
-/** Repair by several machines: who copies, in which order, and that a missing answer ends nothing early. */
+/** Distributed repair: task assignment, task order, and machines that fail to respond. */
 import { describe, expect, test } from 'vitest';
 import { isFailure } from '#common';
 import { seedsOf } from '#common/testing/cases';
@@ -19,7 +19,7 @@ const isRefilling = async (fleet: Fleet, device: number) =>
   (await fleet.memory(device).status()).refilling === true;
 const hashIn = ([first]: readonly unknown[]) => (first as { hash: number }).hash;
 
-/** The machine and the partition of each blob that is written from now on. */
+/** Records the machine and the partition of each later blob write. */
 function watchCopies(fleet: Fleet) {
   const copies: { from: number; device: number; partition: number }[] = [];
   fleet.onCall = ({ from, device, method, args }) => {
@@ -56,7 +56,7 @@ describe('a refill', () => {
     });
   });
 
-  test('of fragments is shared too', async () => {
+  test('of fragments is distributed over the machines', async () => {
     const fleet = new Fleet({ machines: 6, devicesPerMachine: 1, partPower: 4 });
     await fleet.fill(1, code);
     fleet.replace(3);
@@ -133,7 +133,7 @@ describe('a refill', () => {
     await repair(fleet);
     const order = [...new Set(copies.map(({ partition }) => partition))].map(isCritical);
     expect(order).toContain(false);
-    // Eight are copied to a device at a time.
+    // A device receives eight partitions at a time.
     expect(order.lastIndexOf(true)).toBeLessThan(order.filter(Boolean).length + 8);
     expect(order.indexOf(false)).toBeGreaterThan(8);
   });
@@ -153,7 +153,7 @@ describe('a refill', () => {
     expect(most).toBe(8);
   });
 
-  test('reads nothing for a full device, names it, and continues when there is space', async () => {
+  test('skips a full device, reports it, and continues when there is space', async () => {
     const fleet = await filled();
     fleet.replace(3);
     fleet.memory(3).setState('full');
@@ -165,7 +165,7 @@ describe('a refill', () => {
     expect(fleet.coordinator.status()).toMatchObject({ full: [], refilling: [] });
   });
 
-  test('keeps to copyBytesPerSecond over all machines', async () => {
+  test('stays within copyBytesPerSecond across all machines', async () => {
     const fleet = await filled({ settings: { copyBytesPerSecond: 1024 } }, 4);
     fleet.replace(3);
     const startedMs = fleet.time.monotonicMs();
@@ -176,8 +176,8 @@ describe('a refill', () => {
   });
 });
 
-describe('a wave', () => {
-  test('waits for a new primary whose machine follows the ring before', async () => {
+describe('a wave of a ring change', () => {
+  test('waits for a new primary whose machine still uses the previous ring', async () => {
     const fleet = await filled();
     const joint = new JointRing(fleet.ring, withWeights(fleet.ring, { 5: 0 }));
     const late = fleet.machine(4);
@@ -197,7 +197,7 @@ describe('a wave', () => {
     expect(fleet.coordinator.status().movedBytes).toBe(fleet.writtenBytes);
   });
 
-  test('has its fragments unsettled while one of their new primaries is dead', async () => {
+  test('does not settle its fragments while one of their new primaries is dead', async () => {
     const fleet = new Fleet({ machines: 6, devicesPerMachine: 1, partPower: 4 });
     await fleet.fill(1, code);
     await fleet.follow(new JointRing(fleet.ring, withWeights(fleet.ring, { 5: 0 })), 2);
@@ -239,7 +239,7 @@ describe('a wave', () => {
     expect(await fleet.coordinator.holds(5)).toBe(false);
   });
 
-  test('stops a machine from deleting what it took for a handoff under the ring before', async () => {
+  test('stops a machine from deleting a replica that was a handoff in the previous ring', async () => {
     const fleet = await filled();
     const next = withWeights(fleet.ring, { 5: 0 });
     await fleet.follow(new JointRing(fleet.ring, next), 2);
@@ -260,7 +260,7 @@ describe('a wave', () => {
 });
 
 describe.each(seedsOf({ usual: 4, all: 100 }))('while machines fail at random, seed %i', (seed) => {
-  /** Until `isDone`: replicators fall silent or restart, and devices stop answering, all for a moment. */
+  /** Until `isDone`, briefly silences or restarts replicators and disconnects devices. */
   async function storm(fleet: Fleet, isDone: () => boolean | Promise<boolean>): Promise<void> {
     const { random, time, machines } = fleet;
     let faults = 12;
@@ -311,7 +311,7 @@ describe.each(seedsOf({ usual: 4, all: 100 }))('while machines fail at random, s
   });
 });
 
-test('ten times the data costs a pass that finds nothing no more messages', async () => {
+test('a pass without differences sends no more messages for ten times the data', async () => {
   const costOf = async (count: number) => {
     const fleet = await filled({ partPower: 3 }, count);
     await fleet.fill(count, code);
@@ -329,7 +329,7 @@ test('ten times the data costs a pass that finds nothing no more messages', asyn
   expect(large.bytes).toBeLessThan(1.1 * small.bytes);
 });
 
-test('each machine heals its own devices, and the coordinator lists what none can', async () => {
+test('each machine heals its own devices, and the coordinator lists irreparable records', async () => {
   const fleet = await filled();
   const [blob] = await fleet.memory(2).listBlobs({ limit: 1 });
   if (blob === undefined) throw new Error('the device is empty');
@@ -354,7 +354,7 @@ describe('a routine pass', () => {
     async (once) => {
       const fleet = new Fleet({ machines: 3, devicesPerMachine: 1, partPower: 14 });
       for (const machine of fleet.machines) machine.hasNoReplicator = true;
-      // A coordinator that starts beside other machines catches up first, from the beginning.
+      // A coordinator with other machines starts with a catch-up pass from partition 0.
       const links = fleet.machine(0).links;
       for (const id of links.keys())
         if (id > 0) links.set(id, fleet.machine(id).links.get(id) ?? fleet.memory(id));

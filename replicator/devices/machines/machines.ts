@@ -1,6 +1,6 @@
 /**
- * The coordinator's view of the machines that repair: which of them take work, and what they have
- * done. A device of any other machine is handled by the coordinator itself.
+ * The coordinator's view of the other replicators: their availability and their reports. The
+ * coordinator itself handles the devices of machines without an available replicator.
  */
 import { type Clock, Failure, isFailure, type Logger, type Timer } from '#common';
 import type { Irreparable } from '../irreparable.ts';
@@ -23,7 +23,6 @@ export interface MachinesParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly throttle: Throttle;
-  /** This process's own executor. */
   readonly own: RepairService;
   readonly timeoutMs: number;
   readonly bytesPerSecond: number;
@@ -33,7 +32,7 @@ export class Machine {
   readonly name: string;
   service: RepairService;
   cannotReach: readonly number[] = [];
-  /** The last one; it stands while the machine is silent. */
+  /** The last report, which is retained while the machine does not respond. */
   report: Report | undefined;
   /** Aborted when a report fails, which ends the wait for the machine's other calls. */
   contact = new AbortController();
@@ -51,7 +50,7 @@ const pollMs = 1000;
 
 export class Machines {
   readonly self: Machine;
-  /** What the other machines have counted. */
+  /** The sum of the other machines' counters. */
   readonly tally = new Tally();
   private readonly parts: MachinesParts;
   private readonly sources: (() => readonly RepairMachine[])[] = [];
@@ -81,7 +80,6 @@ export class Machines {
     return [...this.others.values()].flatMap(({ report }) => report?.irreparable ?? []);
   }
 
-  /** Reads the list of machines again. */
   refresh(): void {
     const known = this.others;
     this.others = new Map();
@@ -98,12 +96,12 @@ export class Machines {
     for (const [name, machine] of known) if (!this.others.has(name)) this.lose(machine);
   }
 
-  /** Whether another machine's replicator looks after this device. */
+  /** Whether another machine's replicator scrubs and heals this device. */
   isElsewhere(device: number): boolean {
     return this.byDevice.get(device)?.cannotReach.length === 0;
   }
 
-  /** The machine of this device, if it takes work now. */
+  /** The machine of this device, if it currently accepts tasks. */
   find(device: number): Machine | undefined {
     const machine = this.byDevice.get(device);
     if (machine !== undefined) return this.isReady(machine) ? machine : undefined;
@@ -117,7 +115,7 @@ export class Machines {
     return new Set(late.map(([device]) => device));
   }
 
-  /** Asks every machine for its report, and tells it the limits. */
+  /** Sends the limits to every machine, and fetches its report. */
   async poll(): Promise<void> {
     this.refresh();
     const limits = this.calls > 0 ? this.limits() : undefined;
@@ -125,13 +123,13 @@ export class Machines {
     await Promise.all([...this.others.values()].map((machine) => this.pollOne(machine, limits)));
   }
 
-  /** As `poll`, but no report was asked for before this call. */
+  /** Like `poll`, but never shares a request that began before this call. */
   async pollAfresh(): Promise<void> {
     await Promise.all([...this.others.values()].map(({ polling }) => polling));
     await this.poll();
   }
 
-  /** Each machine surveys its own devices; the coordinator takes those of a machine that fails. */
+  /** Each machine scans its own devices. The coordinator scans those of a machine that fails. */
   async survey<Entry>(
     survey: Survey,
     ask: (service: RepairService, part: Survey) => Promise<Surveyed<Entry>>,
@@ -190,7 +188,7 @@ export class Machines {
     return { share, phaseMs: throttle.phaseMs, bytesPerSecond: bytesPerSecond / Math.max(1, busy) };
   }
 
-  /** A call has no deadline. The machine is polled meanwhile, and the call fails when a poll does. */
+  /** A call has no deadline. Instead, it fails when a concurrent poll of the machine fails. */
   private async call<T>(
     machine: Machine,
     run: (service: RepairService) => Promise<T>,
@@ -237,7 +235,7 @@ export class Machines {
 
   private take(machine: Machine, report: Report): void {
     const last = machine.report;
-    // What it moved for an earlier coordinator is in that one's record of the ring change.
+    // Bytes moved for an earlier coordinator are already in the record of the ring change.
     const first = { movedBytes: report.counters.movedBytes ?? 0 };
     const before = last?.startedUs === report.startedUs ? last.counters : {};
     this.tally.addSince(last === undefined ? first : before, report.counters);

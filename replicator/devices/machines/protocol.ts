@@ -1,6 +1,6 @@
 /**
- * What the coordinator asks of the replicator on another machine. Everything is plain JSON. A result
- * is the answer to one call, so it cannot be mistaken for that of an earlier pass or ring.
+ * The coordinator's calls to other replicators, in plain JSON. Each result is the response to one
+ * call, so it cannot be mistaken for that of an earlier pass or ring.
  */
 import { type Static, Type } from 'typebox';
 
@@ -30,9 +30,9 @@ const ReportRequest = Type.Object({ epoch: Whole, limits: Type.Optional(Limits) 
 export type ReportRequest = Static<typeof ReportRequest>;
 
 const Report = Type.Object({
-  /** Of the map that the machine follows. Nothing that it began under an earlier one can delete. */
+  /** The epoch of the machine's map. No task of an earlier epoch can still delete. */
   epoch: Whole,
-  /** Changes when the process restarts, and its counters with it. */
+  /** Changes when the process restarts, which resets its counters. */
   startedUs: Type.Number(),
   counters: Type.Record(Type.String(), Type.Number()),
   /** Corrupt records on its devices that have no intact replica. */
@@ -49,11 +49,11 @@ export type Chunk = Static<typeof Chunk>;
 const Survey = Type.Array(Type.Object({ device: Whole, chunks: Type.Array(Chunk) }));
 export type Survey = Static<typeof Survey>;
 
-/** Of a partition that is not empty on a device: the digests of rows and of blobs, in hex. */
+/** The row and blob digests, in hex, of a partition that is not empty on a device. */
 const ReplicaDigest = Type.Object({ device: Whole, partition: Whole, digest: Type.String() });
 export type ReplicaDigest = Static<typeof ReplicaDigest>;
 
-/** Of all fragments with one code and index that a device has in a partition. */
+/** The digest of a device's fragments with one code and index in a partition. */
 const FragmentDigest = Type.Object({
   device: Whole,
   partition: Whole,
@@ -67,7 +67,7 @@ export type FragmentDigest = Static<typeof FragmentDigest>;
 
 export interface Surveyed<Entry> {
   readonly entries: readonly Entry[];
-  /** A device that is not listed as having answered says nothing by having no entries. */
+  /** The devices that responded. Only for these does a missing entry mean an empty partition. */
   readonly answered: readonly number[];
 }
 
@@ -76,9 +76,9 @@ const ReplicaTask = Type.Object({
   partition: Whole,
   rows: Type.Boolean(),
   blobs: Type.Boolean(),
-  /** The primaries that take part. */
+  /** The participating primaries. */
   owners: Devices,
-  /** Devices that hold something of the partition without being a primary. */
+  /** Handoffs: devices that hold data of the partition without being a primary. */
   strangers: Devices,
 });
 export type ReplicaTask = Static<typeof ReplicaTask>;
@@ -86,9 +86,9 @@ export type ReplicaTask = Static<typeof ReplicaTask>;
 const FragmentTask = Type.Object({
   kind: Type.Literal('fragments'),
   partition: Whole,
-  /** The primaries that take part, and all other devices that hold a fragment. */
+  /** The participating primaries, and all other devices that hold a fragment. */
   devices: Devices,
-  /** The devices of the cluster that did not answer. */
+  /** The cluster's unreachable devices. */
   away: Devices,
 });
 export type FragmentTask = Static<typeof FragmentTask>;
@@ -107,14 +107,14 @@ const TaskRequest = Type.Object({
 export type TaskRequest = Static<typeof TaskRequest>;
 
 const TaskResult = Type.Object({
-  /** Devices that may still lack something. */
+  /** Devices that may still be missing data. */
   behind: Devices,
-  /** Those of them that refused a copy for lack of space. */
+  /** The devices of `behind` that refused a copy because they are full. */
   full: Devices,
   irreparable: Type.Array(Irreparable),
-  /** Fragments that a primary which takes part still lacks, and that another pass may bring. */
+  /** Fragments still missing from participating primaries, which a later pass may restore. */
   lacking: Whole,
-  /** Erasure-coded blobs that may have been acknowledged and are not complete on their primaries. */
+  /** Possibly acknowledged erasure-coded blobs that are incomplete on their primaries. */
   unsettled: Whole,
   /** The machine could not reach a device or renew a row; the coordinator may be able to. */
   needsCoordinator: Type.Boolean(),
@@ -128,7 +128,7 @@ export interface RepairService {
   report(request: ReportRequest): Promise<Report>;
   replicaDigests(survey: Survey): Promise<Surveyed<ReplicaDigest>>;
   fragmentDigests(survey: Survey): Promise<Surveyed<FragmentDigest>>;
-  /** Repairs one partition, however long that takes. Fails under another epoch. */
+  /** Repairs one partition, without a deadline. Fails if the epoch differs. */
   run(request: TaskRequest): Promise<TaskResult>;
   cancel(request: { readonly id: string }): Promise<null>;
 }
@@ -138,11 +138,13 @@ export interface RepairMachine {
   readonly name: string;
   readonly devices: readonly number[];
   readonly service: RepairService;
-  /** Devices that it has no way to. With any, the coordinator scrubs and heals the machine's own. */
+  /**
+   * Devices that it cannot connect to. If there are any, the coordinator scrubs and heals for it.
+   */
   readonly cannotReach?: readonly number[];
 }
 
-/** For transports that check what they carry. */
+/** For transports that validate their messages. */
 export const repairSchemas = {
   report: { request: ReportRequest, reply: Report },
   replicaDigests: {

@@ -1,8 +1,8 @@
 /**
  * Assigns partitions to machines, those with the fewest copies first.
  *
- * A partition goes to one of the machines that hold its data: the one that has been given least so
- * far. If that fails, the next takes over, then a target's machine, and last the coordinator.
+ * A partition goes to the least loaded machine that holds its data. If that fails, the next holder
+ * takes over, then a target's machine, and last the coordinator.
  */
 import { type Clock, isFailure } from '#common';
 import type { Layout } from '../layout.ts';
@@ -11,12 +11,11 @@ import { devicesOf, type Task, type TaskResult } from './protocol.ts';
 
 export interface Job {
   readonly task: Task;
-  /** How many more devices can be lost before data is. */
+  /** How many more devices can fail without data loss. */
   readonly spare: number;
-  /** Devices that hold what is to be copied. */
   readonly sources: readonly number[];
   readonly targets: readonly number[];
-  /** Redundancy or space is waiting for it. Other jobs run one at a time on a machine. */
+  /** The job restores redundancy or frees space. Other jobs run one at a time on a machine. */
   readonly isUrgent: boolean;
   /** The machine pauses for this multiple of the time that the job took. */
   readonly restRatio: number;
@@ -32,7 +31,7 @@ interface Entry {
   needsCoordinator: boolean;
 }
 
-/** Side by side, so that no disk waits for the last row of one partition. */
+/** Tasks run concurrently, so that no disk idles during the last rows of one partition. */
 const tasksPerMachineMax = 16;
 /** Each sender has its own `copiesInFlightMax`, so these bound the load on a target. */
 const tasksPerTargetDeviceMax = 8;
@@ -45,7 +44,7 @@ export class Scheduler {
   private readonly machines: Machines;
   private readonly layout: Layout;
   private readonly clock: Clock;
-  /** The most urgent last. */
+  /** Sorted with the most urgent last. */
   private waiting: Entry[] = [];
   private readonly running = new Counts<Machine>();
   private readonly routine = new Counts<Machine>();
@@ -60,7 +59,7 @@ export class Scheduler {
     this.clock = parts.clock;
   }
 
-  /** Resolves when `done` was called for every job. After a failure it is called for no more. */
+  /** Resolves when `done` was called for every job. After a failure, `done` is not called again. */
   async runAll(jobs: readonly Job[], outer: AbortSignal): Promise<void> {
     outer.throwIfAborted();
     const failed = new AbortController();

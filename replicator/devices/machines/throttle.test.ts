@@ -1,4 +1,4 @@
-/** A disk that serves one request at a time, clients, and copies that would take all of it. */
+/** Models a disk that serves one request at a time, shared by clients and repair copies. */
 import { expect, test } from 'vitest';
 import { VirtualClock } from '#common';
 import { Throttle } from './throttle.ts';
@@ -40,13 +40,13 @@ test('without clients, copies take the whole disk', async () => {
   expect((await shares({ count: 0, thinkMs: 0 })).copies).toBeGreaterThan(0.99);
 });
 
-test('clients that would take the whole disk keep 70 % of it, and copies go on', async () => {
+test('clients that could saturate the disk keep 70 % of it, and copies still progress', async () => {
   const { clients, copies } = await shares({ count: 2, thinkMs: 0 });
   expect(clients).toBeGreaterThan(0.7);
   expect(copies).toBeGreaterThan(0.1);
 });
 
-test('clients that copies do not slow down leave them most of the disk', async () => {
+test('copies use most of the disk if they do not slow clients down', async () => {
   const { clients, copies } = await shares({ count: 4, thinkMs: 200 });
   expect(clients).toBeGreaterThan(0.95 * ((4 * clientMs) / 200));
   expect(copies).toBeGreaterThan(0.6);

@@ -32,9 +32,9 @@ const pauseMeasuredMsMin = 500;
 const busyCallsPerMs = 0.02;
 /** The weight that earlier samples keep with each new one. */
 const memory = 0.85;
-/** Clients that make this many times fewer calls in a pause have left, and are forgotten. */
+/** If the call rate in a pause drops by this factor, the clients have left: samples are reset. */
 const leftFactor = 20;
-/** The coordinator's limits, and the measuring, end so long after their last use. */
+/** The coordinator's limits expire, and sampling stops, this long after their last use. */
 const keptMs = 5000;
 /** Timers are coarse; a shorter debt is carried over. */
 const sleepMsMin = 5;
@@ -59,7 +59,7 @@ export class Throttle {
     if (calls < 1) return 1;
     if (pausing.ms < pauseMeasuredMsMin)
       return calls > busyCallsPerMs * (working.ms + pausing.ms) ? lossTarget : measuredShareMax;
-    // Chance alone moves a count by its square root.
+    // The random error of a count is about its square root.
     const slowed = (working.calls + Math.sqrt(working.calls) + 1) / Math.max(working.ms, 1);
     const loss = 1 - slowed / (pausing.calls / pausing.ms);
     return loss > 0 ? Math.min(measuredShareMax, lossTarget / loss) : measuredShareMax;
@@ -75,7 +75,7 @@ export class Throttle {
     this.measure();
   }
 
-  /** Call with what is about to be copied. */
+  /** Call before copying `bytes`. */
   async wait(bytes: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.parts;
     signal.throwIfAborted();
@@ -127,7 +127,7 @@ export class Throttle {
       const haveLeft = !isWorking && expected > leftFactor * (calls + 1);
       sample.calls = sample.calls * memory + calls;
       sample.ms = sample.ms * memory + ms;
-      // A second without a pause says nothing of the next clients.
+      // A second without a pause gives no baseline for later clients.
       if (workMs >= periodMs) this.pausing = { calls: 0, ms: 0 };
       this.timer = undefined;
       const isUsed = nowMs - this.usedMs < keptMs;

@@ -35,7 +35,6 @@ export async function* listBlobs(
   }
 }
 
-/** Where the ring places a blob. */
 export function primaryCopies(layout: Layout, { id, hash }: BlobKey): Copy[] {
   const code = codeOfId(id);
   if (code === undefined) return layout.primariesOfHash(hash).map((device) => ({ device, id }));

@@ -1,4 +1,4 @@
-/** What garbage collection requires of the devices, and the epoch by which they identify the last pass. */
+/** Device health checks for garbage collection, and the stored epoch of its last pass. */
 import { Failure, isFailure, type Logger } from '#common';
 import type { DeviceStatus } from '#wire';
 import type { Layout } from '../layout.ts';
@@ -7,7 +7,7 @@ import type { Layout } from '../layout.ts';
 const epochScope = 'garbage-collection';
 const quarantinedMax = 1000;
 
-/** Throws unless every device answers, is complete and can read all its rows. */
+/** Throws unless every device responds, is not refilling and can read all its rows. */
 export async function checkDevices(layout: Layout): Promise<DeviceStatus[]> {
   if (layout.moves.size > 0) throw ringChanged();
   return await Promise.all(
@@ -39,7 +39,7 @@ export async function readEpoch({ peers }: Layout): Promise<number> {
   return Math.max(0, ...fences.map(({ scope, epoch }) => (scope === epochScope ? epoch : 0)));
 }
 
-/** One device is enough. If none stores it, a restart takes the scratch files for stale. */
+/** One device is enough. If none stores the epoch, a restart treats the scratch files as stale. */
 export async function writeEpoch({ peers }: Layout, epoch: number, log: Logger): Promise<void> {
   const fence = { scope: epochScope, epoch };
   await Promise.all(

@@ -1,4 +1,4 @@
-/** An external merge sort: lines are sorted in memory, spilled to scratch files as runs, and merged. */
+/** An external merge sort: sorts lines in memory, spills them to scratch files, and merges. */
 import { mergeBatches, type Pages } from './merge-batches.ts';
 import type { Scratch } from './scratch.ts';
 import type { Run } from './state.ts';
@@ -11,13 +11,13 @@ export interface SorterParts {
   readonly rest: () => Promise<void>;
 }
 
-/** So many runs of one level are merged into one of the next. */
+/** The number of runs of one level that are merged into one run of the next. */
 const fanIn = 64;
 
 /** For ASCII lines of at least two characters. */
 export class LineSorter {
   private readonly parts: SorterParts;
-  /** By their first two characters, so that no single sort blocks the event loop for long. */
+  /** Keyed by the first two characters, so that no single sort blocks the event loop for long. */
   private buckets = new Map<number, string[]>();
   private count = 0;
 
@@ -62,7 +62,6 @@ export class LineSorter {
   }
 }
 
-/** Merges sorted lists of lines. */
 export async function* mergeLines(lists: readonly Pages<string>[]): AsyncGenerator<string[], void> {
   for await (const { items } of mergeBatches(lists, (a, b) => (a < b ? -1 : Number(a > b))))
     yield sortedOnce(items.flat());

@@ -1,4 +1,4 @@
-/** Merges sorted, paged lists a batch at a time, so that the cost per item does not grow with the number of lists. */
+/** Merges sorted, paged lists in batches, at a cost per item independent of the list count. */
 
 export type Pages<T> = AsyncIterator<readonly T[], void>;
 
@@ -43,7 +43,7 @@ export function prefetched<T>(
   };
 }
 
-/** The page size at which a batch from so many devices stays near 12,000 entries. */
+/** The page size that keeps a batch from all devices near 12,000 entries. */
 export const pageEntriesFor = (devices: number): number =>
   Math.max(50, Math.min(2000, Math.floor(12_000 / devices)));
 

@@ -1,10 +1,10 @@
-/** Finds the owners that rows name and that two passes in a row have not found (`RowSweep`). */
+/** Finds orphaned rows: those whose owner was missing in two consecutive passes (`RowSweep`). */
 import type { OwnerNotes } from '#cluster';
 import { type LineSorter, mergeLines } from './line-sorter.ts';
 import type { Scratch } from './scratch.ts';
 import type { PassState } from './state.ts';
 
-/** Lines are `KEY found`, `KEY missing` (in the pass before) and `KEY named`, which sort in this order. */
+/** Lines sort in the order `KEY found`, `KEY missing` (in the previous pass), `KEY named`. */
 export function ownerNotes(sorter: LineSorter): OwnerNotes {
   let lastNamed: string | undefined;
   return {

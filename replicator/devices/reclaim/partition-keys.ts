@@ -12,7 +12,7 @@ export interface HeldPartition {
   readonly holders: readonly Peer[];
   /** All primaries hold the same rows, and no other device holds any. */
   readonly agreed: boolean;
-  /** Of one holder. */
+  /** The digest of one of the holders. */
   readonly digest: string;
 }
 

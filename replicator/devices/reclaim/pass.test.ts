@@ -50,13 +50,13 @@ describe('garbage collection', () => {
           .statBlob(world.blobKey(id))
           .then(
             (info) => Number(info !== undefined),
-            // A device that is being refilled says of none that it is missing.
+            // A refilling device never reports a blob as missing.
             () => 0,
           );
     return count;
   };
 
-  test('sweeps the rows of an owner only after two complete passes have missed it', async () => {
+  test('deletes the rows of an owner only after two complete passes have missed it', async () => {
     const world = new World();
     const { cluster } = await filled(world);
     const swept: string[] = [];
@@ -79,7 +79,7 @@ describe('garbage collection', () => {
     expect(swept).toEqual(['k gone']);
   });
 
-  test('frees every blob without a row after three whole passes, and no other', async () => {
+  test('frees exactly the unreferenced blobs after three complete passes', async () => {
     const world = new World();
     const { kept, orphans } = await filled(world);
     const replicator = world.replicator(quick, referrers);
@@ -92,7 +92,7 @@ describe('garbage collection', () => {
     expect(replicator.status()).toMatchObject({ freedBlobs: 10, freedBytes: 15_000 });
   });
 
-  test('judges all blobs in each pass, however few fit in memory', async () => {
+  test('checks all blobs in each pass, however few fit in memory', async () => {
     const world = new World();
     const { kept, orphans } = await filled(world);
     const replicator = world.replicator({ ...quick, reclaimCandidatesMax: 7 }, referrers);
@@ -101,7 +101,7 @@ describe('garbage collection', () => {
     expect(await copies(world, kept)).toBe(60);
   });
 
-  test('a row that comes late, but within the grace, keeps its blob', async () => {
+  test('keeps a blob whose row arrives within the grace period', async () => {
     const world = new World();
     const { cluster, orphans } = await filled(world);
     const replicator = world.replicator(quick, referrers);
@@ -163,7 +163,7 @@ describe('garbage collection', () => {
     expect([before, before - lost]).toContain(left);
   });
 
-  test('where it only reports, nothing goes; where it is off, nothing is searched', async () => {
+  test('deletes nothing in report mode, and scans nothing when it is off', async () => {
     const world = new World();
     const { orphans } = await filled(world);
     const report = world.replicator({ ...quick, reclaim: 'report' }, referrers);
@@ -176,7 +176,7 @@ describe('garbage collection', () => {
     expect(off.status().reclaim).toMatchObject({ passes: 0, suspects: 0, lagMs: undefined });
   });
 
-  test('more than a share of everything is not deleted at once', async () => {
+  test('refuses to delete more than reclaimShareMax of all blobs at once', async () => {
     const world = new World();
     const cluster = world.cluster();
     const orphans: string[] = [];
@@ -194,7 +194,7 @@ describe('garbage collection', () => {
     expect(await copies(world, orphans)).toBe(0);
   });
 
-  test('what somebody says is needed yet stays', async () => {
+  test('keeps a blob that stillNeeded reports as referenced', async () => {
     const world = new World();
     const { orphans } = await filled(world);
     const [needed = ''] = orphans;
@@ -204,7 +204,7 @@ describe('garbage collection', () => {
     expect(await copies(world, [needed])).toBe(3);
   });
 
-  test('tombstones that all owners have are forgotten, and a write from before stays out', async () => {
+  test('purges tombstones that all primaries have, and rejects an older write afterwards', async () => {
     const world = new World();
     const { cluster } = await filled(world);
     const ref = { table: 't', partition: 'p0', sort: 's0' };
@@ -232,7 +232,7 @@ describe('garbage collection', () => {
     expect(await held()).toBe(0);
     expect(replicator.status().forgottenRows).toBe(1);
     const old = rowWrite(key, version.timeUs - 1);
-    // A handoff too, which would hand it back.
+    // The handoff must reject it too, or it would copy it to the primaries.
     for (const device of world.memories)
       expect(await device.acceptRow(old)).toMatchObject({ outcome: 'superseded' });
     await cluster.tables.put(ref, { meta: Buffer.from('again'), bytes: 1, body: nothing });

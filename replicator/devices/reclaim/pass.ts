@@ -39,17 +39,17 @@ export interface PassParts {
 
 export interface PassOutcome {
   readonly startedMs: number;
-  /** Why the blobs that are due were kept. */
+  /** Why the blobs that are due were not deleted. */
   readonly refusal: Failure | undefined;
 }
 
 /** Yields after each checkpoint. */
 type Steps<Result = void> = AsyncGenerator<void, Result>;
 
-/** So few are deleted whatever share of all blobs they are. */
+/** Up to this many blobs are deleted regardless of `reclaimShareMax`. */
 const dueAlways = 1000;
 const reportedMax = 100;
-/** Blobs that are deleted at once, so that they share the devices' syncs. */
+/** Concurrent deletions share the devices' syncs. */
 const deletesAtOnce = 32;
 const checkpointEveryMs = { min: 1000, max: 60_000 };
 
@@ -247,7 +247,10 @@ class Pass {
     return undefined;
   }
 
-  /** So much garbage at once is more likely a bug. A journal counts as one blob, since one missed trim orphans thousands of records. */
+  /**
+   * So much garbage at once is more likely a bug. A journal counts as one blob, since one missed
+   * trim orphans thousands of records.
+   */
   private checkShare(): Failure | undefined {
     const { reclaimShareMax } = this.parts.settings;
     const { dueCount: due, judgedCount: lookedAt } = this.pass;

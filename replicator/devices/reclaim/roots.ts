@@ -15,9 +15,9 @@ import type { RowPosition } from './state.ts';
 export interface RootsPage {
   /** Reading continues after this. */
   readonly position: RowPosition;
-  /** Every version that a device holds, since an older one may still win. */
+  /** Every version on any device, since an older one may still win. */
   readonly live: readonly Row[];
-  /** In order: those that all primaries have, of rows that no other device holds. */
+  /** The sorted tombstones that are on all primaries and on no other device. */
   readonly tombstones: readonly Row[];
   /** Set if they were read from one replica that has changed since the digests agreed. */
   readonly unchecked?: HeldPartition;
@@ -32,11 +32,11 @@ export interface Marker {
 interface Reading {
   readonly held: HeldPartition;
   readonly lists: readonly Pages<Row>[];
-  /** A page came with another digest than the one listed. */
+  /** Whether a page's digest differed from the listed one. */
   readonly hasChanged: () => boolean;
 }
 
-/** Devices answer scans of this size without queueing them behind large listings. */
+/** Devices serve scans of this size without queueing them behind large listings. */
 export const pageRows = 256;
 /** Partition keys whose first pages are requested together: most have few rows. */
 const keysAtOnce = 8;

@@ -1,4 +1,4 @@
-/** Garbage collection reads the data once per pass, resumes, and survives any fault of its scratch files. */
+/** Garbage collection reads data once per pass, resumes, and survives damaged scratch files. */
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -38,7 +38,7 @@ class Scene {
   rowsRead = 0;
   onRow = () => {};
 
-  /** A new process. */
+  /** Simulates a process restart. */
   start(settings: Partial<ReplicatorSettings> = {}): Reclaim {
     const { world, clock, cursors, tally, orphanRows } = this;
     const { ring, devices } = world;
@@ -97,7 +97,7 @@ class Scene {
     return (await this.disk.list('/garbage')).map(({ name }) => `/garbage/${name}`);
   }
 
-  /** Runs so many steps of a pass that is due. */
+  /** Runs `count` steps of a pass that is due. */
   async steps(reclaim: Reclaim, count: number): Promise<void> {
     await this.clock.advance(hourMs);
     for (let step = 0; step < count; step++) await reclaim.step(signal);
@@ -137,7 +137,7 @@ test('a power loss after every step repeats no row, also within a partition key'
   expect([scene.rowsRead, await scene.blobs()]).toEqual([1800, 600]);
 });
 
-test('a pass continues where it was when a device returns', async () => {
+test('a pass resumes at its position when a device returns', async () => {
   const scene = await new Scene().fill(400, 10);
   const reclaim = scene.start();
   scene.onRow = () => void (scene.rowsRead === 300 && scene.world.away.add(1));
@@ -165,7 +165,7 @@ test('the grace period counts running time across restarts, and two passes follo
 });
 
 test.each(['flipped', 'emptied', 'removed'])(
-  'a scratch file that is %s only delays',
+  'a scratch file that is %s only delays collection',
   async (how) => {
     for (let victim = 0, count = 1; victim < count; victim++) {
       const scene = await new Scene().fill(40, 5, 2);
@@ -187,7 +187,7 @@ test.each(['flipped', 'emptied', 'removed'])(
   },
 );
 
-test('a full scratch disk is reported, gets its space back, and deletes nothing', async () => {
+test('a full scratch disk is reported, its scratch files are removed, and no blob is deleted', async () => {
   const scene = await new Scene().fill(200, 5);
   scene.disk.faults.capacityBytes = 24_000;
   const reclaim = scene.start();
@@ -199,7 +199,7 @@ test('a full scratch disk is reported, gets its space back, and deletes nothing'
   expect([await scene.blobs(), reclaim.lastError]).toEqual([200, undefined]);
 });
 
-test.each(['the folder', 'the devices'])('a verdict is void once %s was restored', async (what) => {
+test.each(['the folder', 'the devices'])('confirmed orphans are checked again after %s was restored', async (what) => {
   const scene = await new Scene().fill(5, 1);
   const reclaim = scene.start();
   await passes(reclaim, 2);
@@ -215,7 +215,7 @@ test.each(['the folder', 'the devices'])('a verdict is void once %s was restored
   expect(await other.blobs()).toBe(6);
 });
 
-test('the suspects of an earlier release keep their age', async () => {
+test('the suspected orphans of an earlier release keep their age', async () => {
   const scene = await new Scene().fill(5, 2);
   const { id, hash } = scene.world.blobKey(idOf(5));
   await scene.cursors.save('reclaim-suspects', `nonsense\n${id} ${hash} ${25 * hourMs} 1`);
@@ -227,7 +227,7 @@ test('the suspects of an earlier release keep their age', async () => {
   ]);
 });
 
-test('all tombstones of a busy partition key go in one pass, in batches', async () => {
+test('all tombstones of a busy partition key are purged in one pass, in batches', async () => {
   const scene = new Scene();
   for (let n = 0; n < 1000; n++) await scene.write('busy', `näme, ${n}`);
   await scene.write('busy', 'in flight', 'x', [0]);
@@ -256,7 +256,7 @@ test('a queued tombstone settles across a restart, and is checked again', async 
   expect(scene.tally.forgottenRows).toBe(1);
 });
 
-test('an owner that appears behind a pass keeps its rows', async () => {
+test('an owner created in a range that the pass has already read keeps its rows', async () => {
   const scene = await new Scene().fill(1, 0);
   const swept: string[] = [];
   let isOwnerSeen = false;

@@ -2,7 +2,8 @@
  * The scratch directory: immutable files of lines, and the `state` file that names them.
  *
  * 1. `state` changes in memory, and new files are written without a sync.
- * 2. `save` syncs the new files, replaces `state` atomically, and removes the files that it does not name.
+ * 2. `save` syncs the new files, replaces `state` atomically, and removes the files that it does
+ *    not name.
  * 3. After a failure, `rollBack` returns to the last saved state, as a restart would.
  */
 import { basename, join } from 'node:path';
@@ -20,7 +21,7 @@ export type AddLines = (lines: readonly string[]) => Promise<void>;
 
 const stateName = 'state';
 const blockCharsMin = 32 * 1024;
-/** The directory leaves so much free for others, or as much as it uses if that is less. */
+/** The directory leaves this much disk space free, or as much as it uses if that is less. */
 const reserveBytesMax = 1024 ** 3;
 const spaceCheckBytes = 16 * 1024 ** 2;
 
@@ -69,7 +70,10 @@ export class Scratch {
     await this.removeUnused();
   }
 
-  /** Also drops the files that are lost or that `error` shows to be damaged, and the pass if the disk is full. */
+  /**
+   * Also drops the files that are lost or that `error` shows to be damaged, and the pass if the
+   * disk is full.
+   */
   async rollBack(error?: unknown): Promise<void> {
     if (isFailure(error) && this.isAbout(error)) {
       if (error.code.endsWith('-full')) delete this.saved.pass;

@@ -1,4 +1,4 @@
-/** What garbage collection keeps across restarts (docs/formats/line-file.md). Times are running time. */
+/** Garbage collection's persistent state (docs/formats/line-file.md). Times are running time. */
 import { type Static, Type } from 'typebox';
 
 const File = Type.Object({
@@ -27,21 +27,21 @@ const PassState = Type.Object({
   startedMs: Type.Number(),
   /** When the first row was read. */
   markedMs: Type.Number(),
-  /** Blobs and live rows. The total is an estimate. */
+  /** Counts blobs and live rows. The total is an estimate. */
   done: Type.Number(),
   total: Type.Number(),
   blobAfter: Type.Optional(Type.Object({ id: Type.String(), hash: Type.Number() })),
   rowAfter: Type.Optional(RowPosition),
-  /** False if tombstones of the pass before were still queued: they would be queued twice. */
+  /** False if the previous pass's tombstones were still queued, to avoid queueing them twice. */
   queuesTombstones: Type.Boolean(),
   blobRuns: Type.Array(Run),
   ownerRuns: Type.Array(Run),
   /** For `reclaimShareMax`; a journal counts as one blob. */
   judgedCount: Type.Number(),
   dueCount: Type.Number(),
-  /** Owners that two passes have not found. */
+  /** Owners that were missing in two consecutive passes. */
   goneOwners: Type.Optional(File),
-  /** Lines of `due` and of `goneOwners` that are done. */
+  /** The processed lines of `due` and of `goneOwners`. */
   sweptBlobs: Type.Number(),
   sweptOwners: Type.Number(),
 });
@@ -56,7 +56,7 @@ export const State = Type.Object({
   suspects: Type.Optional(File),
   /** Suspects that may be deleted. */
   due: Type.Optional(File),
-  /** Owners that the last pass did not find, although rows name them. */
+  /** Owners that rows refer to, but that the last pass did not find. */
   missingOwners: Type.Optional(File),
   tombstones: Type.Array(Type.Object({ file: File, count: Type.Number(), seenMs: Type.Number() })),
   pass: Type.Optional(PassState),

@@ -15,7 +15,7 @@ import type { Scratch } from './scratch.ts';
 import type { PassState } from './state.ts';
 
 export interface DueBlob extends BlobKey {
-  /** Copies outside its primaries. */
+  /** Copies on handoffs. */
   readonly strays: readonly Copy[];
 }
 
@@ -76,7 +76,7 @@ export function parseDue(line: string): DueBlob {
   return { id, hash: Number(hash), strays: strays.map((text) => copyOf(text.split(':'))) };
 }
 
-/** Takes over the suspects of a release that kept them in a cursor, with their ages. */
+/** Imports the suspects, with their ages, from the cursor in which older releases stored them. */
 export async function importSuspects(scratch: Scratch, cursors: CursorStore): Promise<void> {
   const text = await cursors.load('reclaim-suspects');
   if (text !== undefined && scratch.state.epoch === 0) {
@@ -127,7 +127,7 @@ async function* storedBlobs(batches: AsyncIterable<string[]>): AsyncGenerator<Li
   if (open?.isStored === true) yield [open];
 }
 
-/** `countJournalsOnce` over consecutive batches. */
+/** Applies `countJournalsOnce` across consecutive batches. */
 class BlobCount {
   count = 0;
   private last: BlobKey[] = [];

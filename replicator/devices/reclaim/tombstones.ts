@@ -1,8 +1,10 @@
 /**
  * Purges tombstones.
  *
- * 1. A pass queues each tombstone that is older than `tombstoneAgeMs`, on all primaries and on no other device.
- * 2. It waits in a scratch file for `tombstoneSettleMs` of running time, which outlasts read repairs in flight.
+ * 1. A pass queues each tombstone that is older than `tombstoneAgeMs`, on all primaries and on no
+ *    other device.
+ * 2. It waits in a scratch file for `tombstoneSettleMs` of running time, which outlasts read
+ *    repairs in flight.
  * 3. Every device is fenced against older writes of unknown rows.
  * 4. If the devices still agree on the tombstone, the primaries forget exactly that version.
  */
@@ -91,7 +93,7 @@ export class Tombstones {
     return true;
   }
 
-  /** A device that refuses must not hold up the pass. The next pass finds these tombstones again. */
+  /** A failing device must not block the pass. The next pass finds these tombstones again. */
   private async tryPurge(groups: readonly Group[]): Promise<boolean> {
     let what = 'the fence';
     try {
@@ -106,7 +108,9 @@ export class Tombstones {
     }
   }
 
-  /** Handoffs are fenced too: one that took a late write would hand it back as a copy, which primaries accept. */
+  /**
+   * Handoffs are fenced too. Otherwise one could accept a late write and copy it to the primaries.
+   */
   private async fenceAll(groups: readonly Group[]): Promise<void> {
     const times = groups.flatMap(({ rows }) => rows.map(({ version }) => version.timeUs));
     const fence = { scope: forgottenScope, epoch: Math.max(...times) };
@@ -115,8 +119,8 @@ export class Tombstones {
   }
 
   /**
-   * Invariant: a tombstone goes only when every primary has it, and no other device has the row.
-   * With equal digests all primaries have it or none has, and `forget` leaves other versions alone.
+   * Invariant: a tombstone is purged only when every primary has it, and no other device has the
+   * row. With equal digests all primaries have it or none has, and `forget` ignores other versions.
    */
   private async stillAgreed(groups: readonly Group[]): Promise<Group[]> {
     const byName = Map.groupBy(groups, ({ name }) => nameKey(name));
@@ -172,7 +176,7 @@ async function agreedRows(held: HeldPartition, group: Group): Promise<Group> {
   return { name: group.name, rows };
 }
 
-/** Reads at least the group's rows: dense ones in one scan, and sparse ones without most rows between them. */
+/** Reads at least the group's rows: in one scan if dense, and skipping the gaps if sparse. */
 async function readRows(peer: Peer, { name, rows }: Group): Promise<Row[]> {
   const found: Row[] = [];
   for (let wanted = rows; wanted[0] !== undefined; ) {

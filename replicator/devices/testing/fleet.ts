@@ -1,6 +1,6 @@
 /**
- * Machines with memory devices and one replicator each, on virtual time. Machine 0 coordinates. A disk
- * does one read or write at a time, and what crosses the network is counted at both ends.
+ * Machines with memory devices and one replicator each, on virtual time. Machine 0 coordinates. A
+ * disk does one read or write at a time, and what crosses the network is counted at both ends.
  */
 import {
   type Code,
@@ -35,11 +35,11 @@ import {
 export interface FleetOptions {
   readonly machines: number;
   readonly devicesPerMachine: number;
-  /** Each is a zone; by default every machine is. */
+  /** Each rack is a zone. By default each machine is one. */
   readonly racks?: number;
   readonly partPower: number;
   readonly seed?: number;
-  /** Of the coordinator. */
+  /** The coordinator's settings. */
   readonly settings?: Partial<ReplicatorSettings>;
 }
 
@@ -51,11 +51,11 @@ export interface FleetMachine {
   readonly links: Map<number, DeviceService>;
   readonly cursors: CursorStore;
   replicator: Replicator;
-  /** Rows and blobs that it sent and received. */
+  /** The bytes of rows and blobs that it sent and received. */
   networkBytes: number;
   /** It runs an earlier release. */
   hasNoReplicator: boolean;
-  /** Its replicator does not answer, although its devices may. */
+  /** Its replicator does not respond, although its devices may. */
   isMute: boolean;
   readonly cannotReach: number[];
 }
@@ -71,7 +71,7 @@ interface StoredBlob {
   readonly id: string;
   readonly hash: number;
   readonly code: Code | undefined;
-  /** Of a replicated blob, or of each fragment without its trailer. */
+  /** The bytes of a replicated blob, or of each fragment without its trailer. */
   readonly contents: readonly Buffer[];
 }
 
@@ -85,12 +85,11 @@ export class Fleet {
   readonly random: Random;
   readonly machines: readonly FleetMachine[];
   readonly memories: MemoryDevice[];
-  /** Devices that do not answer. */
   readonly dead = new Set<number>();
   /** Called before each device call. */
   onCall: (call: { from: number; device: number; method: string; args: unknown[] }) => void =
     () => {};
-  /** Of the calls between replicators, as JSON. */
+  /** The size of the calls between replicators, as JSON. */
   controlBytes = 0;
   writtenBytes = 0;
   ring: Ring;
@@ -155,7 +154,7 @@ export class Fleet {
     return memory;
   }
 
-  /** An empty disk in the place of this one. */
+  /** Replaces the device with an empty one. */
   replace(device: number): void {
     this.memories[device] = createMemoryDevice({ refilling: true });
   }
@@ -173,7 +172,6 @@ export class Fleet {
     if (index === 0) this.share();
   }
 
-  /** These machines adopt a map. */
   async follow(view: RingView, epoch: number, machines = this.machines): Promise<void> {
     this.view = view;
     this.epoch = epoch;
@@ -212,7 +210,7 @@ export class Fleet {
       await this.memory(device).putBlob(key, [bytes], {});
   }
 
-  /** Replicas and fragments that are missing from their primary under `ring`, or differ from what was written. */
+  /** Counts the replicas and fragments that are missing or wrong on their primaries. */
   async countMissing(): Promise<number> {
     let missing = 0;
     for (const { device, key, bytes } of this.pieces()) {
@@ -295,7 +293,7 @@ export class Fleet {
     this.coordinator.shareWith(() => others.filter(({ machine }) => !machine.hasNoReplicator));
   }
 
-  /** A machine that is mute by the time of its answer never gives it, and its connection breaks much later. */
+  /** A machine that is muted during a call never responds, and its connection breaks much later. */
   private serviceOf(machine: FleetMachine): RepairService {
     const carry = (value: unknown): unknown => {
       const text = JSON.stringify(value);

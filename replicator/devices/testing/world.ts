@@ -1,4 +1,6 @@
-/** Memory devices that can be away or replaced, a cluster over them, and a replicator: everything follows from a seed. */
+/**
+ * A seeded test cluster: memory devices that can fail or be replaced, a client and a replicator.
+ */
 import { pino } from 'pino';
 import {
   type Cluster,
@@ -36,7 +38,7 @@ export interface WorldRing {
   partitionOf(hash: number): number;
   primaries(partition: number): { readonly id: number }[];
   handoffs(partition: number): Iterable<{ readonly device: { readonly id: number } }>;
-  /** Each a zone of its own, for fragments. */
+  /** For fragment placement. Each device is its own zone. */
   readonly devices?: readonly (FragmentDevice | undefined)[];
 }
 
@@ -46,11 +48,11 @@ export class World {
   readonly away = new Set<number>();
   /** Makes devices look remote. */
   readonly remotes = new Map<number, Pick<DeviceService, 'contact' | 'connections'>>();
-  /** What replicators have warned of. */
+  /** The warnings that replicators have logged. */
   readonly warnings: string[] = [];
   /** Chance that a call to a device is lost. */
   loss = 0;
-  /** Of replicators made from now on. */
+  /** The clock of replicators that are created later. */
   clock: Clock = systemClock;
   readonly calls = new Map<string, number>();
   readonly hasher = new KeyHasher(salt);
@@ -104,7 +106,7 @@ export class World {
               this.calls.set(name, (this.calls.get(name) ?? 0) + 1);
               if (this.away.has(device) || this.random.unit() < this.loss)
                 throw new Failure('unreachable', 'connection-lost', 'The call was lost');
-              // The memory may have been replaced, so it is looked up with each call.
+              // The device may have been replaced, so it is looked up for each call.
               const memory = this.memory(device);
               return Reflect.apply(Reflect.get(memory, method), memory, given);
             },
@@ -117,7 +119,7 @@ export class World {
     return memory;
   }
 
-  /** An empty disk in the place of this one. */
+  /** Replaces the device with an empty one. */
   replace(device: number): void {
     this.memories[device] = createMemoryDevice({ refilling: true });
   }
@@ -169,7 +171,7 @@ export class World {
     return this.ring.primaries(this.ring.partitionOf(hash)).map(({ id }) => id);
   }
 
-  /** Ring partitions of which others than their owners hold something. */
+  /** The partitions with data on a handoff. */
   async strangers(): Promise<number[]> {
     const digests = await this.digests();
     return digests.flatMap((pieces, at) => {
@@ -179,7 +181,7 @@ export class World {
     });
   }
 
-  /** Ring partitions of which owners do not hold the same. */
+  /** The partitions whose primaries differ. */
   async differing(): Promise<number[]> {
     const digests = await this.digests();
     return digests.flatMap((pieces, at) => {
@@ -188,7 +190,7 @@ export class World {
     });
   }
 
-  /** By partition, then by device. */
+  /** Indexed by partition, then by device. */
   private async digests(): Promise<string[][]> {
     const { partitionCount } = this.ring;
     const power = Math.log2(partitionCount);

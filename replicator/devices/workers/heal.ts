@@ -1,4 +1,4 @@
-/** Replaces copies that failed their checksum, wherever a reader, the scrub or a recovery came upon them. */
+/** Replaces corrupt records that a read, a scrub or crash recovery has quarantined. */
 
 import { isFragmentId } from '#cluster';
 import { type Clock, isFailure, type StepOutcome } from '#common';
@@ -13,7 +13,7 @@ import type { Tally } from '../tally.ts';
 
 export interface HealParts {
   readonly layout: Layout;
-  /** The devices that this machine looks after. */
+  /** The devices that this machine heals. */
   readonly covered: () => readonly Peer[];
   readonly throttle: Throttle;
   readonly tally: Tally;
@@ -29,7 +29,7 @@ export interface HealParts {
 }
 
 const atOnce = 100;
-/** What has no good copy is looked for again after this long: a device may come back that has one. */
+/** Irreparable records are retried, because a device with an intact replica may return. */
 const hopelessEveryMs = 60_000;
 
 type Named = Pick<Irreparable, 'what' | 'name' | 'device'>;
@@ -42,7 +42,7 @@ function nameOf(device: number, bad: Quarantined): Named {
 
 export class Heal {
   private readonly parts: HealParts;
-  /** By device, what was quarantined there and without a good copy when it was last asked. */
+  /** Each device's quarantined records that had no intact replica at the last attempt. */
   private readonly hopeless = new Map<number, readonly Named[]>();
   private nextHopelessMs = 0;
   private skipsHopeless = false;
@@ -81,12 +81,12 @@ export class Heal {
         }
         after = reply.next;
       } catch (error) {
-        // A device that is away is healed when it is back.
+        // An unreachable device is healed when it returns.
         if (!isFailure(error) || signal.aborted) throw error;
         return;
       }
     } while (after !== undefined);
-    // Somebody wrote or deleted what is not in quarantine any more.
+    // A record that has left quarantine was overwritten or deleted.
     const names = new Set(hopeless.map(({ what, name }) => `${what}/${name}`));
     for (const named of this.hopeless.get(peer.device) ?? [])
       if (!names.has(`${named.what}/${named.name}`)) irreparable.remove(named);

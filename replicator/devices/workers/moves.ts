@@ -1,6 +1,7 @@
 /**
- * Tracks moving partitions. One is settled when a comparison after the ring change, with a quorum of its old primaries, finds everything on the new ones.
- * That quorum holds all earlier acknowledged writes, and later writes go to both sets (`JointRing`).
+ * Tracks moving partitions. One is settled when a comparison after the ring change, with a quorum
+ * of its old primaries, finds everything on the new ones. That quorum holds all earlier
+ * acknowledged writes, and later writes go to both sets (`JointRing`).
  */
 import { Failure } from '#common';
 import { raiseFences, readFences } from '../copy/fence-copy.ts';
@@ -8,14 +9,14 @@ import type { Layout, Move } from '../layout.ts';
 
 export interface MoveProgress {
   readonly settled: number;
-  /** Partitions in motion. */
+  /** The number of moving partitions. */
   readonly partitions: number;
 }
 
 export class Moves {
   private readonly layout: Layout;
   private readonly settled = new Set<number>();
-  /** Of partitions that are not settled: who did not take part in the last look. */
+  /** For each unsettled partition, the devices that missed its last comparison. */
   private readonly missed = new Map<number, readonly number[]>();
   private generation = 0;
 
@@ -28,13 +29,13 @@ export class Moves {
     return { settled: this.settled.size, partitions: this.layout.moves.size };
   }
 
-  /** Devices that keep partitions from being settled: away, being refilled, or unable to take a copy. */
+  /** Devices that block the move because they are unreachable, refilling or refuse copies. */
   get waitsFor(): readonly number[] {
     this.forgetOthers();
     return [...new Set([...this.missed.values()].flat())].sort((one, other) => one - other);
   }
 
-  /** What a look at a partition showed: who took part, and who may still lack something. */
+  /** Records which devices took part in a comparison, and which may still be missing data. */
   note(
     partition: number,
     look: {
@@ -42,7 +43,7 @@ export class Moves {
       readonly reachable: ReadonlySet<number>;
       readonly refilling: ReadonlySet<number>;
       readonly behind: ReadonlySet<number>;
-      /** Their machine may not know the ring yet, and take a new primary for a handoff. */
+      /** Their machine may still use the previous ring, and treat a new primary as a handoff. */
       readonly unconfirmed: ReadonlySet<number>;
     },
   ): void {
@@ -61,7 +62,7 @@ export class Moves {
     this.missed.set(partition, missed);
   }
 
-  /** The last step before the old owners are let go: new ones know every fence that may be in force. */
+  /** Copies all fences to the new primaries, as the last step before the old ones are released. */
   async bringFences(): Promise<void> {
     const { layout } = this;
     const arriving = new Set<number>();

@@ -1,10 +1,10 @@
 /**
- * Runs the passes of one duty over the ring. A step surveys ranges of partitions, and has the
+ * Runs repair or rebuild passes over the ring. A step scans ranges of partitions, and has the
  * machines repair those that differ.
  *
- * A routine pass takes one range per step, rests in proportion, and resumes at its cursor after a
- * restart. A filling pass surveys the whole ring first, so that the partitions with the fewest
- * copies go first. It starts again when devices fail or return; what was copied agrees by then.
+ * A routine pass takes one range per step, pauses in proportion, and resumes at its cursor after a
+ * restart. A filling pass scans the whole ring first, so that the partitions with the fewest copies
+ * go first. It restarts when devices fail or return; finished partitions then compare equal.
  */
 import { type Clock, Failure, type StepOutcome, type Timer } from '#common';
 import { type DeviceStatus, digestsMax } from '#wire';
@@ -30,62 +30,64 @@ export interface PassesParts {
 }
 
 export interface Duty {
-  /** Of its cursor. */
+  /** The name of its cursor. */
   readonly name: string;
-  /** Whether it has a reason of its own for a filling pass. */
+  /** Whether this kind of pass needs a filling pass for a reason of its own. */
   isBehind(): boolean;
   begin(pass: Pass): void;
-  /** Jobs that run before the ring is surveyed. */
+  /** Jobs that run before the ring is scanned. */
   first?(pass: Pass, signal: AbortSignal): Promise<Job[]>;
   survey(pass: Pass, chunk: Chunk, signal: AbortSignal): Promise<Job[]>;
-  /** Draws the conclusions. Returns whether something is left that the next pass may finish. */
+  /** Evaluates the finished pass. Returns whether work is left that the next pass may finish. */
   end(pass: Pass, signal: AbortSignal): Promise<boolean>;
 }
 
 export interface Pass {
-  /** Of the layout that it goes by. */
+  /** The layout's generation at the start of the pass. */
   readonly generation: number;
   readonly startedMs: number;
   /** The pass began with the ring's first partition. */
   readonly whole: boolean;
-  /** Devices that were being refilled when it began. */
+  /** Devices that were refilling at the start of the pass. */
   readonly refilling: ReadonlySet<number>;
   readonly returns: Returns;
-  /** Some device lacks more than the writes in flight, so the pass neither waits for those nor pauses as usual. */
+  /**
+   * A device is missing more than the writes in flight, so the usual waits and pauses are skipped.
+   */
   readonly isFilling: boolean;
-  /** Devices that have answered every survey so far. The others are not asked again. */
+  /** Devices that have responded to every scan so far. The others are skipped. */
   readonly reachable: Set<number>;
   readonly away: Set<number>;
-  /** Devices that may lack something after it. */
+  /** Devices that may still be missing data after the pass. */
   readonly behind: Set<number>;
-  /** Devices that had no space when it began. */
+  /** Devices that were full at the start of the pass. */
   readonly full: ReadonlySet<number>;
-  /** Devices that lack something for want of space. */
+  /** Devices that refused copies because they are full. */
   readonly refused: Set<number>;
   readonly irreparable: Irreparable[];
-  /** Partitions per survey. */
+  /** Partitions per scan. */
   readonly chunkCount: number;
-  /** The state of the devices when it began. */
+  /** The state of the devices at the start of the pass. */
   readonly states: string;
   /** The first partition that is not finished. */
   next: number;
-  /** Finished partitions, with the part of those that are being repaired. */
+  /** Finished partitions, plus a fraction for those being repaired. */
   done: number;
   surveyMs: number;
-  /** Spent in waiting for writes in flight, which is not work. */
+  /** Time spent waiting for writes in flight, which does not count as work. */
   waitedMs: number;
   error: string | undefined;
 }
 
-/** A survey reads about so many index entries of the fullest device, so that it ends within its deadline. */
+/** Index entries per scan of the fullest device, so that the scan meets its deadline. */
 const chunkEntriesMax = 500_000;
 /** Differing partitions that are held in memory and ordered at once. */
 const jobsMax = 131_072;
 const watchMs = 1000;
-/** Devices are looked at this often during a pass; the interval doubles with each restart. */
+/** Device states are polled this often in a pass; the interval doubles with each restart. */
 const statesEveryMs = 30_000;
 const restMsMax = 60_000;
-/** A pass that stood still for longer, because another process had the work, is not continued. */
+/** A pass is not resumed after a longer gap, in which another process was the coordinator. */
 const gapMsMax = 60_000;
 const soonMs = 1000;
 
@@ -93,9 +95,9 @@ export class Passes {
   readonly catchUp: CatchUp;
   count = 0;
   current: Pass | undefined;
-  /** Why the last pass left something behind. */
+  /** Why the last pass left data unrepaired. */
   lastError: unknown;
-  /** Devices that the last pass could not repair for want of space. */
+  /** Devices that the last pass could not repair because they are full. */
   refused: readonly number[] = [];
   irreparable: readonly Irreparable[] = [];
   private readonly parts: PassesParts;
@@ -118,12 +120,12 @@ export class Passes {
     return this.current?.isFilling !== true && this.catchUp.isUrgent;
   }
 
-  /** The next pass begins at once: something is known to be amiss. */
+  /** Starts the next pass immediately, because a replica is known to need repair. */
   hurry(): void {
     this.nextPassMs = 0;
   }
 
-  /** To the end of the pass that is under way, or of a new one. */
+  /** Finishes the current pass, or runs a new one. */
   async once(signal: AbortSignal): Promise<void> {
     const { count } = this;
     while (this.count === count) {
@@ -134,17 +136,17 @@ export class Passes {
 
   step(signal: AbortSignal): Promise<StepOutcome> {
     const step = this.running.then(() => this.stepNow(signal));
-    // Its failure is its caller's; the next step waits for its end alone.
+    // The caller handles the failure. The next step only waits for this one to end.
     this.running = step.catch(() => undefined);
     return step;
   }
 
-  /** Asks the devices that still take part. */
+  /** The scan request for the devices that are still reachable. */
   surveyOf(pass: Pass, chunk: Chunk): Survey {
     return [...pass.reachable].map((device) => ({ device, chunks: [chunk] }));
   }
 
-  /** Waits for the writes in flight, which most differences are. */
+  /** Waits for writes in flight, which cause most differences. */
   async settle(pass: Pass, signal: AbortSignal): Promise<void> {
     const { clock, settings } = this.parts;
     await clock.sleep(settings.settleMs, signal);
@@ -213,7 +215,7 @@ export class Passes {
     return { cancel: () => timer.cancel() };
   }
 
-  /** A routine pass gives way to a refill; a filling pass to any change, which changes its order. */
+  /** A refill interrupts a routine pass. Any device change reorders and restarts a filling pass. */
   private lookAtDevices(): void {
     const { clock, layout } = this.parts;
     const pass = this.current;
@@ -277,7 +279,7 @@ export class Passes {
   private async advance(pass: Pass, signal: AbortSignal): Promise<void> {
     const { clock, layout, cursors, scheduler, settings } = this.parts;
     const from = pass.next;
-    // A restart compares this range once more: what was repaired in it agrees by then.
+    // A restart compares this range again, which is cheap once it has been repaired.
     if (from > 0) await cursors.save(this.duty.name, from);
     const startedMs = clock.monotonicMs() - pass.waitedMs;
     const jobs: Job[] = [];
@@ -324,14 +326,14 @@ export class Passes {
     // While only full devices are behind, the next pass would change nothing.
     const isPaused =
       pass.refused.size > 0 && [...pass.behind].every((one) => pass.refused.has(one));
-    // A fault that lasts must not keep the devices surveying all the time.
+    // A persistent fault must not keep the devices scanning all the time.
     const pauseMs = Math.max(Math.min(soonMs, settings.passEveryMs), pass.surveyMs);
     if (isUnfinished && !isPaused)
       this.nextPassMs = Math.min(this.nextPassMs, clock.monotonicMs() + pauseMs);
   }
 }
 
-/** Of the devices that answer. */
+/** Omits devices that do not respond. */
 async function askStatuses(layout: Layout): Promise<Map<number, DeviceStatus>> {
   const { peers } = layout;
   const statuses = await Promise.all(peers.map((peer) => peer.findStatus()));

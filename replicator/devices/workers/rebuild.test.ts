@@ -11,7 +11,7 @@ async function fragmentsOn(world: World, device: number): Promise<BlobInfo[]> {
   return all.filter(({ id }) => isFragmentId(id));
 }
 
-/** How often each fragment of each blob is somewhere. */
+/** Counts the copies of each fragment on all devices. */
 async function census(world: World): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
   for (const device of world.memories.keys())
@@ -38,7 +38,7 @@ async function expectAll(blobs: Blobs, bodies: ReadonlyMap<string, Buffer>): Pro
 }
 
 describe('fragments of erasure-coded blobs', () => {
-  it('are rebuilt on devices that were put in place empty', async () => {
+  it('are rebuilt on replaced devices', async () => {
     const world = new World({ devices: 8 });
     const { blobs } = world.cluster();
     const bodies = await write(blobs, 8);
@@ -52,12 +52,12 @@ describe('fragments of erasure-coded blobs', () => {
     expect(irreparable).toEqual([]);
     expect(fragments.lacking).toBe(0);
     expect(fragments.rebuilt).toBeGreaterThan(0);
-    // Two others may go now, and what was rebuilt must do.
+    // With two other devices down, reads need the rebuilt fragments.
     for (const device of [1, 7]) world.away.add(device);
     await expectAll(blobs, bodies);
   });
 
-  it('go home from handoffs, and leave nothing behind', async () => {
+  it('move from handoffs to their primaries, and leave the handoffs empty', async () => {
     const world = new World({ devices: 8 });
     const { blobs } = world.cluster();
     for (const device of [0, 1]) world.away.add(device);
@@ -73,7 +73,7 @@ describe('fragments of erasure-coded blobs', () => {
     await expectAll(blobs, bodies);
   });
 
-  it('that go bad are replaced where they are', async () => {
+  it('that become corrupt are replaced on the same device', async () => {
     const world = new World({ devices: 6 });
     const { blobs } = world.cluster();
     const bodies = await write(blobs, 3);
@@ -90,7 +90,7 @@ describe('fragments of erasure-coded blobs', () => {
     await expectAll(blobs, bodies);
   });
 
-  it('are named when too few are left, once no device is away', async () => {
+  it('are reported as lost when too few are left and all devices are reachable', async () => {
     const world = new World({ devices: 6 });
     const { blobs } = world.cluster();
     const bodies = await write(blobs, 1);
@@ -111,7 +111,7 @@ describe('fragments of erasure-coded blobs', () => {
     expect(replicator.status().irreparable).toMatchObject([{ what: 'blob', name: id }]);
   });
 
-  it('are reclaimed all together when no row refers to their blob, and never before', async () => {
+  it('are all collected once no row refers to their blob, and never before', async () => {
     const world = new World({ devices: 6 });
     const { blobs, tables } = world.cluster();
     const bodies = await write(blobs, 2);

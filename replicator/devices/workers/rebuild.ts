@@ -10,18 +10,18 @@ import type { Job } from '../machines/scheduler.ts';
 import { type Duty, type Pass, Passes, type PassesParts } from './passes.ts';
 
 export interface RebuildProgress {
-  /** Since the last pass began that heard of every device; undefined before the first. */
+  /** Since the start of the last pass that reached every device; undefined before the first. */
   readonly lagMs: number | undefined;
   /** Erasure-coded blobs seen by the last pass. */
   readonly stripes: number;
-  /** Their codes. */
+  /** The erasure codes of those blobs. */
   readonly codes: readonly Code[];
-  /** Fragments that were not where they belong when it ended, or that the current pass has yet to bring. */
+  /** Fragments missing from their primaries after the last pass, or so far in the current one. */
   readonly lacking: number;
   /** Returned devices whose fragments have not been checked yet. */
   readonly catchingUp: readonly number[];
   readonly passes: number;
-  /** By the ring in force, all that was acknowledged is with its owners. Known only while fragments move. */
+  /** All acknowledged fragments are on their current primaries. Valid only while fragments move. */
   readonly settled: boolean;
 }
 
@@ -49,7 +49,7 @@ export class Rebuild implements Duty {
   private last = noCounts();
   private now = noCounts();
   private unconfirmed: ReadonlySet<number> = new Set();
-  /** Of the ring by which everything was found in its place. */
+  /** The last layout generation under which all fragments were on their primaries. */
   private settledGeneration = -1;
 
   constructor(parts: PassesParts) {
@@ -71,7 +71,7 @@ export class Rebuild implements Duty {
     };
   }
 
-  /** Of the devices that answer. */
+  /** Covers only the devices that respond. */
   async storedCodes(signal: AbortSignal): Promise<readonly Code[]> {
     const { layout } = this.parts;
     const codes = new Map<string, Code>();

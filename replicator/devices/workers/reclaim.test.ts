@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { World } from '../testing/world.ts';
 
-/** Collects on a device that has a journal of 1,200 records, and so many unreferenced blobs. */
+/** Collects on a device with a journal of 1,200 records and `orphans` unreferenced blobs. */
 async function collect(journal: 'live' | 'orphaned', orphans: number) {
   const world = new World({ devices: 3 });
   const ids = (digit: string, length: number) =>

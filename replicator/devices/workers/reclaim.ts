@@ -1,4 +1,4 @@
-/** Schedules and paces the passes of garbage collection, and resumes them after failures (`../reclaim/DESIGN.md`). */
+/** Schedules, paces and resumes the passes of garbage collection (`../reclaim/DESIGN.md`). */
 import type { Referrers } from '#cluster';
 import {
   isFailure,
@@ -19,7 +19,7 @@ import { importSuspects } from '../reclaim/suspects.ts';
 
 export interface ReclaimParts extends Omit<PassParts, 'referrers' | 'scratch' | 'rest'> {
   readonly cursors: CursorStore;
-  /** Without them nothing is collected. */
+  /** If undefined, nothing is collected. */
   readonly referrers: Referrers | undefined;
   /** For the files of a pass; by default they are kept in memory. */
   readonly scratch?: WorkFolder | undefined;
@@ -27,10 +27,10 @@ export interface ReclaimParts extends Omit<PassParts, 'referrers' | 'scratch' | 
 
 export interface ReclaimProgress {
   readonly passes: number;
-  /** Since the last pass that read everything began. */
+  /** The time since the start of the last complete pass. */
   readonly lagMs: number | undefined;
   readonly suspects: number;
-  /** Those of them that would have been deleted, were it not for `report` mode or a failure. */
+  /** Orphans that were due for deletion, but remain because of `report` mode or a failure. */
   readonly due: number;
   readonly mode: ReplicatorSettings['reclaim'];
   /** Why the last attempt freed nothing. */
@@ -69,7 +69,7 @@ export class Reclaim {
       blobs: trackJob(parts.log, { name: 'garbage collection' }),
       tombstones: trackJob(parts.log, { name: 'tombstone purging' }),
     };
-    // Nothing here is urgent: a start has enough to do.
+    // The first pass is delayed, so that it does not compete with startup.
     this.nextPassMs = parts.clock.monotonicMs() + parts.settings.reclaimEveryMs;
   }
 
@@ -95,7 +95,7 @@ export class Reclaim {
     });
   }
 
-  /** Another member collects now. The scratch files may be stale when this one takes over again. */
+  /** Call when another member collects. The scratch files may be stale at the next takeover. */
   standBy(): void {
     this.isVerified = false;
     this.jobs.blobs.close();
@@ -138,7 +138,8 @@ export class Reclaim {
 
   /**
    * The devices store the epoch of the last pass. Another epoch means that the data folder or the
-   * devices were restored, or that another member has collected. Only the suspects' ages stay valid.
+   * devices were restored, or that another member has collected. Only the suspects' ages stay
+   * valid.
    */
   private async verify(): Promise<void> {
     const { layout, log } = this.parts;
@@ -191,7 +192,10 @@ export class Reclaim {
     this.lastError = this.isWait(error) ? undefined : error;
   }
 
-  /** Pauses for `reclaimRestRatio` times the working time, or at most once that while the pass is behind schedule. */
+  /**
+   * Pauses for `reclaimRestRatio` times the working time. The ratio is at most 1 while the pass is
+   * behind schedule.
+   */
   private async rest(): Promise<void> {
     const { clock, settings } = this.parts;
     this.signal?.throwIfAborted();
@@ -202,7 +206,9 @@ export class Reclaim {
     this.workingSinceMs = clock.monotonicMs();
   }
 
-  /** The schedule leaves a tenth of the target for a slow start, and a tenth for judging and sweeping. */
+  /**
+   * The schedule reserves a tenth of the target for a slow start, and a tenth for the last phases.
+   */
   private isBehind(): boolean {
     const { pass } = this.scratch.state;
     if (pass === undefined) return false;

@@ -1,7 +1,8 @@
 /**
  * Anti-entropy of rows and replicated blobs. One pass over the ring:
  * 1. Fetch the digests of a range of partitions from every machine.
- * 2. Compare differing partitions again after `settleMs`, since most differences are writes in flight.
+ * 2. Compare differing partitions again after `settleMs`, since most differences are writes in
+ *    flight.
  * 3. Have each remaining one repaired by a machine that holds it.
  * 4. End a device's refill after a complete pass without failures in which enough others took part:
  *    with n primaries and a write quorum of m, any n − m + 1 others hold all acknowledged data.
@@ -17,7 +18,7 @@ import { type Duty, type Pass, Passes, type PassesParts } from './passes.ts';
 
 export interface RepairParts extends PassesParts {
   readonly moves: Moves;
-  /** A device was found to have been replaced. */
+  /** Called when a replaced device is detected. */
   readonly onRefill: () => void;
 }
 
@@ -28,13 +29,13 @@ export interface RepairProgress {
   readonly refilling: readonly number[];
   readonly catchingUp: readonly number[];
   readonly away: readonly number[];
-  /** How long ago the last pass began that compared everything with everything; undefined when none has yet. */
+  /** Since the start of the last pass that compared all replicas; undefined before the first. */
   readonly lagMs: number | undefined;
   readonly passes: number;
 }
 
 interface Refill {
-  /** Of the device's partitions. */
+  /** The number of the device's partitions that are finished. */
   done: number;
   total: number;
   /** The other primaries that took part in its partitions; all devices where it is the only one. */
@@ -43,7 +44,7 @@ interface Refill {
   readonly returns: number;
 }
 
-/** During a ring change the whole ring is surveyed at least this often, or a tenth of the time. */
+/** During a ring change the whole ring is scanned at least this often, or a tenth of the time. */
 const wholeEveryMs = 600_000;
 
 export class Repair implements Duty {
@@ -107,7 +108,9 @@ export class Repair implements Duty {
     }
   }
 
-  /** A wave of a large ring begins with its own partitions, and the former primaries of the last wave. */
+  /**
+   * In a large ring, a wave starts with its own partitions and the last wave's former primaries.
+   */
   async first(pass: Pass, signal: AbortSignal): Promise<Job[]> {
     const { layout, clock } = this.parts;
     const isSmall = pass.chunkCount >= layout.partitionCount;
@@ -163,7 +166,7 @@ export class Repair implements Duty {
       if (!pass.whole || pass.behind.has(peer.device)) continue;
       const { partners = new Set(), returns } = this.refills.get(peer.device) ?? {};
       const others = layout.peers.filter(({ device }) => !pass.refilling.has(device));
-      // A fence in force is on a majority of each partition, which the partners intersect.
+      // An active fence is on a majority of each partition, so at least one partner has it.
       const heard = others.filter(
         ({ device }) => pass.reachable.has(device) || partners.has(device),
       );
@@ -211,7 +214,7 @@ export class Repair implements Duty {
       done(targets);
       return [];
     }
-    // A handoff can be emptied only when every primary answers and has space.
+    // A handoff can be emptied only when every primary responds and has space.
     const canFinish =
       owners.length === layout.primariesOf(partition).length && !owners.some(isFull);
     const isLarge = canFinish && (strangers.length > 0 || intact.length < owners.length);
@@ -250,7 +253,7 @@ export class Repair implements Duty {
     }
   }
 
-  /** A device can't be whole again when too few of those who hold the same took part. */
+  /** A refill cannot end if too few other primaries of a partition took part. */
   private judgeRefills(pass: Pass, partitions: readonly number[]): void {
     if (pass.refilling.size === 0) return;
     const isAccepted = (device: number) =>
@@ -259,7 +262,7 @@ export class Repair implements Duty {
       pass.reachable.has(device);
     for (const partition of partitions) {
       const owners = this.parts.layout.primariesOf(partition);
-      // Its only replica is lost, and waiting brings nothing back.
+      // The only replica is lost, so waiting cannot recover any data.
       if (owners.length === 1) continue;
       const others = owners.filter(
         (device) => pass.reachable.has(device) && !pass.refilling.has(device),

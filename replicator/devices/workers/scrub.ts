@@ -1,4 +1,7 @@
-/** Scrubs a device in small steps. The device quarantines corrupt records, and `Heal` repairs them. The pause after a pass is proportional to its cost. */
+/**
+ * Scrubs a device in small steps. The device quarantines corrupt records, and `Heal` repairs them.
+ * The pause after a pass is proportional to its cost.
+ */
 import { type Clock, isFailure, type RoundProgress, type StepOutcome } from '#common';
 import type { ReplicatorSettings } from '../../settings.ts';
 import type { CursorStore } from '../cursor.ts';
@@ -12,12 +15,12 @@ export interface ScrubParts {
   readonly cursors: CursorStore;
   readonly tally: Tally;
   readonly settings: Pick<ReplicatorSettings, 'scrubBytes' | 'scrubPassRestRatio' | 'scrubEveryMs'>;
-  /** Called when something bad was found. */
+  /** Called when the scrub finds a corrupt record. */
   readonly onBad: () => void;
 }
 
 const passRestMsMax = 7 * 86_400_000;
-/** A restart goes over no more than this again. */
+/** A restart repeats at most this many bytes. */
 const savedEveryBytes = 256 * 1024 * 1024;
 
 export class ScrubDevice {

@@ -1,11 +1,11 @@
-/** One scrub for each device that this machine looks after. */
+/** Runs one scrub for each device that this machine is responsible for. */
 import type { RunningWorker } from '#common';
 import type { Peer } from '../peer.ts';
 import type { ScrubDevice } from './scrub.ts';
 
 export interface ScrubsParts {
   readonly make: (peer: Peer) => ScrubDevice;
-  /** Undefined where no work is to be done by itself. */
+  /** Returns undefined if background work is disabled. */
   readonly start: (scrub: ScrubDevice) => RunningWorker | undefined;
 }
 

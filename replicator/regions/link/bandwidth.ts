@@ -1,12 +1,12 @@
-/** The bandwidth limit towards one peer. Concurrent transfers take turns piece by piece, so they share it evenly. */
+/** The bandwidth limit towards one peer. Concurrent transfers share it piece by piece. */
 import type { Clock } from '#common';
 
 const pieceBytesMax = 256 * 1024;
 const pieceBytesMin = 4096;
 const piecesPerSecond = 50;
-/** A shorter pause, as for a late timer or an acknowledgement, is caught up on. An idle link saves up nothing. */
+/** Time lost in a shorter pause, such as a late timer, is made up. Idle time earns no credit. */
 const pauseMsMax = 1_000;
-/** HTTP/2, TLS and TCP headers of a write that travels alone. */
+/** The HTTP/2, TLS and TCP headers of a write that is sent in its own packet. */
 const overheadBytes = 100;
 
 export class Bandwidth {

@@ -1,6 +1,7 @@
 /**
- * The link to one other region: two connections to one of its members. Heartbeats and urgent calls use the first, so that
- * they never queue behind bulk data. When a heartbeat fails, both are closed and all members are dialled again.
+ * The link to one other region: two connections to one of its members. Heartbeats and urgent calls
+ * use the first, so that they never queue behind bulk data. When a heartbeat fails, both are closed
+ * and all members are dialled again.
  */
 import {
   type Clock,
@@ -35,7 +36,7 @@ const heartbeatMs = 1_000;
 export class Peer {
   readonly bandwidth: Bandwidth;
   roundTripMs: number | undefined;
-  /** Why it is unreachable. */
+  /** Why the region is unreachable. */
   error = 'not connected yet';
   private readonly parts: PeerParts;
   private readonly worker: RunningWorker;

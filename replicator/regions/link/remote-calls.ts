@@ -1,4 +1,4 @@
-/** Objects of async functions, called by name: between regions, and between a region's two planes. */
+/** Calls to services by name: between regions, and between a region's two planes. */
 import { Failure } from '#common';
 
 export interface Invocation {

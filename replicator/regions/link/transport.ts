@@ -20,7 +20,7 @@ export interface RegionListener {
 }
 
 export interface ClientSession {
-  /** Of the server's certificate. */
+  /** The fingerprint of the server's certificate. */
   readonly fingerprint: string | undefined;
   readonly isOpen: boolean;
   /** Returns the body of the response. Requests run concurrently. */
@@ -39,7 +39,7 @@ export interface OutgoingRequest {
 }
 
 export interface IncomingRequest {
-  /** Of the client's certificate. */
+  /** The fingerprint of the client's certificate. */
   readonly fingerprint: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;

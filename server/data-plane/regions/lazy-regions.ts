@@ -1,4 +1,4 @@
-/** The data plane's entry to joined regions. It loads their code only when the ring has a region record, or a command creates one. */
+/** Loads the code for joined regions only when a region record exists or a command creates one. */
 import { Type } from 'typebox';
 import { ControlRecords } from '#cluster/control-records';
 import { Failure, isFailure, type Timer, Undo, unlessLate } from '#common';
@@ -11,14 +11,14 @@ export interface LazyRegions {
   readonly calls: Handlers<'region-' | 'to-regions'>;
   /** Undefined in a cloud without regions. */
   status(): ReturnType<OpenedRegions['status']> | undefined;
-  /** Looks for the region record, and opens the link if there is one. */
+  /** Opens the link if the region record exists. */
   start(): Promise<void>;
 }
 
 type LazyRegionsParts = RegionParts & Pick<DataPlaneParts, 'supervisor' | 'membership'>;
 
 const pollMs = 2_000;
-/** A start does not wait longer for the ring. */
+/** Startup waits at most this long for the ring. */
 const startMsMax = 3_000;
 
 export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions {

@@ -1,4 +1,4 @@
-/** What the roles that use the link between regions receive. */
+/** The components that a user of the link between regions receives. */
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
 import type { Endpoints } from '#membership/endpoints';
@@ -21,5 +21,5 @@ export interface RegionContext {
   readonly context: RoleContext;
 }
 
-/** Opened on every member before the link listens: at startup, or when the cloud first invites or joins. */
+/** Opened on every member before it serves peers: at startup, or at the region's first join. */
 export type RegionRole = (region: RegionContext, opened: Undo) => Promise<void>;

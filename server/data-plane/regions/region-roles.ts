@@ -1,4 +1,4 @@
-/** What runs over the link between regions, in order of opening. */
+/** The users of the link between regions, in order of opening. */
 import { bucketRole } from './bucket-role.ts';
 import type { RegionRole } from './region-context.ts';
 

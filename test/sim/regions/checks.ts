@@ -1,4 +1,4 @@
-/** What must hold once the faults have ended. */
+/** Checks of asynchronous buckets after the faults have ended. */
 import { type Container, legalHoldField } from '#objects';
 import { regionsOf } from '../../../objects/regions/bucket-regions.ts';
 import { account, type History, keyText } from './history.ts';
@@ -6,7 +6,7 @@ import type { Region } from './region.ts';
 import type { RegionsWorld } from './regions-world.ts';
 
 const settleMsMax = 600_000;
-/** Buckets that keep their regions. */
+/** Buckets whose set of regions never changes. */
 export const steadyBuckets = ['plain', 'versioned'];
 
 async function containersOf(region: Region): Promise<Container[]> {
@@ -39,7 +39,7 @@ async function unsettled(world: RegionsWorld, sinceUs: number): Promise<string |
   return undefined;
 }
 
-/** Twice, since what one region receives it may have to pass on. */
+/** Waits for two rounds, because a region may have to forward what it receives. */
 export async function settle(world: RegionsWorld): Promise<void> {
   const untilMs = world.nowMs + settleMsMax;
   for (let round = 0, sinceUs = world.time.nowUs(); round < 2; ) {
@@ -130,7 +130,7 @@ async function checkFacts(
       world.violate(`${keyText(fact)} was stored in ${fact.origin.name}, and no region has it`);
 }
 
-/** An acknowledged write is current, was replaced by somebody who could see it, or is kept as a conflict. */
+/** An acknowledged write is current, was overwritten where it was visible, or is a conflict. */
 async function checkConflicts(
   world: RegionsWorld,
   history: History,

@@ -1,6 +1,7 @@
 /**
- * What clients do, in any region. `plain` is unversioned and `versioned` has locks. `changing` begins as a local bucket, and changes its versioning
- * and its regions. Buckets named `brief-…` are created and deleted.
+ * Client operations in any region. `plain` is unversioned and `versioned` has locks. `changing`
+ * begins as a local bucket, and changes its versioning and its regions. Buckets named `brief-…` are
+ * created and deleted.
  */
 import { hash } from 'node:crypto';
 import { legalHoldField, type ObjectInfo, type WriteConditions, withVersioning } from '#objects';
@@ -119,7 +120,7 @@ async function changeVersion(client: Client): Promise<void> {
   } else if (what === 'lock') {
     await setField(legalHoldField, 'ON');
     history.add('locked', region, key, etag);
-    // That region may not have heard of the lock yet.
+    // That region may not have received the lock yet.
     await setField('tags', `${world.nowMs}`, world.pick(world.regions).member());
   } else
     await (what === 'tag'
@@ -165,7 +166,7 @@ async function useBriefBucket(client: Client): Promise<void> {
 
 type Operation = (client: Client) => Promise<unknown>;
 
-/** With their weights. */
+/** Each operation has a weight. */
 export const operations: Readonly<Record<string, readonly [number, Operation]>> = {
   overwrite: [10, overwrite],
   'add-version': [3, addVersion],
@@ -189,7 +190,7 @@ export const operations: Readonly<Record<string, readonly [number, Operation]>> 
       }));
     },
   ],
-  // Two winners would be two facts that contradict each other.
+  // Two winners would record contradictory expectations.
   race: [
     3,
     async (client) => {

@@ -1,4 +1,4 @@
-/** What happens to regions and their links. */
+/** Faults of regions and of the links between them. */
 import { account } from './history.ts';
 import type { Region } from './region.ts';
 import { type RegionsWorld, stallMsMax } from './regions-world.ts';
@@ -61,7 +61,7 @@ export function heal(world: RegionsWorld): void {
   for (const region of world.regions) [region.loss, region.deviceDown] = [0, undefined];
 }
 
-/** It dies, and the operator removes it a little later. */
+/** Kills a region, and removes it a little later. */
 export async function loseRegion(world: RegionsWorld): Promise<void> {
   const lost = world.pick(world.regions);
   world.note(`${lost.name} is lost`);

@@ -1,4 +1,4 @@
-/** What clients were told, and what each region must therefore show. It knows nothing of stamps. */
+/** The model: acknowledged requests, and the reads that they imply. It does not use stamps. */
 import { hash } from 'node:crypto';
 import { isFailure } from '#common';
 import type { ObjectInfo, ObjectRef } from '#objects';
@@ -14,12 +14,14 @@ export interface Key {
 }
 
 export interface Fact extends Key {
-  /** `gone`: it was replaced or deleted. `stored`: it stays unless somebody asks to delete it. `locked`: it stays even then. */
+  /**
+   * `gone`: replaced or deleted. `stored`: stays until a deletion. `locked`: survives deletions.
+   */
   readonly kind: 'gone' | 'stored' | 'locked';
   readonly etag: string;
   readonly origin: Region;
   readonly acknowledgedUs: number;
-  /** Since when each region must show it: from the acknowledgement, or from when the lag said so. */
+  /** Since when each region must reflect it: the acknowledgement, or the lag report. */
   readonly knownMs: Map<Region, number>;
 }
 
@@ -35,9 +37,9 @@ export class History {
   readonly deletionsAsked = new Set<string>();
   /** Acknowledged writes of unversioned objects that can conflict. */
   readonly overwrites: (Key & { readonly etag: string; readonly origin: Region })[] = [];
-  /** By ETag: when a region may first have had the object. */
+  /** Keyed by ETag: the earliest time at which each region may have had the object. */
   readonly arrivals = new Map<string, Map<Region, number>>();
-  /** Writes and deletions, and until when each may have replaced what its region had. */
+  /** Writes and deletions, with the latest time at which each may have replaced an object. */
   readonly attempts: (Key & {
     readonly etag: string;
     readonly regions: readonly Region[];
@@ -67,7 +69,7 @@ export class History {
     });
   }
 
-  /** Reads an object with its bytes, and checks it against all facts that the region knew before. */
+  /** Reads an object, and checks it against all expectations that apply to the region. */
   async read(region: Region, key: Key, member = region.member()): Promise<ObjectInfo | undefined> {
     const startedMs = this.world.nowMs;
     const stored = await member.objects.objects
@@ -99,7 +101,7 @@ export class History {
     return stored.info;
   }
 
-  /** Takes a region's lag at its word, and reads at the peers what it has newly promised. */
+  /** Reads at the peers the writes that the region's lag newly reports as replicated. */
   async believeLag(origin: Region, buckets: readonly string[]): Promise<void> {
     const reads: Promise<unknown>[] = [];
     for (const { region, name, syncedUntilUs } of await origin

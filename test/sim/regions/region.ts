@@ -1,4 +1,7 @@
-/** One simulated region: three devices in memory, and one or two members that run the real cluster client, object service and follower. */
+/**
+ * One simulated region: three devices in memory, and one or two members that run the real cluster
+ * client, object service and follower.
+ */
 import { type Cluster, clusterSettings, createCluster, fixedPlacement } from '#cluster';
 import {
   createMetrics,
@@ -47,17 +50,17 @@ export class Region {
   readonly name: string;
   readonly id: string;
   readonly skew = { us: 0 };
-  /** The furthest that its clock has been ahead. */
+  /** The greatest skew that its clock has had. */
   skewUsMax = Number.NEGATIVE_INFINITY;
   readonly devices = [0, 1, 2].map(() => createMemoryDevice());
   readonly members: Member[] = [];
-  /** The ETags of all that it has kept as losers of conflicts. */
+  /** The ETags of all versions that it has stored as losers of conflicts. */
   readonly conflicts = new Set<string>();
   /** One member, which is the sole coordinator, or two. */
   readonly size: number;
   sender = 0;
   deviceDown: number | undefined;
-  /** The chance that a call to a device, or its answer, is lost. */
+  /** The probability that a device call or its response is lost. */
   loss = 0;
   private readonly around: Surroundings;
   private starts = 0;
@@ -129,7 +132,7 @@ export class Region {
       void buckets.update(index === this.sender);
   }
 
-  /** As the replicator does: the newest version of each row reaches all devices. */
+  /** Models repair: copies the newest version of each row to all devices. */
   async repair(): Promise<void> {
     for (const key of new Map(
       (await this.rows()).map(({ key }) => [JSON.stringify(key), key]),
@@ -147,7 +150,7 @@ export class Region {
     }
   }
 
-  /** As the replicator does after a week. */
+  /** Models the replicator's purge of tombstones after a week. */
   async purgeTombstones(): Promise<void> {
     for (const { key, version, deleted } of await this.rows()) {
       if (!deleted) continue;
@@ -160,7 +163,7 @@ export class Region {
     }
   }
 
-  /** Of all devices. */
+  /** The rows of all devices. */
   async rows() {
     const rows = [];
     const limit = 10_000;

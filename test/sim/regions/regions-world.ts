@@ -29,12 +29,12 @@ export class RegionsWorld implements Surroundings {
   readonly random: Random;
   readonly all: readonly Region[];
   readonly removed: { name: string; id: string; successor: string }[] = [];
-  /** Pairs of names, both ways. */
+  /** Pairs of region names, in both directions. */
   readonly cuts = new Set<string>();
   readonly violations: string[] = [];
   readonly trace = createHash('sha256');
   readonly counts = { messages: 0, operations: 0, faults: 0 };
-  /** Those that have not been lost. */
+  /** The regions that have not been lost. */
   regions: readonly Region[];
   loss = 0;
   failure: unknown;
@@ -58,7 +58,10 @@ export class RegionsWorld implements Surroundings {
       for (let index = 0; index < region.size; index++) await region.restart(index);
   }
 
-  /** Ends all sleeps. Node keeps a combined abort signal, and with it this world, for as long as one listens to it. */
+  /**
+   * Ends all sleeps. Node keeps a combined abort signal, and with it this world, for as long as one
+   * listens to it.
+   */
   stop(): void {
     for (const { members } of this.all) for (const { clock } of members) clock.isAlive = false;
     while (this.time.step());
@@ -115,7 +118,7 @@ export class RegionsWorld implements Surroundings {
     };
   }
 
-  /** All processes stand still meanwhile, which spares their polls. */
+  /** Skips time with all processes paused, to save the cost of their polls. */
   async skip(ms: number): Promise<void> {
     const clocks = () => this.regions.flatMap(({ members }) => members.map(({ clock }) => clock));
     // Twice, because a fault that is under way may wake or start a member.

@@ -1,5 +1,5 @@
-/** Asynchronous buckets in three regions with wrong clocks, long cuts and a lost region (test/sim/DESIGN.md). */
-// Loaded on first use otherwise, which would take real time.
+/** Asynchronous buckets in three regions with clock skew, long cuts and a lost region. */
+// These modules load lazily otherwise, which would take real time.
 import '../../../cluster/feed/quorum-feed.ts';
 import '../../../objects/regions/async-buckets.ts';
 import '../../../objects/replication/candidate.ts';
@@ -116,7 +116,7 @@ async function episode(
   await checkRegions(world, history);
 }
 
-/** Requests are not waited for: those of a killed member never end. */
+/** Requests are not awaited, because those of a killed member never end. */
 async function storm(
   world: RegionsWorld,
   history: History,

@@ -13,7 +13,7 @@ import type { NetworkHost, RegionNetwork } from './network.ts';
 export interface LinkWorld {
   readonly scene: Scene;
   readonly network: RegionNetwork;
-  /** By `from to`: the time until which `to` really has the writes of `from`. */
+  /** Keyed by `from to`: the time up to which `to` has received the writes of `from`. */
   readonly receivedUntilUs: Map<string, number>;
 }
 
@@ -30,7 +30,7 @@ export class SimRegion {
   readonly tables: Rows = new MemoryStore().tables;
   readonly skew: { us: number };
   readonly members: RegionMember[] = [];
-  /** The last moment at which the sender's lease could not be expected to have a holder. */
+  /** The last crash, restart or loss of quorum. A takeover is timed from here. */
   disturbedAtMs = 0;
   /** The last moment at which a controller claimed the sender's lease. */
   claimedAtMs = Number.NEGATIVE_INFINITY;
