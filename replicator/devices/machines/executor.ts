@@ -1,5 +1,5 @@
 /** Runs the scans and tasks that the coordinator assigns, which may be in the same process. */
-import { type Clock, Failure } from '#common';
+import { type Clock, Failure, pollUntil } from '#common';
 import { fragmentDigests } from '../compare/fragment-digests.ts';
 import { replicaDigests } from '../compare/ring-digests.ts';
 import type { PartitionRepairer } from '../copy/partition-repairer.ts';
@@ -39,8 +39,8 @@ export class Executor {
     this.service = {
       report: async ({ epoch, limits }) => {
         if (limits !== undefined) throttle.follow(limits);
-        for (let ms = 0; layout.settledEpoch < epoch && ms < mapWaitMsMax; ms += mapWaitStepMs)
-          await clock.sleep(mapWaitStepMs);
+        const polling = { clock, everyMs: mapWaitStepMs, limitMs: mapWaitMsMax };
+        await pollUntil(polling, () => layout.settledEpoch >= epoch);
         return {
           startedUs,
           epoch: layout.settledEpoch,

@@ -199,21 +199,24 @@ test('a full scratch disk is reported, its scratch files are removed, and no blo
   expect([await scene.blobs(), reclaim.lastError]).toEqual([200, undefined]);
 });
 
-test.each(['the folder', 'the devices'])('confirmed orphans are checked again after %s was restored', async (what) => {
-  const scene = await new Scene().fill(5, 1);
-  const reclaim = scene.start();
-  await passes(reclaim, 2);
-  await scene.steps(reclaim, 2);
-  expect(reclaim.progress().due).toBe(1);
-  const other = what === 'the folder' ? scene : await new Scene().fill(5, 1);
-  const copy = scene.disk.survivors();
-  await other.write('late', 's', idOf(5));
-  other.disk = new MemoryDisk();
-  await passes(other.start(), 1);
-  other.disk = copy;
-  await passes(other.start(), 3);
-  expect(await other.blobs()).toBe(6);
-});
+test.each(['the folder', 'the devices'])(
+  'confirmed orphans are checked again after %s was restored',
+  async (what) => {
+    const scene = await new Scene().fill(5, 1);
+    const reclaim = scene.start();
+    await passes(reclaim, 2);
+    await scene.steps(reclaim, 2);
+    expect(reclaim.progress().due).toBe(1);
+    const other = what === 'the folder' ? scene : await new Scene().fill(5, 1);
+    const copy = scene.disk.survivors();
+    await other.write('late', 's', idOf(5));
+    other.disk = new MemoryDisk();
+    await passes(other.start(), 1);
+    other.disk = copy;
+    await passes(other.start(), 3);
+    expect(await other.blobs()).toBe(6);
+  },
+);
 
 test('the suspected orphans of an earlier release keep their age', async () => {
   const scene = await new Scene().fill(5, 2);
