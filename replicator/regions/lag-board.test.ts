@@ -61,3 +61,21 @@ test('a source that fails holds the lag back on all members, also under a new se
   await run(20, two);
   expect(two.reportOf(oslo)).toMatchObject(expected);
 });
+
+test('a result from before a peer joined does not advance the lag to that peer', async () => {
+  const peers: (typeof oslo)[] = [];
+  const board = new LagBoard({
+    tables: new MemoryStore().tables,
+    clock: new VirtualClock(),
+    member: 'one',
+    peers: () => peers,
+    isReachable: () => true,
+  });
+  board.add(async () => []);
+  await board.renew();
+  await board.poll();
+  peers.push(oslo);
+  expect(board.reportOf(oslo).syncedUntilUs).toBe(oslo.joinedAtUs);
+  await board.poll();
+  expect(board.reportOf(oslo).syncedUntilUs).toBeGreaterThan(oslo.joinedAtUs);
+});

@@ -52,7 +52,7 @@ export interface LagBoardParts {
 interface Source {
   readonly poll: () => Promise<readonly Lag[]>;
   /** The last result, and the time at which its poll began. */
-  last?: { readonly lags: readonly Lag[]; readonly atUs: number };
+  last?: { readonly lags: readonly Lag[]; readonly atUs: number; readonly peerIds: string[] };
   error?: string | undefined;
   polling?: Promise<void> | undefined;
 }
@@ -157,7 +157,9 @@ export class LagBoard {
     const bounds = [
       this.parts.isReachable(name) ? this.parts.clock.nowUs() : known.heardAtUs,
       // A result does not cover resources or peers that were added after its poll began.
-      ...this.sources.map(({ last }) => last?.atUs ?? known.syncedUntilUs),
+      ...this.sources.map(({ last }) =>
+        last?.peerIds.includes(id) ? last.atUs : known.syncedUntilUs,
+      ),
       ...resources.slice(0, 1).map((worst) => worst.syncedUntilUs),
     ];
     return {
@@ -171,8 +173,9 @@ export class LagBoard {
 
   private async pollSource(source: Source): Promise<void> {
     const atUs = this.parts.clock.nowUs();
+    const peerIds = this.parts.peers().map(({ id }) => id);
     try {
-      source.last = { lags: await source.poll(), atUs };
+      source.last = { lags: await source.poll(), atUs, peerIds };
       source.error = undefined;
     } catch (error) {
       source.error = messageOf(error);
