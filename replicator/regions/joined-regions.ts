@@ -121,11 +121,11 @@ export class JoinedRegions implements Regions {
     const { peers, directory, self } = this.parts.store;
     const from = peers.find((peer) => peer.fingerprint === fingerprint);
     if (from !== undefined) return this.accessOf(from);
-    const gone = directory.removed.findLast((region) => region.fingerprint === fingerprint);
-    if (gone === undefined)
+    const removed = directory.removed.findLast((region) => region.fingerprint === fingerprint);
+    if (removed === undefined)
       throw new Failure('denied', 'region-unknown', 'The peer does not know this region');
-    const facts = { id: gone.id, remaining: directory.regions.map(({ id }) => id).join() };
-    const message = `Region ${self.name} has removed region ${gone.name}. Join it again with pileus region join`;
+    const facts = { id: removed.id, remaining: directory.regions.map(({ id }) => id).join() };
+    const message = `Region ${self.name} has removed region ${removed.name}. Join it again with pileus region join`;
     throw new Failure('denied', 'region-removed', message, { facts, worded: true });
   }
 
@@ -219,9 +219,11 @@ export class JoinedRegions implements Regions {
     if (others.length === 0) return;
     log.warn('this region was removed by its peers and continues without them');
     const removal = { by: store.self.name, atUs: clock.nowUs() };
-    await store.update(({ directory }) => ({
-      directory: withoutRegions(directory, others, removal),
-    }));
+    const removedId = store.self.id;
+    // This member's record may be stale: the region may have joined again under a new ID.
+    await store.update(({ directory, selfId }) =>
+      selfId === removedId ? { directory: withoutRegions(directory, others, removal) } : {},
+    );
   }
 
   private changed(): void {

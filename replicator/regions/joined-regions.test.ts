@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import { describeError } from '#common/threads/described-error';
+import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
+import { JoinedRegions } from './joined-regions.ts';
+import { encodeMessage } from './link/messages.ts';
+import type { Transport } from './link/transport.ts';
+import { RegionStore } from './region-store.ts';
+
+test.each([
+  { outcome: 'leaves its peers', hasRejoined: false, peers: [] },
+  { outcome: 'keeps its peers if it has rejoined since', hasRejoined: true, peers: ['paris'] },
+])('a region that is refused as removed $outcome', async ({ hasRejoined, peers }) => {
+  const clock = new VirtualClock();
+  const { tables } = new MemoryStore();
+  const parts = { tables, salt: Buffer.alloc(32), clock, random: seededRandom(1) };
+  const store = await RegionStore.open(parts);
+  const { self } = store;
+  const paris = { ...self, id: 'p', name: 'paris', fingerprint: 'P', addresses: ['paris:1'] };
+  await store.update(({ directory }) => ({ directory: { ...directory, regions: [self, paris] } }));
+  const otherMember = await RegionStore.open(parts);
+  if (hasRejoined)
+    await otherMember.update(({ directory }) => ({
+      selfId: 'new',
+      directory: { ...directory, regions: [{ ...self, id: 'new' }, paris] },
+    }));
+
+  const facts = { id: self.id, remaining: paris.id };
+  const error = describeError(new Failure('denied', 'region-removed', 'Removed', { facts }));
+  const send = async () => encodeMessage({ error });
+  const transport: Transport = {
+    connect: async () => ({ fingerprint: 'P', isOpen: true, send, close: () => {} }),
+    listen: async () => ({ close: () => {} }),
+  };
+  const regions = new JoinedRegions({ ...parts, store, transport, member: 'm', log: silentLogger });
+  await clock.advance(500);
+  regions.close();
+  await otherMember.refresh();
+  expect(otherMember.peers.map(({ name }) => name)).toEqual(peers);
+});
