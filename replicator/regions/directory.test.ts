@@ -50,3 +50,19 @@ test('a region gets a free name, and never a reserved one', () => {
   for (const name of ['RegionOne', 'default', 'Paris', 'a b', '', '1st', 'x'.repeat(33)])
     expect(() => chooseName(name, ['paris'])).toThrow(/--name/);
 });
+
+test('a later removal sorts last even if its clock is behind', () => {
+  const entry = {
+    fingerprint: 'f',
+    joinedAtUs: 0,
+    revision: 0,
+    addresses: [],
+    api: '',
+    dashboard: '',
+  };
+  const regions = ['paris', 'oslo', 'rome'].map((name) => ({ ...entry, id: name, name }));
+  const joined = { id: 'd', regions, removed: [], home: { name: 'paris', term: 1 } };
+  const first = withoutRegions(joined, ['rome'], { by: 'oslo', atUs: 100 });
+  const second = withoutRegions(first, ['oslo'], { by: 'paris', atUs: 50 });
+  expect(second.removed.map(({ id }) => id)).toEqual(['rome', 'oslo']);
+});

@@ -75,12 +75,14 @@ export function withoutRegions(
   const losesHome = leaving.some(({ name }) => name === directory.home.name);
   const next = losesHome ? withHome(directory, by) : directory;
   const successor = next.home.name;
+  // Removals are ordered by this time, and the previous one may come from a clock that is ahead.
+  const orderedUs = Math.max(atUs, ...directory.removed.map((entry) => entry.atUs + 1));
   const removed = leaving.map(({ id, name, fingerprint }) => ({
     id,
     name,
     fingerprint,
     successor,
-    atUs,
+    atUs: orderedUs,
   }));
   return mergeDirectories(next, { ...next, removed });
 }
