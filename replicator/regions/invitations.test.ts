@@ -13,3 +13,17 @@ test('a removed region cannot return with the token that it joined with', () => 
   expect(() => claim(10)).toThrow(/already used/);
   expect(claim(30)).toHaveLength(1);
 });
+
+test.each([0, 10 ** 15])('a removal stamped %i voids exactly the tokens used before it', (atUs) => {
+  const claim = { secret: 's', fingerprint: 'f' };
+  const unused = [{ secretHash: hash('sha256', 's'), untilUs: 10 ** 12 }];
+  const before = { id: 'd', regions: [], removed: [], home: { name: 'paris', term: 1 } };
+  const removed = [{ id: '1', name: 'oslo', fingerprint: 'f', successor: 'paris', atUs }];
+  const after = { ...before, removed };
+  const repeat = (directory: typeof after) => {
+    const invitations = claimInvitation({ invitations: unused, directory }, claim, 0);
+    return claimInvitation({ invitations, directory: after }, claim, 0);
+  };
+  expect(() => repeat(before)).toThrow(/already used/);
+  expect(repeat(after)).toHaveLength(1);
+});

@@ -57,14 +57,18 @@ export function claimInvitation(
   { secret, fingerprint }: Claim,
   nowUs: number,
 ): RegionRecord['invitations'] {
-  const found = invitations.find(({ secretHash }) => secretHash === hashOf(secret));
-  const mayRepeat =
-    found?.usedBy === fingerprint &&
-    !directory.removed.some(
-      (gone) => gone.fingerprint === fingerprint && gone.atUs > found.untilUs - lifeUs,
+  const invitation = invitations.find(({ secretHash }) => secretHash === hashOf(secret));
+  if (invitation !== undefined && invitation.untilUs > nowUs) {
+    const { usedBy, formerIds, untilUs } = invitation;
+    const removals = directory.removed.filter((entry) => entry.fingerprint === fingerprint);
+    const used = { ...invitation, usedBy: fingerprint, formerIds: removals.map(({ id }) => id) };
+    if (usedBy === undefined) return invitations.map((one) => (one === invitation ? used : one));
+    // `atUs` is from another region's clock, so it decides only if an older release stored no IDs.
+    const wasRemovedSince = removals.some(({ id, atUs }) =>
+      formerIds === undefined ? atUs > untilUs - lifeUs : !formerIds.includes(id),
     );
-  if (found !== undefined && found.untilUs > nowUs && (found.usedBy === undefined || mayRepeat))
-    return invitations.map((one) => (one === found ? { ...one, usedBy: fingerprint } : one));
+    if (usedBy === fingerprint && !wasRemovedSince) return invitations;
+  }
   const message =
     'The region token has expired or was already used. Create another with pileus region invite';
   throw new Failure('denied', 'bad-token', message);

@@ -30,6 +30,8 @@ export const RegionRecord = Type.Object({
       secretHash: Type.String(),
       untilUs: Type.Number(),
       usedBy: Type.Optional(Type.String()),
+      /** The IDs under which `usedBy` had been removed when it first used the invitation. */
+      formerIds: Type.Optional(Type.Array(Type.String())),
     }),
   ),
   directory: Directory,

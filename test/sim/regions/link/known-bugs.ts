@@ -11,14 +11,14 @@ const bugs: readonly Bug[] = [
   {
     name: 'a lag source without a result does not hold the lag back',
     file: 'replicator/regions/lag-board.ts',
-    from: 'last?.atUs ?? known.syncedUntilUs',
-    to: 'last?.atUs ?? Number.POSITIVE_INFINITY',
+    from: '? last.atUs : known.syncedUntilUs',
+    to: '? last.atUs : Number.POSITIVE_INFINITY',
   },
   {
     name: 'an invitation admits a second region',
     file: 'replicator/regions/invitations.ts',
-    from: '?.usedBy === fingerprint &&',
-    to: '?.usedBy !== undefined &&',
+    from: 'usedBy === fingerprint && !wasRemovedSince',
+    to: '!wasRemovedSince',
   },
   {
     name: 'a heartbeat has no timeout of its own',
