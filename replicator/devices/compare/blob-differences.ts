@@ -16,12 +16,12 @@ export async function* blobDifferences(
   hashes: readonly [number, number],
 ): AsyncGenerator<BlobDifference, void> {
   const lists = [...owners, ...strangers].map((peer) => paged(blobPages(peer, hashes)));
-  for await (const found of merged(lists, compareBlobs)) {
-    const blob = found.find((one) => one !== undefined);
+  for await (const entries of merged(lists, compareBlobs)) {
+    const blob = entries.find((one) => one !== undefined);
     // Fragments are not replicas of each other; `copy/stripe-repairer.ts` repairs them.
     if (blob === undefined || isFragmentId(blob.id)) continue;
-    const behind = owners.filter((_, at) => found[at] === undefined);
-    const keepers = strangers.filter((_, at) => found[owners.length + at] !== undefined);
+    const behind = owners.filter((_, at) => entries[at] === undefined);
+    const keepers = strangers.filter((_, at) => entries[owners.length + at] !== undefined);
     if (behind.length > 0 || keepers.length > 0) yield { blob, behind, strangers: keepers };
   }
 }

@@ -33,8 +33,8 @@ export interface StripeGroup {
 
 const digestModulus = 2 ** 48;
 
-export function fragmentDigests(layout: Layout, survey: Survey): Promise<Surveyed<FragmentDigest>> {
-  return surveyDevices(layout, survey, async (peer, { first, count }) => {
+export function fragmentDigests(layout: Layout, scan: Survey): Promise<Surveyed<FragmentDigest>> {
+  return surveyDevices(layout, scan, async (peer, { first, count }) => {
     const hashes = [layout.hashesOf(first)[0], layout.hashesOf(first + count - 1)[1]] as const;
     const entries = new Map<string, FragmentDigest>();
     for await (const { id, hash } of paged<BlobInfo>(blobPages(peer, hashes))) {
@@ -43,8 +43,8 @@ export function fragmentDigests(layout: Layout, survey: Survey): Promise<Surveye
       const partition = layout.partitionOfHash(hash);
       const { index } = fragmentOf(id);
       const key = `${partition} ${code.k} ${code.m} ${index}`;
-      const place = { device: peer.device, partition, index };
-      const entry = entries.get(key) ?? { ...place, ...code, count: 0, digest: 0 };
+      const location = { device: peer.device, partition, index };
+      const entry = entries.get(key) ?? { ...location, ...code, count: 0, digest: 0 };
       entries.set(key, entry);
       entry.count += 1;
       entry.digest =
@@ -85,14 +85,14 @@ function groupOf(
   const fullest = held.reduce((best, one) => (one.count > best.count ? one : best));
   const isSame = (one: FragmentDigest | undefined) =>
     one?.count === fullest.count && one.digest === fullest.digest;
-  const places = owners.flatMap((device, index) =>
+  const locations = owners.flatMap((device, index) =>
     device === undefined
       ? []
       : [{ device, entry: held.find((one) => one.device === device && one.index === index) }],
   );
   // Even a device with few fragments may hold one that no primary has.
   const isAgreed = held.every(isSame);
-  const lagging = places.filter(({ entry }) => !isSame(entry));
+  const lagging = locations.filter(({ entry }) => !isSame(entry));
   const copiesOf = (index: number) =>
     held.reduce((sum, one) => sum + (one.index === index ? one.count : 0), 0);
   return [
@@ -100,12 +100,12 @@ function groupOf(
       code,
       stripes: fullest.count,
       spare: owners.filter((_, index) => copiesOf(index) >= fullest.count).length - code.k,
-      owners: places.map(({ device }) => device),
-      targets: (lagging.length > 0 || isAgreed ? lagging : places).map(({ device }) => device),
+      owners: locations.map(({ device }) => device),
+      targets: (lagging.length > 0 || isAgreed ? lagging : locations).map(({ device }) => device),
       lacking: lagging.reduce((sum, { entry }) => sum + fullest.count - (entry?.count ?? 0), 0),
       holders: held.map(({ device }) => device),
       strangers: held.flatMap(({ device, index }) => (owners[index] === device ? [] : device)),
-      isIncomplete: places.length < owners.length,
+      isIncomplete: locations.length < owners.length,
     },
   ];
 }

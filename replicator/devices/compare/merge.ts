@@ -29,8 +29,10 @@ export async function* merged<T>(
   const heads = await Promise.all(sources.map(headOf));
   for (;;) {
     const least = heads.reduce(
-      (found, head) =>
-        head !== undefined && (found === undefined || compare(head, found) < 0) ? head : found,
+      (entries, head) =>
+        head !== undefined && (entries === undefined || compare(head, entries) < 0)
+          ? head
+          : entries,
       undefined,
     );
     if (least === undefined) return;

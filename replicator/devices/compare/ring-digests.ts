@@ -21,8 +21,8 @@ export interface Difference {
 const step = 2 * digestBytes;
 export const emptyDigest = '0'.repeat(2 * step);
 
-export function replicaDigests(layout: Layout, survey: Survey): Promise<Surveyed<ReplicaDigest>> {
-  return surveyDevices(layout, survey, async (peer, { first, count }) => {
+export function replicaDigests(layout: Layout, scan: Survey): Promise<Surveyed<ReplicaDigest>> {
+  return surveyDevices(layout, scan, async (peer, { first, count }) => {
     const { digests } = await peer.survey({ what: 'digests', power: layout.power, first, count });
     const entries: ReplicaDigest[] = [];
     const view = new DataView(digests.buffer, digests.byteOffset, digests.length);
@@ -39,7 +39,7 @@ export function replicaDigests(layout: Layout, survey: Survey): Promise<Surveyed
 
 export function differencesIn(layout: Layout, surveyed: Surveyed<ReplicaDigest>): Difference[] {
   const answered = new Set(surveyed.answered);
-  const found: Difference[] = [];
+  const entries: Difference[] = [];
   for (const [partition, held] of Map.groupBy(surveyed.entries, (one) => one.partition)) {
     const primaries = layout.primariesOf(partition);
     const digestOf = (device: number) => held.find((one) => one.device === device)?.digest;
@@ -53,7 +53,7 @@ export function differencesIn(layout: Layout, surveyed: Surveyed<ReplicaDigest>)
       new Set([...owners.values()].map((digest) => digest.slice(from, from + step))).size > 1;
     const [rows, blobs] = [differ(0), differ(step)];
     if (rows || blobs || strangers.length > 0)
-      found.push({ partition, rows, blobs, owners, strangers });
+      entries.push({ partition, rows, blobs, owners, strangers });
   }
-  return found;
+  return entries;
 }

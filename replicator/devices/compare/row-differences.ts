@@ -66,10 +66,10 @@ export async function* rowDifferences(
   const { owners } = sides;
   const all = [...owners, ...sides.strangers];
   const lists = all.map((peer) => paged(partitionPages(peer, hashes)));
-  for await (const found of merged(lists, comparePartitions)) {
-    const name = found.find((entry) => entry !== undefined);
-    if (name === undefined || isAgreed(found, owners.length)) continue;
-    yield* differencesOf(sides, nameOf(name), countsOf(found, all, owners.length));
+  for await (const entries of merged(lists, comparePartitions)) {
+    const name = entries.find((entry) => entry !== undefined);
+    if (name === undefined || isAgreed(entries, owners.length)) continue;
+    yield* differencesOf(sides, nameOf(name), countsOf(entries, all, owners.length));
   }
 }
 
@@ -81,21 +81,21 @@ interface Counts {
 }
 
 function countsOf(
-  found: readonly (SurveyedPartition | undefined)[],
+  entries: readonly (SurveyedPartition | undefined)[],
   peers: readonly Peer[],
   owners: number,
 ): Counts {
   // The counts exclude tombstones, so the choice of the cheapest method is a heuristic.
-  const rows = found.map((one) => one?.aggregate.rows ?? 0);
+  const rows = entries.map((one) => one?.aggregate.rows ?? 0);
   const most = Math.max(...rows);
   const isAnyBehind = rows.slice(0, owners).some((count) => count < most / 2);
   return { most, giver: isAnyBehind ? peers[rows.indexOf(most)] : undefined };
 }
 
-function isAgreed(found: readonly (SurveyedPartition | undefined)[], owners: number): boolean {
-  const digest = found[0]?.aggregate.digest;
+function isAgreed(entries: readonly (SurveyedPartition | undefined)[], owners: number): boolean {
+  const digest = entries[0]?.aggregate.digest;
   // A handoff must be emptied even if it matches the primaries.
-  return found.every((one, at) =>
+  return entries.every((one, at) =>
     at >= owners ? one === undefined : one?.aggregate.digest === digest,
   );
 }
@@ -148,17 +148,18 @@ async function differingBuckets(
   within: PartitionName,
 ): Promise<readonly number[] | undefined> {
   const count = 2 ** bucketPower;
-  const ask = { what: 'digests', power: bucketPower, first: 0, count, within } as const;
+  const request = { what: 'digests', power: bucketPower, first: 0, count, within } as const;
   const digestsOf = (peers: readonly Peer[]) =>
-    Promise.all(peers.map(async (peer) => (await peer.survey(ask)).digests));
-  const [owned, kept] = await Promise.all([digestsOf(owners), digestsOf(strangers)]);
+    Promise.all(peers.map(async (peer) => (await peer.survey(request)).digests));
+  const [owned, handoffRows] = await Promise.all([digestsOf(owners), digestsOf(strangers)]);
   const buckets: number[] = [];
   for (let bucket = 0; bucket < count; bucket++) {
     const pieceOf = (bytes: Buffer) =>
       bytes.subarray(bucket * digestBytes, (bucket + 1) * digestBytes);
     const [first, ...others] = owned.map(pieceOf);
     const agreed = first === undefined || others.every((other) => other.equals(first));
-    if (!agreed || kept.some((bytes) => !pieceOf(bytes).equals(noRows))) buckets.push(bucket);
+    if (!agreed || handoffRows.some((bytes) => !pieceOf(bytes).equals(noRows)))
+      buckets.push(bucket);
   }
   return buckets.length > bucketsMax ? undefined : buckets;
 }
@@ -167,15 +168,15 @@ interface ListedVersion extends SurveyedVersion {
   readonly askedMs?: number;
 }
 
-interface VersionsAsked {
+interface VersionsRequest {
   readonly of: PartitionName;
   readonly buckets: readonly number[] | undefined;
   readonly contentBytesMax: number | undefined;
 }
 
-function versionPages(peer: Peer, { of, buckets, contentBytesMax }: VersionsAsked) {
+function versionPages(peer: Peer, { of, buckets, contentBytesMax }: VersionsRequest) {
   return async (last: ListedVersion | undefined): Promise<Page<ListedVersion>> => {
-    const askedMs = peer.nowMs();
+    const requestedMs = peer.nowMs();
     const reply = await peer.survey({
       what: 'versions',
       of,
@@ -187,7 +188,7 @@ function versionPages(peer: Peer, { of, buckets, contentBytesMax }: VersionsAske
     const more = reply.next !== undefined;
     if (contentBytesMax === undefined) return { items: reply.versions, more };
     peer.readBytes += reply.bytes;
-    return { items: reply.versions.map((version) => ({ ...version, askedMs })), more };
+    return { items: reply.versions.map((version) => ({ ...version, askedMs: requestedMs })), more };
   };
 }
 
@@ -212,14 +213,21 @@ function judge(
   };
   const all = [...owners, ...strangers];
   const behind = owners.filter((_, at) => !has(at));
-  const kept = strangers.flatMap((peer, at): readonly KeptRow[] => {
+  const handoffRows = strangers.flatMap((peer, at): readonly KeptRow[] => {
     const one = versions[owners.length + at];
     return one === undefined ? [] : [{ peer, version: one.version }];
   });
-  if (behind.length + kept.length === 0) return undefined;
-  const found = { key: { ...name, sort }, holders: all.filter((_, at) => has(at)), behind, kept };
+  if (behind.length + handoffRows.length === 0) return undefined;
+  const entries = {
+    key: { ...name, sort },
+    holders: all.filter((_, at) => has(at)),
+    behind,
+    kept: handoffRows,
+  };
   const { row, askedMs } = versions.find((one, at) => one?.row !== undefined && has(at)) ?? {};
-  return row === undefined || askedMs === undefined ? found : { ...found, sent: { row, askedMs } };
+  return row === undefined || askedMs === undefined
+    ? entries
+    : { ...entries, sent: { row, askedMs } };
 }
 
 function isNewer(a: SurveyedVersion, b: SurveyedVersion): boolean {

@@ -23,8 +23,8 @@ export async function* stripesOn(
 ): AsyncGenerator<Stripe, void> {
   const lists = peers.map((peer) => paged<BlobInfo>(blobPages(peer, hashes)));
   let open: { blobId: string; first: BlobInfo; holders: Map<number, Peer[]> } | undefined;
-  for await (const found of merged(lists, compareBlobs)) {
-    const fragment = found.find((one) => one !== undefined);
+  for await (const entries of merged(lists, compareBlobs)) {
+    const fragment = entries.find((one) => one !== undefined);
     if (fragment === undefined || !isFragmentId(fragment.id)) continue;
     const { blobId, index } = fragmentOf(fragment.id);
     if (open !== undefined && open.blobId !== blobId) {
@@ -34,7 +34,7 @@ export async function* stripesOn(
     open ??= { blobId, first: fragment, holders: new Map() };
     open.holders.set(
       index,
-      peers.filter((_, at) => found[at] !== undefined),
+      peers.filter((_, at) => entries[at] !== undefined),
     );
   }
   if (open !== undefined) yield* stripeOf(open);

@@ -6,22 +6,22 @@ import type { Peer } from '../peer.ts';
 
 export async function surveyDevices<Entry>(
   layout: Layout,
-  survey: Survey,
+  scan: Survey,
   entriesOf: (peer: Peer, chunk: Chunk) => Promise<Entry[]>,
 ): Promise<Surveyed<Entry>> {
   const answered: number[] = [];
-  const ask = async ({ device, chunks }: Survey[number]) => {
+  const request = async ({ device, chunks }: Survey[number]) => {
     const [peer] = layout.peersOf([device]);
     if (peer === undefined || peer.isSilent) return [];
-    const found: Entry[][] = [];
+    const entries: Entry[][] = [];
     try {
-      for (const chunk of chunks) found.push(await entriesOf(peer, chunk));
+      for (const chunk of chunks) entries.push(await entriesOf(peer, chunk));
     } catch (error) {
       if (!isFailure(error)) throw error;
       return [];
     }
     answered.push(device);
-    return found.flat();
+    return entries.flat();
   };
-  return { entries: (await Promise.all(survey.map(ask))).flat(), answered };
+  return { entries: (await Promise.all(scan.map(request))).flat(), answered };
 }

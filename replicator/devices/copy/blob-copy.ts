@@ -47,9 +47,9 @@ async function stream(
   const writer = await target.call((service) => service.openBlob(key, { lengthHint: length }));
   try {
     for (let offset = 0; offset < length; offset += blobReadBytesMax) {
-      const wanted = Math.min(blobReadBytesMax, length - offset);
-      await wait(wanted);
-      const chunk = await source.call((service) => service.readBlob(key, offset, wanted));
+      const chunkBytes = Math.min(blobReadBytesMax, length - offset);
+      await wait(chunkBytes);
+      const chunk = await source.call((service) => service.readBlob(key, offset, chunkBytes));
       await target.call(() => writer.append([chunk], () => giveBack(chunk)));
     }
     await target.call(() => writer.commit());

@@ -2,7 +2,7 @@
 import { Gate } from '#common';
 import { blobReadBytesMax } from '#wire';
 
-const placeBytes = blobReadBytesMax / 8;
+const slotBytes = blobReadBytesMax / 8;
 
 /** The comparison waits for a free slot before it looks for the next difference. */
 export function copySlots(copiesInFlightMax: number): Gate {
@@ -10,5 +10,5 @@ export function copySlots(copiesInFlightMax: number): Gate {
 }
 
 export function slotsOf(blobBytes: number): number {
-  return Math.max(1, Math.ceil(Math.min(blobBytes, blobReadBytesMax) / placeBytes));
+  return Math.max(1, Math.ceil(Math.min(blobBytes, blobReadBytesMax) / slotBytes));
 }

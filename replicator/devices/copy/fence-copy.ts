@@ -26,13 +26,13 @@ export async function copyFences(from: readonly Peer[], to: Peer): Promise<void>
 
 export async function readFences(from: readonly Peer[]): Promise<FencesRead> {
   const fences = new Map<string, number>();
-  const heard = new Set<number>();
+  const responded = new Set<number>();
   let failure: unknown;
   const read = async (peer: Peer) => {
     try {
       for await (const { scope, epoch } of fencesOf(peer))
         fences.set(scope, Math.max(epoch, fences.get(scope) ?? 0));
-      heard.add(peer.device);
+      responded.add(peer.device);
     } catch (error) {
       if (!isFailure(error)) throw error;
       failure = error;
@@ -41,7 +41,7 @@ export async function readFences(from: readonly Peer[]): Promise<FencesRead> {
   await inWindow(copySlots(readsMax), async (window) => {
     for (const peer of from) await window.run(() => read(peer));
   });
-  return { fences, heard, failure };
+  return { fences, heard: responded, failure };
 }
 
 export function raiseFences(fences: FencesRead['fences'], to: readonly Peer[]): Promise<void> {

@@ -34,12 +34,12 @@ export class Findings {
   /** Records a failure of one of these devices, or of a source. */
   failed(devices: readonly number[], error: unknown): void {
     if (isLasting(error)) this.error = messageOf(error);
-    const isGone = isFailure(error, 'unreachable') && error.code !== 'disk-error';
-    this.needsCoordinator ||= isGone;
+    const isUnreachable = isFailure(error, 'unreachable') && error.code !== 'disk-error';
+    this.needsCoordinator ||= isUnreachable;
     for (const device of devices) this.behind.add(device);
     const [device] = devices;
     if (device === undefined || devices.length > 1) return;
-    if (isGone) this.unreachable.set(device, (this.unreachable.get(device) ?? 0) + 1);
+    if (isUnreachable) this.unreachable.set(device, (this.unreachable.get(device) ?? 0) + 1);
     if (isFailure(error) && error.code === 'device-full') this.full.add(device);
   }
 

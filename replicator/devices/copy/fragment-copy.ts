@@ -52,9 +52,9 @@ export async function makeFragment(work: FragmentWork): Promise<CopyOutcome> {
         await wait(length * (code.k + 1));
         const present = await sources.read(offset, length);
         const pieces = new Map([...present].map(([at, bytes]) => [at, [bytes]]));
-        const made = coder.recover(pieces, [index], length);
+        const rebuilt = coder.recover(pieces, [index], length);
         for (const bytes of present.values()) giveBack(bytes);
-        await target.call(() => writer.append(made));
+        await target.call(() => writer.append(rebuilt));
       }
       await target.call(() => writer.append([encodeTrailer({ ...trailer, index })]));
       await target.call(() => writer.commit());

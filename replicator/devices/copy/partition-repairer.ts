@@ -111,7 +111,7 @@ export class PartitionRepairer {
   /** Invariant: a handoff's row is deleted only when every primary has it or a newer version. */
   private async handBackRow(
     key: RowKey,
-    kept: readonly KeptRow[],
+    handoffRows: readonly KeptRow[],
     signal: AbortSignal,
   ): Promise<void> {
     const { layout, tally, throttle } = this.parts;
@@ -120,7 +120,7 @@ export class PartitionRepairer {
     const owners = layout.peersOf(devices);
     if (owners.length < devices.length) return;
     const held = await Promise.all(owners.map((owner) => versionAt(owner, key)));
-    for (const { peer, version } of kept) {
+    for (const { peer, version } of handoffRows) {
       if (!held.every((one) => one !== undefined && compareVersions(one, version) >= 0)) continue;
       const { records } = await layout.commit(signal, () =>
         peer.survey({ what: 'forget', rows: [{ key, version }] }),
@@ -165,9 +165,9 @@ export class PartitionRepairer {
     const owners = layout.peersOf(devices);
     if (owners.length < devices.length) return;
     for (const owner of owners) if ((await holdingOf(owner, blob)) !== 'good') return;
-    for (const stranger of strangers) {
+    for (const handoff of strangers) {
       const key = { id: blob.id, hash: blob.hash };
-      await layout.commit(signal, () => stranger.call((service) => service.deleteBlob(key)));
+      await layout.commit(signal, () => handoff.call((service) => service.deleteBlob(key)));
       tally.handedBack += 1;
     }
   }

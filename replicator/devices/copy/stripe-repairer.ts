@@ -94,29 +94,29 @@ export class StripeRepairer {
     const { clock, settings } = this.parts;
     if (batch.length === 0) return;
     batch.sort((a, b) => a.holders.size - a.code.k - (b.holders.size - b.code.k));
-    const doubtful = await this.repairAll(batch, run, false);
-    if (doubtful.length === 0) return;
+    const incomplete = await this.repairAll(batch, run, false);
+    if (incomplete.length === 0) return;
     await clock.sleep(settings.settleMs, run.signal);
-    const again: Stripe[] = [];
-    for (const { blobId, hash } of doubtful)
+    const retries: Stripe[] = [];
+    for (const { blobId, hash } of incomplete)
       for await (const stripe of stripesOn(run.peers, [hash, hash + 1]))
-        if (stripe.blobId === blobId) again.push(stripe);
-    await this.repairAll(again, run, true);
+        if (stripe.blobId === blobId) retries.push(stripe);
+    await this.repairAll(retries, run, true);
   }
 
   /** Returns the blobs that had too few fragments, unless this is their last attempt. */
   private async repairAll(stripes: readonly Stripe[], run: Run, isLast: boolean) {
-    const doubtful: Stripe[] = [];
+    const incomplete: Stripe[] = [];
     await inWindow(this.parts.slots, async (window) => {
       for (const stripe of stripes) {
         run.signal.throwIfAborted();
         const repair = async () => {
-          if ((await this.repairOne(stripe, run, isLast)) === 'doubtful') doubtful.push(stripe);
+          if ((await this.repairOne(stripe, run, isLast)) === 'doubtful') incomplete.push(stripe);
         };
         await window.run(repair, slotsOf(stripe.fragmentLength * stripe.code.k));
       }
     });
-    return doubtful;
+    return incomplete;
   }
 
   private async repairOne(stripe: Stripe, run: Run, isLast: boolean): Promise<'doubtful' | 'done'> {
@@ -233,10 +233,10 @@ export class StripeRepairer {
     const key = keyOf(stripe, index);
     await throttle.wait(0, signal);
     if (owner === undefined || (await holdingOf(owner, key)) !== 'good') return;
-    for (const stranger of stripe.holders.get(index) ?? []) {
-      if (stranger === owner) continue;
+    for (const handoff of stripe.holders.get(index) ?? []) {
+      if (handoff === owner) continue;
       try {
-        await layout.commit(signal, () => stranger.call((service) => service.deleteBlob(key)));
+        await layout.commit(signal, () => handoff.call((service) => service.deleteBlob(key)));
         tally.handedBack += 1;
       } catch (error) {
         // The next pass retries the device.

@@ -49,8 +49,8 @@ export class Executor {
           share: throttle.ownShare,
         };
       },
-      replicaDigests: (survey) => replicaDigests(layout, survey),
-      fragmentDigests: (survey) => fragmentDigests(layout, survey),
+      replicaDigests: (scan) => replicaDigests(layout, scan),
+      fragmentDigests: (scan) => fragmentDigests(layout, scan),
       run: (request) => this.run(request),
       cancel: async ({ id }) => {
         this.running.get(id)?.stop.abort(refusal('it was cancelled'));

@@ -333,14 +333,14 @@ test('each machine heals its own devices, and the coordinator lists irreparable 
   const fleet = await filled();
   const [blob] = await fleet.memory(2).listBlobs({ limit: 1 });
   if (blob === undefined) throw new Error('the device is empty');
-  const asked = new Set<string>();
+  const reporting = new Set<string>();
   fleet.onCall = ({ from, device, args }) => {
     const { what } = (args[0] ?? {}) as { what?: string };
-    if (what === 'scrub' || what === 'quarantined') asked.add(`${from} ${device}`);
+    if (what === 'scrub' || what === 'quarantined') reporting.add(`${from} ${device}`);
   };
   fleet.memory(2).damageBlob(blob);
   for (const { replicator } of fleet.machines.toReversed()) await fleet.drive(replicator.runOnce());
-  expect([...asked].sort()).toEqual(['0 0', '1 1', '2 2', '3 3', '4 4', '5 5']);
+  expect([...reporting].sort()).toEqual(['0 0', '1 1', '2 2', '3 3', '4 4', '5 5']);
   expect(fleet.coordinator.status().healed).toBe(1);
   for (const memory of fleet.memories) memory.damageBlob(blob);
   await fleet.drive(fleet.machine(2).replicator.runOnce());

@@ -131,20 +131,20 @@ export class Machines {
 
   /** Each machine scans its own devices. The coordinator scans those of a machine that fails. */
   async survey<Entry>(
-    survey: Survey,
-    ask: (service: RepairService, part: Survey) => Promise<Surveyed<Entry>>,
+    scan: Survey,
+    call: (service: RepairService, part: Survey) => Promise<Surveyed<Entry>>,
     signal: AbortSignal,
   ): Promise<Surveyed<Entry>> {
-    const groups = Map.groupBy(survey, ({ device }) => this.find(device) ?? this.self);
-    const askOne = async (machine: Machine, part: Survey): Promise<Surveyed<Entry>> => {
+    const groups = Map.groupBy(scan, ({ device }) => this.find(device) ?? this.self);
+    const scanOne = async (machine: Machine, part: Survey): Promise<Surveyed<Entry>> => {
       try {
-        return await this.call(machine, (service) => ask(service, part), signal);
+        return await this.call(machine, (service) => call(service, part), signal);
       } catch (error) {
         if (machine === this.self || signal.aborted || !isFailure(error)) throw error;
-        return askOne(this.self, part);
+        return scanOne(this.self, part);
       }
     };
-    const replies = await Promise.all([...groups].map(([machine, part]) => askOne(machine, part)));
+    const replies = await Promise.all([...groups].map(([machine, part]) => scanOne(machine, part)));
     return {
       entries: replies.flatMap(({ entries }) => entries),
       answered: replies.flatMap(({ answered }) => answered),
@@ -219,8 +219,8 @@ export class Machines {
     if (machine.polling !== undefined) return machine.polling;
     const late = new AbortController();
     const timer = clock.after(timeoutMs, () => late.abort(silent(machine)));
-    const asked = machine.service.report({ epoch: layout.epoch, ...(limits && { limits }) });
-    machine.polling = unlessAborted(asked, [late.signal])
+    const reporting = machine.service.report({ epoch: layout.epoch, ...(limits && { limits }) });
+    machine.polling = unlessAborted(reporting, [late.signal])
       .then((report) => this.take(machine, report))
       .catch((err: unknown) => {
         if (machine.isAnswering) log.info({ err, machine: machine.name }, 'repair lost a machine');
@@ -260,14 +260,14 @@ export function unlessAborted<T>(work: Promise<T>, signals: readonly AbortSignal
     const check = () => {
       const aborted = signals.find((signal) => signal.aborted);
       if (aborted === undefined) return;
-      forget();
+      release();
       reject(aborted.reason);
     };
-    const forget = () => {
+    const release = () => {
       for (const signal of signals) signal.removeEventListener('abort', check);
     };
     for (const signal of signals) signal.addEventListener('abort', check);
-    work.then(resolve, reject).finally(forget);
+    work.then(resolve, reject).finally(release);
     check();
   });
 }

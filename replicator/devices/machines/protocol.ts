@@ -126,8 +126,8 @@ export type TaskResult = Static<typeof TaskResult>;
 export interface RepairService {
   /** Waits briefly for the map of this epoch. */
   report(request: ReportRequest): Promise<Report>;
-  replicaDigests(survey: Survey): Promise<Surveyed<ReplicaDigest>>;
-  fragmentDigests(survey: Survey): Promise<Surveyed<FragmentDigest>>;
+  replicaDigests(scan: Survey): Promise<Surveyed<ReplicaDigest>>;
+  fragmentDigests(scan: Survey): Promise<Surveyed<FragmentDigest>>;
   /** Repairs one partition, without a deadline. Fails if the epoch differs. */
   run(request: TaskRequest): Promise<TaskResult>;
   cancel(request: { readonly id: string }): Promise<null>;

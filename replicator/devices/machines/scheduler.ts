@@ -51,7 +51,7 @@ export class Scheduler {
   private readonly deviceLoad = new Counts<number>();
   private readonly machineLoad = new Counts<Machine>();
   /** Jobs sent and received since the scheduler was last idle. */
-  private readonly given = new Counts<Machine>();
+  private readonly assigned = new Counts<Machine>();
 
   constructor(parts: { machines: Machines; layout: Layout; clock: Clock }) {
     this.machines = parts.machines;
@@ -64,12 +64,12 @@ export class Scheduler {
     outer.throwIfAborted();
     const failed = new AbortController();
     const signal = AbortSignal.any([outer, failed.signal]);
-    if (this.waiting.length === 0 && this.running.isEmpty) this.given.clear();
+    if (this.waiting.length === 0 && this.running.isEmpty) this.assigned.clear();
     const ends = jobs.map((job) => {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
       const failedOn = new Set<Machine>();
       this.waiting.push({ job, signal, resolve, reject, failedOn, needsCoordinator: false });
-      for (const machine of this.machinesOf(job.targets)) this.given.add(machine, 1);
+      for (const machine of this.machinesOf(job.targets)) this.assigned.add(machine, 1);
       return promise;
     });
     this.waiting.sort(
@@ -123,7 +123,7 @@ export class Scheduler {
     );
     const turn = job.task.partition % Math.max(1, free.length);
     return [...free.slice(turn), ...free.slice(0, turn)].reduce<Machine | undefined>(
-      (best, one) => (best && this.given.of(best) <= this.given.of(one) ? best : one),
+      (best, one) => (best && this.assigned.of(best) <= this.assigned.of(one) ? best : one),
       undefined,
     );
   }
@@ -146,7 +146,7 @@ export class Scheduler {
     };
     const isOwn = machine === this.machines.self;
     count(1);
-    this.given.add(machine, 1);
+    this.assigned.add(machine, 1);
     try {
       const startedMs = this.clock.monotonicMs();
       const result = await this.machines.run(machine, job.task, signal);

@@ -35,7 +35,7 @@ const memory = 0.85;
 /** If the call rate in a pause drops by this factor, the clients have left: samples are reset. */
 const leftFactor = 20;
 /** The coordinator's limits expire, and sampling stops, this long after their last use. */
-const keptMs = 5000;
+const expiryMs = 5000;
 /** Timers are coarse; a shorter debt is carried over. */
 const sleepMsMin = 5;
 
@@ -94,7 +94,7 @@ export class Throttle {
 
   private get limits(): Limits | undefined {
     const { given } = this;
-    return given && this.parts.clock.monotonicMs() - given.atMs < keptMs ? given : undefined;
+    return given && this.parts.clock.monotonicMs() - given.atMs < expiryMs ? given : undefined;
   }
 
   private get share(): number {
@@ -130,7 +130,7 @@ export class Throttle {
       // A second without a pause gives no baseline for later clients.
       if (workMs >= periodMs) this.pausing = { calls: 0, ms: 0 };
       this.timer = undefined;
-      const isUsed = nowMs - this.usedMs < keptMs;
+      const isUsed = nowMs - this.usedMs < expiryMs;
       if (haveLeft || !isUsed) {
         this.working = { calls: 0, ms: 0 };
         this.pausing = { calls: 0, ms: 0 };

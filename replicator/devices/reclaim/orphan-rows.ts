@@ -28,14 +28,14 @@ export async function judgeOwners(
   const files = [...pass.ownerRuns.map(({ file }) => file), state.missingOwners];
   let goneOwners: PassState['goneOwners'];
   const missingOwners = await scratch.write(async (addMissing) => {
-    goneOwners = await scratch.write(async (addGone) => {
+    goneOwners = await scratch.write(async (addDeleted) => {
       const last: Record<string, string> = {};
       for await (const lines of mergeLines(files.map((file) => scratch.read(file)))) {
         for (const line of lines) {
           const [key = '', kind = ''] = line.split(' ');
           if (kind === 'named' && last.named !== key && last.found !== key) {
             await addMissing([`${key} missing`]);
-            if (last.missing === key) await addGone([key]);
+            if (last.missing === key) await addDeleted([key]);
           }
           last[kind] = key;
         }

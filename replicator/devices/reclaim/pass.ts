@@ -136,7 +136,7 @@ class Pass {
       for (const line of lines) this.blobs.add(line);
       pass.blobAfter = last;
       pass.done += copies / layout.primariesOf(0).length;
-      if (await this.restAndAskCheckpoint()) yield* this.checkpoint();
+      if (await this.restAndCheckDue()) yield* this.checkpoint();
     }
     if (scratch.state.tombstones.length > 0) yield* this.checkpoint();
     pass.queuesTombstones = scratch.state.tombstones.length === 0;
@@ -170,7 +170,7 @@ class Pass {
       if (isPurging && page.tombstones.length > 0) await this.tombstones.note(page);
       pass.rowAfter = position;
       pass.done += live.length;
-      if (await this.restAndAskCheckpoint()) yield* this.checkpoint();
+      if (await this.restAndCheckDue()) yield* this.checkpoint();
     }
     pass.phase = 'judge';
     yield* this.checkpoint();
@@ -183,7 +183,7 @@ class Pass {
         const some = lines.slice(at, at + deletesAtOnce);
         await Promise.all(some.map((line) => this.free(parseDue(line))));
         this.pass.sweptBlobs += some.length;
-        if (await this.restAndAskCheckpoint()) yield* this.checkpoint();
+        if (await this.restAndCheckDue()) yield* this.checkpoint();
       }
   }
 
@@ -193,7 +193,7 @@ class Pass {
       for (const line of lines) {
         await orphanRows?.sweep(ownerKeyOf(line), rest);
         this.pass.sweptOwners += 1;
-        if (await this.restAndAskCheckpoint()) yield* this.checkpoint();
+        if (await this.restAndCheckDue()) yield* this.checkpoint();
       }
   }
 
@@ -214,7 +214,7 @@ class Pass {
     if (isFreed) tally.freedBlobs += 1;
   }
 
-  private async restAndAskCheckpoint(): Promise<boolean> {
+  private async restAndCheckDue(): Promise<boolean> {
     const { clock, settings, rest } = this.parts;
     await rest();
     const { min, max } = checkpointEveryMs;

@@ -148,7 +148,7 @@ export class Tombstones {
     });
     const counts = await Promise.all(
       [...Map.groupBy(copies, ({ peer }) => peer)].map(([peer, own]) =>
-        forgetOn(
+        purgeOn(
           peer,
           own.flatMap(({ forgotten }) => forgotten),
         ),
@@ -160,7 +160,7 @@ export class Tombstones {
   }
 }
 
-async function forgetOn(peer: Peer, rows: readonly ForgottenRow[]): Promise<number> {
+async function purgeOn(peer: Peer, rows: readonly ForgottenRow[]): Promise<number> {
   let count = 0;
   for (let at = 0; at < rows.length; at += forgottenMax)
     count += (await peer.survey({ what: 'forget', rows: rows.slice(at, at + forgottenMax) }))
@@ -179,14 +179,14 @@ async function agreedRows(held: HeldPartition, group: Group): Promise<Group> {
 /** Reads at least the group's rows: in one scan if dense, and skipping the gaps if sparse. */
 async function readRows(peer: Peer, { name, rows }: Group): Promise<Row[]> {
   const found: Row[] = [];
-  for (let wanted = rows; wanted[0] !== undefined; ) {
-    const limit = Math.min(pageRows, 2 * wanted.length);
+  for (let remaining = rows; remaining[0] !== undefined; ) {
+    const limit = Math.min(pageRows, 2 * remaining.length);
     const { table, partition, hash } = name;
-    const scan = { table, partition, hash, from: wanted[0].sort, inclusive: true, limit };
+    const scan = { table, partition, hash, from: remaining[0].sort, inclusive: true, limit };
     const page = await peer.call((service) => service.scanRows(scan));
     found.push(...page.rows);
     const last = page.more ? page.rows.at(-1) : undefined;
-    wanted = last ? wanted.filter(({ sort }) => compareUtf8(sort, last.sort) > 0) : [];
+    remaining = last ? remaining.filter(({ sort }) => compareUtf8(sort, last.sort) > 0) : [];
   }
   return found;
 }

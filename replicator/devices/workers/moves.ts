@@ -38,7 +38,7 @@ export class Moves {
   /** Records which devices took part in a comparison, and which may still be missing data. */
   note(
     partition: number,
-    look: {
+    comparison: {
       readonly generation: number;
       readonly reachable: ReadonlySet<number>;
       readonly refilling: ReadonlySet<number>;
@@ -49,12 +49,12 @@ export class Moves {
   ): void {
     this.forgetOthers();
     const move = this.layout.moves.get(partition);
-    if (move === undefined || look.generation !== this.generation) return;
+    if (move === undefined || comparison.generation !== this.generation) return;
     const tookPart = (device: number) =>
-      look.reachable.has(device) &&
-      !look.refilling.has(device) &&
-      !look.behind.has(device) &&
-      (move.before.includes(device) || !look.unconfirmed.has(device));
+      comparison.reachable.has(device) &&
+      !comparison.refilling.has(device) &&
+      !comparison.behind.has(device) &&
+      (move.before.includes(device) || !comparison.unconfirmed.has(device));
     const hasOld = move.before.filter(tookPart).length >= majorityOf(move.before);
     if (hasOld && move.after.every(tookPart)) this.settled.add(partition);
     const needed = hasOld ? move.after : [...move.before, ...move.after];
@@ -73,11 +73,11 @@ export class Moves {
     });
     const sources = new Set(moves.flatMap(({ before }) => before));
     const { fences, heard, failure } = await readFences(layout.peersOf([...sources]));
-    const isHeard = ({ before }: Move) =>
+    const hasOldQuorum = ({ before }: Move) =>
       before.filter((one) => heard.has(one)).length >= majorityOf(before);
     const targets = layout.peersOf([...arriving]);
     if (targets.length < arriving.size) throw unknownDevice();
-    if (!moves.every(isHeard)) throw failure ?? unknownDevice();
+    if (!moves.every(hasOldQuorum)) throw failure ?? unknownDevice();
     await raiseFences(fences, targets);
   }
 

@@ -104,7 +104,7 @@ export class Passes {
   private readonly duty: Duty;
   private nextPassMs = 0;
   private steppedMs = 0;
-  private statesAskedMs = 0;
+  private statesPolledMs = 0;
   private restarts = 0;
   private isOutdated = false;
   private running: Promise<unknown> = Promise.resolve();
@@ -153,20 +153,20 @@ export class Passes {
     pass.waitedMs += settings.settleMs;
   }
 
-  noteAnswers(pass: Pass, survey: Survey, answered: readonly number[]): void {
-    const heard = new Set(answered);
-    for (const { device } of survey) {
-      if (heard.has(device)) continue;
+  noteAnswers(pass: Pass, scan: Survey, answered: readonly number[]): void {
+    const responded = new Set(answered);
+    for (const { device } of scan) {
+      if (responded.has(device)) continue;
       pass.reachable.delete(device);
       pass.away.add(device);
     }
   }
 
   private noteResult(pass: Pass, result: TaskResult): void {
-    const room = this.parts.settings.irreparableMax - pass.irreparable.length;
+    const space = this.parts.settings.irreparableMax - pass.irreparable.length;
     for (const device of result.behind) pass.behind.add(device);
     for (const device of result.full) pass.refused.add(device);
-    for (const entry of result.irreparable.slice(0, room)) pass.irreparable.push(entry);
+    for (const entry of result.irreparable.slice(0, space)) pass.irreparable.push(entry);
     pass.error = result.error ?? pass.error;
   }
 
@@ -202,28 +202,28 @@ export class Passes {
   private watch(interrupted: AbortController): Timer {
     const { clock, isPaused, onProgress } = this.parts;
     const wasPaused = isPaused?.() === true;
-    const look = () => {
+    const comparison = () => {
       const isOver = this.current !== undefined && (this.isOvertaken || this.isOutdated);
       if (isOver || (!wasPaused && isPaused?.() === true))
         interrupted.abort(new Failure('closed', 'pass-interrupted', 'The pass starts again'));
-      this.lookAtDevices();
+      this.checkDeviceStates();
       onProgress();
-      timer = clock.after(watchMs, look);
+      timer = clock.after(watchMs, comparison);
     };
-    let timer = clock.after(watchMs, look);
-    this.lookAtDevices();
+    let timer = clock.after(watchMs, comparison);
+    this.checkDeviceStates();
     return { cancel: () => timer.cancel() };
   }
 
   /** A refill interrupts a routine pass. Any device change reorders and restarts a filling pass. */
-  private lookAtDevices(): void {
+  private checkDeviceStates(): void {
     const { clock, layout } = this.parts;
     const pass = this.current;
     const nowMs = clock.monotonicMs();
-    if (pass === undefined || nowMs - this.statesAskedMs < statesEveryMs * 2 ** this.restarts)
+    if (pass === undefined || nowMs - this.statesPolledMs < statesEveryMs * 2 ** this.restarts)
       return;
-    this.statesAskedMs = nowMs;
-    void askStatuses(layout).then((statuses) => {
+    this.statesPolledMs = nowMs;
+    void fetchStatuses(layout).then((statuses) => {
       const isRefilling = [...statuses.values()].some(({ refilling }) => refilling === true);
       const hasChanged = pass.isFilling ? statesOf(layout, statuses) !== pass.states : isRefilling;
       if (this.current !== pass || !hasChanged) return;
@@ -239,7 +239,7 @@ export class Passes {
     const { isUrgent } = this.catchUp;
     const returns = this.catchUp.begin();
     await unlessAborted(machines.pollAfresh(), [signal]);
-    const statuses = await unlessAborted(askStatuses(layout), [signal]);
+    const statuses = await unlessAborted(fetchStatuses(layout), [signal]);
     const those = (test: (status: DeviceStatus) => boolean) =>
       new Set([...statuses].flatMap(([device, status]) => (test(status) ? [device] : [])));
     const refilling = those((status) => status.refilling === true);
@@ -270,7 +270,7 @@ export class Passes {
     };
     this.current = pass;
     this.isOutdated = false;
-    this.statesAskedMs = startedMs;
+    this.statesPolledMs = startedMs;
     this.duty.begin(pass);
     await this.parts.scheduler.runAll((await this.duty.first?.(pass, signal)) ?? [], signal);
     return pass;
@@ -319,8 +319,8 @@ export class Passes {
     this.refused = [...pass.refused].sort((one, other) => one - other);
     this.lastError = pass.error && new Failure('unreachable', 'repair-failed', pass.error);
     if (pass.whole || this.irreparable.length === 0) this.irreparable = pass.irreparable;
-    const lastSurveyMs = (pass.surveyMs * pass.chunkCount) / this.parts.layout.partitionCount;
-    const restMs = Math.min(lastSurveyMs * settings.restRatio, restMsMax);
+    const lastScanMs = (pass.surveyMs * pass.chunkCount) / this.parts.layout.partitionCount;
+    const restMs = Math.min(lastScanMs * settings.restRatio, restMsMax);
     this.nextPassMs = clock.monotonicMs() + Math.max(settings.passEveryMs, restMs);
     const isUnfinished = await this.duty.end(pass, signal);
     // While only full devices are behind, the next pass would change nothing.
@@ -334,7 +334,7 @@ export class Passes {
 }
 
 /** Omits devices that do not respond. */
-async function askStatuses(layout: Layout): Promise<Map<number, DeviceStatus>> {
+async function fetchStatuses(layout: Layout): Promise<Map<number, DeviceStatus>> {
   const { peers } = layout;
   const statuses = await Promise.all(peers.map((peer) => peer.findStatus()));
   return new Map(peers.flatMap(({ device }, at) => (statuses[at] ? [[device, statuses[at]]] : [])));

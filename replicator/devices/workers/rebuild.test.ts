@@ -66,9 +66,9 @@ describe('fragments of erasure-coded blobs', () => {
     const replicator = world.replicator();
     await replicator.runOnce();
     await replicator.runOnce();
-    const found = await census(world);
-    expect(found.size).toBe(6 * 6);
-    expect([...found.values()].every((count) => count === 1)).toBe(true);
+    const differences = await census(world);
+    expect(differences.size).toBe(6 * 6);
+    expect([...differences.values()].every((count) => count === 1)).toBe(true);
     expect(replicator.status().handedBack).toBeGreaterThan(0);
     await expectAll(blobs, bodies);
   });
@@ -121,7 +121,7 @@ describe('fragments of erasure-coded blobs', () => {
     await tables.put(ref, { meta: Buffer.from(kept), bytes: 0, body });
     const replicator = world.replicator(
       { orphanGraceMs: 0, reclaim: 'on' },
-      { object: (row, found) => found(row.meta.toString('latin1')) },
+      { object: (row, differences) => differences(row.meta.toString('latin1')) },
     );
     for (let pass = 0; pass < 4; pass++) await replicator.reclaimOnce();
     const left = new Set([...(await census(world)).keys()].map((one) => fragmentOf(one).blobId));

@@ -77,8 +77,8 @@ export class Rebuild implements Duty {
     const codes = new Map<string, Code>();
     for (let first = 0; first < layout.partitionCount; first += digestsMax) {
       const chunks = [{ first, count: Math.min(digestsMax, layout.partitionCount - first) }];
-      const survey = layout.peers.map(({ device }) => ({ device, chunks }));
-      for (const { k, m } of (await this.digests(survey, signal)).entries)
+      const scan = layout.peers.map(({ device }) => ({ device, chunks }));
+      for (const { k, m } of (await this.digests(scan, signal)).entries)
         codes.set(nameOf({ k, m }), { k, m });
     }
     return [...codes.values()];
@@ -95,10 +95,10 @@ export class Rebuild implements Duty {
   }
 
   async survey(pass: Pass, chunk: Chunk, signal: AbortSignal): Promise<Job[]> {
-    const survey = this.passes.surveyOf(pass, chunk);
-    const surveyed = await this.digests(survey, signal);
+    const scan = this.passes.surveyOf(pass, chunk);
+    const surveyed = await this.digests(scan, signal);
     signal.throwIfAborted();
-    this.passes.noteAnswers(pass, survey, surveyed.answered);
+    this.passes.noteAnswers(pass, scan, surveyed.answered);
     const partitions = [...stripeGroupsIn(this.parts.layout, surveyed)];
     const away = [...pass.away];
     const jobs = partitions.flatMap(([partition, groups]) =>
@@ -125,8 +125,8 @@ export class Rebuild implements Duty {
     return !fragmentsMove || this.settledGeneration === generation;
   }
 
-  private digests(survey: Survey, signal: AbortSignal) {
-    return this.parts.machines.survey(survey, (one, part) => one.fragmentDigests(part), signal);
+  private digests(scan: Survey, signal: AbortSignal) {
+    return this.parts.machines.survey(scan, (one, part) => one.fragmentDigests(part), signal);
   }
 
   private jobOf(pass: Pass, { partition, groups, away }: Surveyed): Job[] {

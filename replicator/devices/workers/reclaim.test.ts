@@ -17,8 +17,8 @@ async function collect(journal: 'live' | 'orphaned', orphans: number) {
   const replicator = world.replicator(
     { orphanGraceMs: 0, reclaimRestRatio: 0 },
     {
-      t: (_, found) => {
-        if (journal === 'live') for (const id of records) found(id);
+      t: (_, differences) => {
+        if (journal === 'live') for (const id of records) differences(id);
       },
     },
   );

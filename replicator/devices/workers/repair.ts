@@ -53,7 +53,7 @@ export class Repair implements Duty {
   refills = new Map<number, Refill>();
   private readonly parts: RepairParts;
   private wholeSinceMs: number | undefined;
-  private wholeSurveyDueMs = 0;
+  private wholeScanDueMs = 0;
   private unconfirmed: ReadonlySet<number> = new Set();
   private accepted = { generation: -1, devices: new Set<number>() };
 
@@ -114,7 +114,7 @@ export class Repair implements Duty {
   async first(pass: Pass, signal: AbortSignal): Promise<Job[]> {
     const { layout, clock } = this.parts;
     const isSmall = pass.chunkCount >= layout.partitionCount;
-    const isWholeDue = clock.monotonicMs() >= this.wholeSurveyDueMs;
+    const isWholeDue = clock.monotonicMs() >= this.wholeScanDueMs;
     if (layout.moves.size === 0 || isSmall || isWholeDue) return [];
     if (pass.refilling.size > 0 || this.passes.catchUp.isUrgent) return [];
     const moves = [...layout.formerMoves.values(), ...layout.moves.values()];
@@ -123,35 +123,35 @@ export class Repair implements Duty {
       for (const device of [...before, ...layout.primariesOf(partition)])
         if (pass.reachable.has(device))
           partitions.set(device, (partitions.get(device) ?? new Set()).add(partition));
-    const survey = [...partitions].map(([device, own]) => ({
+    const scan = [...partitions].map(([device, own]) => ({
       device,
       chunks: [...own].map((first) => ({ first, count: 1 })),
     }));
-    const found = await this.differences(pass, survey, signal);
-    this.noteAgreed(pass, layout.moves.keys(), found);
-    return found.flatMap((difference) => this.jobOf(pass, difference));
+    const differences = await this.differences(pass, scan, signal);
+    this.noteAgreed(pass, layout.moves.keys(), differences);
+    return differences.flatMap((difference) => this.jobOf(pass, difference));
   }
 
   async survey(pass: Pass, chunk: Chunk, signal: AbortSignal): Promise<Job[]> {
     const { clock, layout } = this.parts;
-    let found = await this.differences(pass, this.passes.surveyOf(pass, chunk), signal);
-    if (found.length > 0 && !pass.isFilling) {
-      const before = new Set(found.map(({ partition }) => partition));
+    let differences = await this.differences(pass, this.passes.surveyOf(pass, chunk), signal);
+    if (differences.length > 0 && !pass.isFilling) {
+      const before = new Set(differences.map(({ partition }) => partition));
       await this.passes.settle(pass, signal);
       const first = Math.min(...before);
-      const again = this.passes.surveyOf(pass, { first, count: Math.max(...before) - first + 1 });
-      found = await this.differences(pass, again, signal);
-      found = found.filter(({ partition }) => before.has(partition));
+      const rescan = this.passes.surveyOf(pass, { first, count: Math.max(...before) - first + 1 });
+      differences = await this.differences(pass, rescan, signal);
+      differences = differences.filter(({ partition }) => before.has(partition));
     }
     const partitions = Array.from({ length: chunk.count }, (_, at) => chunk.first + at);
     this.judgeRefills(pass, partitions);
-    this.noteAgreed(pass, partitions, found);
+    this.noteAgreed(pass, partitions, differences);
     if (chunk.first + chunk.count === layout.partitionCount) {
       const nowMs = clock.monotonicMs();
       const tookMs = pass.isFilling ? nowMs - pass.startedMs : pass.surveyMs;
-      this.wholeSurveyDueMs = nowMs + Math.max(wholeEveryMs, 10 * tookMs);
+      this.wholeScanDueMs = nowMs + Math.max(wholeEveryMs, 10 * tookMs);
     }
-    return found.flatMap((difference) => this.jobOf(pass, difference));
+    return differences.flatMap((difference) => this.jobOf(pass, difference));
   }
 
   async end(pass: Pass, signal: AbortSignal): Promise<boolean> {
@@ -167,10 +167,10 @@ export class Repair implements Duty {
       const { partners = new Set(), returns } = this.refills.get(peer.device) ?? {};
       const others = layout.peers.filter(({ device }) => !pass.refilling.has(device));
       // An active fence is on a majority of each partition, so at least one partner has it.
-      const heard = others.filter(
+      const responded = others.filter(
         ({ device }) => pass.reachable.has(device) || partners.has(device),
       );
-      await copyFences(heard, peer);
+      await copyFences(responded, peer);
       if (peer.returns !== returns) continue;
       await layout.commit(signal, () => peer.survey({ what: 'refilled' }));
       this.refills.delete(peer.device);
@@ -180,11 +180,11 @@ export class Repair implements Duty {
     return this.refills.size > 0 || layout.moves.size > 0 || hasCaughtUp;
   }
 
-  private async differences(pass: Pass, survey: Survey, signal: AbortSignal) {
+  private async differences(pass: Pass, scan: Survey, signal: AbortSignal) {
     const { machines, layout } = this.parts;
-    const surveyed = await machines.survey(survey, (one, part) => one.replicaDigests(part), signal);
+    const surveyed = await machines.survey(scan, (one, part) => one.replicaDigests(part), signal);
     signal.throwIfAborted();
-    this.passes.noteAnswers(pass, survey, surveyed.answered);
+    this.passes.noteAnswers(pass, scan, surveyed.answered);
     return differencesIn(layout, surveyed);
   }
 
@@ -204,7 +204,7 @@ export class Repair implements Duty {
     const isMajority = agreeing.length > intact.length / 2;
     const targets = isMajority ? owners.filter((device) => !agreeing.includes(device)) : owners;
     const done = (behind: readonly number[]) => {
-      this.noteLook(pass, partition, { reachable: new Set(owners), behind: new Set(behind) });
+      this.noteComparison(pass, partition, { reachable: new Set(owners), behind: new Set(behind) });
     };
     const isFull = (device: number) => pass.full.has(device);
     const isRefused = (device: number) => isFull(device) && digests.get(device) === emptyDigest;
@@ -232,24 +232,28 @@ export class Repair implements Duty {
     ];
   }
 
-  private noteAgreed(pass: Pass, partitions: Iterable<number>, found: readonly Difference[]): void {
+  private noteAgreed(
+    pass: Pass,
+    partitions: Iterable<number>,
+    differences: readonly Difference[],
+  ): void {
     if (this.parts.layout.moves.size + this.refills.size === 0) return;
-    const differing = new Set(found.map(({ partition }) => partition));
-    const look = { reachable: pass.reachable, behind: new Set<number>() };
+    const differing = new Set(differences.map(({ partition }) => partition));
+    const comparison = { reachable: pass.reachable, behind: new Set<number>() };
     for (const partition of partitions)
-      if (!differing.has(partition)) this.noteLook(pass, partition, look);
+      if (!differing.has(partition)) this.noteComparison(pass, partition, comparison);
   }
 
-  private noteLook(
+  private noteComparison(
     { generation, refilling }: Pass,
     partition: number,
-    look: { readonly reachable: ReadonlySet<number>; readonly behind: ReadonlySet<number> },
+    comparison: { readonly reachable: ReadonlySet<number>; readonly behind: ReadonlySet<number> },
   ): void {
     const { layout, moves } = this.parts;
-    moves.note(partition, { generation, refilling, unconfirmed: this.unconfirmed, ...look });
+    moves.note(partition, { generation, refilling, unconfirmed: this.unconfirmed, ...comparison });
     for (const device of layout.primariesOf(partition)) {
       const refill = this.refills.get(device);
-      if (refill !== undefined && !look.behind.has(device)) refill.done += 1;
+      if (refill !== undefined && !comparison.behind.has(device)) refill.done += 1;
     }
   }
 

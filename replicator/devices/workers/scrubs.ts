@@ -44,8 +44,8 @@ export class Scrubs {
   }
 
   private async stop(peers: readonly Peer[]): Promise<void> {
-    const gone = peers.flatMap((peer) => this.running.get(peer) ?? []);
+    const removed = peers.flatMap((peer) => this.running.get(peer) ?? []);
     for (const peer of peers) this.running.delete(peer);
-    await Promise.all(gone.map(({ worker }) => worker?.stop()));
+    await Promise.all(removed.map(({ worker }) => worker?.stop()));
   }
 }
