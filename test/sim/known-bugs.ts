@@ -4,6 +4,7 @@ import { failoverBugs } from './failover/known-bugs.ts';
 import { gatewayBugs } from './gateways/known-bugs.ts';
 import { leaseBugs } from './leases/known-bugs.ts';
 import { memberBugs } from './members/known-bugs.ts';
+import { regionLinkBugs } from './regions/link/known-bugs.ts';
 import { regionBugs } from './regions/region-bugs.ts';
 import { workerBugs } from './worker-bugs.ts';
 
@@ -18,6 +19,7 @@ export interface Bug extends Edit {
   /** What is simulated to find it; rows and blobs unless said. */
   readonly only?:
     | 'regions'
+    | 'region-link'
     | 'failover'
     | 'quorums'
     | 'leases'
@@ -33,6 +35,7 @@ export interface Bug extends Edit {
 
 export const bugs: readonly Bug[] = [
   ...regionBugs,
+  ...regionLinkBugs,
   ...failoverBugs,
   ...gatewayBugs,
   ...leaseBugs,

@@ -10,6 +10,7 @@ import { simulateLeases } from './leases/simulation.ts';
 import { simulateMembers } from './members/simulation.ts';
 import { simulateObjects } from './objects/simulation.ts';
 import { type RebuildOptions, simulateRebuilds } from './rebuilds/simulation.ts';
+import { simulateRegionLink } from './regions/link/simulation.ts';
 import { simulateRegions } from './regions/simulation.ts';
 import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
 import { Verdicts } from './simulation/verdicts.ts';
@@ -28,6 +29,7 @@ const worlds = {
   volumes: simulateVolumes,
   gateways: simulateGateways,
   regions: simulateRegions,
+  'region-link': simulateRegionLink,
   rebuilds: (options: RebuildOptions) => simulateRebuilds({ ...options, onResult: console.log }),
 };
 type World = keyof typeof worlds;

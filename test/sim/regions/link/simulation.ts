@@ -8,13 +8,15 @@ import { RegionNetwork } from './network.ts';
 import { RegionOperator } from './operator.ts';
 import { SimRegion } from './sim-region.ts';
 
+/** A day of heartbeats would take minutes, so a run ends after about 25 episodes. */
+const daysMax = 0.02;
 const checkEveryMs = 250;
 const faultsPerEpisode = 12;
 /** Long enough for a takeover of the lease and a few heartbeats. */
 const recoveryMs = 25_000;
 
 export async function simulateRegionLink(options: SimulationOptions): Promise<SimulationReport> {
-  const scene = new Scene(options);
+  const scene = new Scene({ ...options, days: Math.min(options.days, daysMax) });
   const world = { scene, network: new RegionNetwork(scene), receivedUntilUs: new Map() };
   const regions = ['paris', 'oslo', 'rome'].map((name) => new SimRegion(name, world));
   for (const region of regions) await region.createRecord();
