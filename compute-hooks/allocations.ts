@@ -3,7 +3,6 @@ import type { Tx } from './core.ts';
 
 export type Amounts = Readonly<Record<string, number>>;
 
-/** Provider ID → resource class → amount. */
 export type Takings = Readonly<Record<string, Amounts>>;
 
 export interface Consumer {

@@ -25,8 +25,7 @@ export function serverDisksOf(state: State): ServerDisks {
   };
 }
 
-/** Statuses of an unfinished migration. */
-const underWay = ['running', 'migrating', 'pre-migrating'];
+const activeStatuses = ['running', 'migrating', 'pre-migrating'];
 
 async function isDiskAt(db: Kysely<ComputeTables>, host: string, disk: Disk): Promise<boolean> {
   const server = await db
@@ -53,7 +52,7 @@ async function isDiskAt(db: Kysely<ComputeTables>, host: string, disk: Disk): Pr
     .selectFrom('compute_migration')
     .select('id')
     .where('server_id', '=', server.id)
-    .where('status', 'in', underWay)
+    .where('status', 'in', activeStatuses)
     .where((where) => where.or([where('target_host', '=', host), where('source_host', '=', host)]))
     .executeTakeFirst();
   return move !== undefined;

@@ -20,7 +20,6 @@ export { callerOf, parameter, projectOf } from '#cloud/api';
 
 export interface ComputeCaller extends Caller {
   readonly token: string;
-  /** May read and change every project's resources. */
   readonly isAdmin: boolean;
   /** The caller's authorization, encoded by identity, for access that outlives the request. */
   readonly standing: string;
@@ -38,7 +37,6 @@ type BodyOf<S extends TSchema | undefined> = S extends TSchema ? Static<S> : und
 
 interface Declaration<S extends TSchema | undefined> {
   readonly method: Method;
-  /** Relative to the API's prefix. */
   readonly path: string;
   readonly policy: string;
   readonly body?: S;
@@ -96,7 +94,6 @@ function withMinor(request: ApiRequest<ComputeCaller, unknown>): Request {
   return { ...request, minor: Number(request.version.split('.')[1] ?? 1) };
 }
 
-/** Parses a boolean in a body or a query. */
 export const flagOf = (value: unknown, name: string, absent = false): boolean =>
   readFlag(value, absent, (word) =>
     refused(`Invalid input for field/attribute ${name}. Value: ${word}.`),

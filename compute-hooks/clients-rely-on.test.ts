@@ -82,8 +82,14 @@ test('attaching a volume returns the id in every microversion', async () => {
   const id = await make();
   const volumeId = volumes.add('11111111-0000-4000-8000-000000000001');
   const path = `/servers/${id}/os-volume_attachments`;
-  const made = await cloud.call('member', 'POST', path, { volumeAttachment: { volumeId } }, latest);
-  expect(made.body.volumeAttachment).toEqual({
+  const created = await cloud.call(
+    'member',
+    'POST',
+    path,
+    { volumeAttachment: { volumeId } },
+    latest,
+  );
+  expect(created.body.volumeAttachment).toEqual({
     id: volumeId,
     volumeId,
     serverId: id,
@@ -197,10 +203,10 @@ test('instance actions can be filtered by time', async () => {
 test('a public key is returned exactly as it was imported', async () => {
   const public_key =
     'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl me\n';
-  const made = await cloud.call('member', 'POST', '/os-keypairs', {
+  const created = await cloud.call('member', 'POST', '/os-keypairs', {
     keypair: { name: 'k', public_key },
   });
-  expect(made.body.keypair.public_key).toBe(public_key);
+  expect(created.body.keypair.public_key).toBe(public_key);
 });
 
 test('a volume is detaching from the response until the guest releases it', async () => {
@@ -241,8 +247,8 @@ test('nothing is stored for a project that does not exist', async () => {
   });
   expect([quota.status, quota.body.badRequest?.message]).toEqual([400, refused]);
   const flavor = { name: 'few', ram: 64, vcpus: 1, disk: 0, 'os-flavor-access:is_public': false };
-  const made = await cloud.call('admin', 'POST', '/flavors', { flavor });
-  const access = await cloud.call('admin', 'POST', `/flavors/${made.body.flavor.id}/action`, {
+  const created = await cloud.call('admin', 'POST', '/flavors', { flavor });
+  const access = await cloud.call('admin', 'POST', `/flavors/${created.body.flavor.id}/action`, {
     addTenantAccess: { tenant: 'no-such' },
   });
   expect([access.status, access.body.badRequest?.message]).toEqual([400, refused]);
@@ -257,7 +263,7 @@ test('network keywords are accepted only in the microversions that define them',
   ]);
 });
 
-test('the names that clients look up exist', async () => {
+test('extensions and services have the names that clients look up', async () => {
   const { extensions } = (await cloud.call('member', 'GET', '/extensions')).body;
   expect(extensions).toContainEqual(
     expect.objectContaining({ alias: 'OS-SCH-HNT', name: 'SchedulerHints' }),
@@ -341,7 +347,7 @@ test('swap sizes are in MiB, and blank disks together cannot exceed the flavor',
     swap: 512,
     'OS-FLV-EXT-DATA:ephemeral': 2,
   };
-  const made = await cloud.call('admin', 'POST', '/flavors', { flavor });
+  const created = await cloud.call('admin', 'POST', '/flavors', { flavor });
   const ask = async (...disks: readonly object[]) => {
     const mapped = disks.map((disk) => ({
       source_type: 'blank',
@@ -352,7 +358,7 @@ test('swap sizes are in MiB, and blank disks together cannot exceed the flavor',
     const server = {
       name: 'disks',
       imageRef: imageId,
-      flavorRef: made.body.flavor.id,
+      flavorRef: created.body.flavor.id,
       networks: 'none',
       block_device_mapping_v2: mapped,
     };
@@ -369,10 +375,10 @@ test('swap sizes are in MiB, and blank disks together cannot exceed the flavor',
 
 test('errors name an unknown host or an unavailable feature', async () => {
   const host = 'nowhere';
-  const wanted = { name: 'web', imageRef: imageId, flavorRef: '1', networks: 'none', host };
-  const made = await cloud.call('admin', 'POST', '/servers', { server: wanted }, latest);
+  const spec = { name: 'web', imageRef: imageId, flavorRef: '1', networks: 'none', host };
+  const created = await cloud.call('admin', 'POST', '/servers', { server: spec }, latest);
   const missing = 'Compute host nowhere could not be found.';
-  expect([made.status, made.body.badRequest?.message]).toEqual([400, missing]);
+  expect([created.status, created.body.badRequest?.message]).toEqual([400, missing]);
   const id = await make();
   const ask = async (action: object, version = latest) => {
     const path = `/servers/${id}/action`;

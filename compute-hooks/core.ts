@@ -31,7 +31,6 @@ export interface ComputeHost {
   readonly hypervisor: Hypervisor;
   /** Absent without a network service, in which case guests have no ports. */
   readonly network?: HostNetwork;
-  /** The socket through which this host's guests reach their disks. */
   readonly nbdSocketPath: string;
   /** Its availability zone, unless an aggregate has one. */
   readonly zone?: string | undefined;
@@ -56,7 +55,6 @@ export interface ComputeCoreOptions extends ServiceParts {
   readonly services?: ServiceCalls;
   readonly standings: Standings;
   readonly projects: Projects;
-  /** Handles the signals that guests post to the metadata service. */
   readonly takeSignal: TakeSignal;
   /** Software deployments as JSON, which guests poll from the metadata service. */
   readonly deploymentsFor?: DeploymentsFor;
@@ -80,7 +78,6 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
   readonly projects: Projects;
   readonly takeSignal: TakeSignal;
   readonly deploymentsFor: DeploymentsFor | undefined;
-  /** The hosts that are currently connected. */
   readonly hosts: Map<string, ComputeHost>;
   /** Members with an expired lease. Their guests are paused or dead, so rollbacks skip them. */
   readonly fenced = new Set<string>();

@@ -8,7 +8,6 @@ import { refused } from './failures.ts';
 export type KeyType = 'ssh' | 'x509';
 
 export interface KeyMaterial {
-  /** A line of `authorized_keys`, or a certificate in PEM. */
   readonly publicKey: string;
   /** PEM. It is returned once to the caller, and never stored. */
   readonly privateKey: string;

@@ -20,24 +20,24 @@ test('injected files reach the guest through the config drive', async () => {
     personality: Array.from({ length: count }, () => ({ path: '/etc/motd', contents, ...file })),
     config_drive: true,
   });
-  const made = await create(files(1, {}), '2.1');
-  expect(made.status).toBe(202);
+  const created = await create(files(1, {}), '2.1');
+  expect(created.status).toBe(202);
   await cloud.settled();
-  const { id } = made.body.server;
+  const { id } = created.body.server;
   const drive = cloud.hypervisors.get('one')?.guests.get(id)?.spec.configDrive?.toString('latin1');
   expect(drive).toContain('welcome to the machine');
   expect(drive).toContain('"files":[{"content_path":"/content/0000","path":"/etc/motd"}]');
   const large = Buffer.alloc(10_241).toString('base64');
-  for (const [wanted, version, status] of [
+  for (const [spec, version, status] of [
     [files(6, {}), '2.1', 403],
     [files(1, { contents: large }), '2.1', 403],
     [files(1, { path: 'x'.repeat(256) }), '2.1', 403],
     [files(1, {}), '2.57', 400],
   ] as const)
-    expect((await create(wanted, version)).status).toBe(status);
+    expect((await create(spec, version)).status).toBe(status);
 });
 
-test('a path with an empty ID is not found, and subresources have the names that clients use', async () => {
+test('a path with an empty ID is not found, and an extension is found by its alias', async () => {
   const status = async (method: string, path: string) =>
     (await cloud.call('admin', method, path)).status;
   expect(await status('GET', '/os-simple-tenant-usage/?start=2026-01-01T00:00:00')).toBe(404);

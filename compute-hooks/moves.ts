@@ -36,7 +36,6 @@ export async function recordMove(
   });
 }
 
-/** Called when the migration's operation ends. */
 export async function endMove(
   core: ComputeCore,
   transaction: Tx,
@@ -50,7 +49,6 @@ export async function endMove(
   await setMove(core, transaction, operation.id, status);
 }
 
-/** Marks a resize's migration as confirmed or reverted. */
 export async function settleMove(
   core: ComputeCore,
   transaction: Tx,

@@ -10,9 +10,9 @@ afterAll(() => cloud.close());
 
 const make = async (name: string): Promise<string> => {
   const server = { name, imageRef: imageId, flavorRef: '1', networks: 'none' };
-  const made = await cloud.call('member', 'POST', '/servers', { server }, '2.93');
+  const created = await cloud.call('member', 'POST', '/servers', { server }, '2.93');
   await cloud.settled();
-  return made.body.server.id;
+  return created.body.server.id;
 };
 const show = async (id: string) =>
   (await cloud.call('admin', 'GET', `/servers/${id}`, undefined, '2.93')).body.server;

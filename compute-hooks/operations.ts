@@ -16,15 +16,12 @@ import type { ComputeTables, ServerRow } from './tables.ts';
 export interface Beginning {
   readonly server: Pick<ServerRow, 'id' | 'project_id' | 'host' | 'driver'>;
   readonly kind: ServerKind;
-  /** The name of the instance action. */
   readonly action: string;
   readonly workflow: string;
   readonly input: object;
-  /** Preempts the server's running operation. */
   readonly takesOver?: boolean;
 }
 
-/** The user and request on whose behalf an operation runs. */
 export interface Asker {
   readonly caller: Pick<ComputeCaller, 'userId' | 'projectId'> | undefined;
   readonly requestId: string;

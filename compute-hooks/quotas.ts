@@ -48,7 +48,6 @@ export async function hold(
   await withNovaMessage(core.quotas.reserve(transaction, who, named));
 }
 
-/** Counts a retired server, or one of its volumes, again. */
 export const holdAgain = (core: ComputeCore, transaction: Tx, holder: string): Promise<void> =>
   withNovaMessage(core.quotas.reinstate(transaction, holder));
 

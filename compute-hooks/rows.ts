@@ -32,7 +32,6 @@ export async function visibleServer(db: Reader, request: Request, id: string): P
 export const theServer = (core: ComputeCore, request: Request, from: Reader = core.db) =>
   visibleServer(from, request, parameter(request, 'server_id'));
 
-/** The policy target for the server in the path. */
 export function serverTarget(core: ComputeCore) {
   return async (request: Request) => {
     const row = await theServer(core, request);
@@ -48,13 +47,11 @@ export async function volumesOf(db: Reader, row: ServerRow): Promise<DiskRow[]> 
   return (await disksOf(db, row.id)).filter(({ kind }) => kind === 'volume');
 }
 
-/** How many servers have the volume attached. */
 export async function holdersOf(db: Reader, volumeId: string): Promise<number> {
   const disks = await findRows(db, 'compute_disk', { volume_id: volumeId }, ['id']);
   return disks.length;
 }
 
-/** The disk whose volume is named in the path. */
 export async function attachedDisk(
   core: ComputeCore,
   request: Request,
@@ -68,7 +65,6 @@ export async function attachedDisk(
   });
 }
 
-/** The swap columns of a new disk. */
 export const unswapped = {
   attachment_id: null,
   other_volume_id: null,

@@ -24,16 +24,13 @@ export interface Placing extends DriverRequest {
   readonly projectId: string;
   readonly userId: string;
   readonly zone: string | null;
-  /** A host that an administrator requested. */
   readonly forcedHost?: string;
   readonly avoidHosts?: readonly string[];
   readonly group: GroupRow | undefined;
   readonly hints: Readonly<Record<string, unknown>>;
-  /** Set for a live migration. */
   readonly check?: DestinationCheck | undefined;
 }
 
-/** Selects and claims the best host, or returns why there is none. */
 export async function place(
   core: ComputeCore,
   transaction: Tx,
@@ -45,7 +42,7 @@ export async function place(
   if (forcedHost !== undefined && !views.some(({ row }) => row.name === forcedHost))
     return { why: `Compute host ${forcedHost.slice(0, 255)} could not be found.` };
   const members = await membersOf(transaction, placing);
-  const takings = await searched(core, transaction, placing);
+  const takings = await searchHosts(core, transaction, placing);
   const context = { core, placing, members, takings };
   let left = views;
   for (const [name, fits] of filters) {
@@ -85,7 +82,7 @@ const whyOf = (filter: string, requested: number) =>
   `No valid host was found. There are not enough hosts available (${requested === 0 ? 'no compute host is registered' : `${filter} left none of ${requested}`}). Try another flavor or zone, or add capacity.`;
 
 /** Host → the allocations on its provider tree. Undefined if the flavor needs no search. */
-async function searched(
+async function searchHosts(
   core: ComputeCore,
   transaction: Tx,
   { flavor, imageProperties = {} }: Pick<Placing, 'flavor' | 'imageProperties'>,
@@ -121,13 +118,13 @@ export async function claim(
   hostId: string,
   placing: Claimed & { readonly type?: 'INSTANCE' | 'MIGRATION' },
 ): Promise<void> {
-  const takings = await searched(core, transaction, placing, emptied);
+  const takings = await searchHosts(core, transaction, placing, withoutUsage);
   const consumer = consumerOf(placing, placing.type);
   await take(transaction, consumer, takingsOn(hostId, { placing, takings }));
 }
 
 /** Ignores usage: released capacity may be taken, so a host can be overcommitted for a while. */
-const emptied = (world: World): World => ({
+const withoutUsage = (world: World): World => ({
   ...world,
   providers: new Map([...world.providers].map(([id, one]) => [id, { ...one, used: {} }])),
 });

@@ -1,7 +1,4 @@
-/**
- * All writes of server rows, so that a billable change updates usage in the same transaction.
- * `updateServers` accepts only columns that do not affect usage.
- */
+/** All writes of server rows. A billable change updates usage in the same transaction. */
 import type { Expression, ExpressionBuilder, SqlBool } from 'kysely';
 import {
   endUsage,
@@ -45,13 +42,12 @@ export async function insertServer(transaction: Tx, row: ServerRow): Promise<voi
   await labelUsage(transaction, usedBy(row), labelsOf(row));
 }
 
-/** Returns the number of rows updated. */
 export async function updateServers(db: Db | Tx, where: Where, set: Uncharged): Promise<number> {
   const done = await db.updateTable('compute_server').set(set).where(all(where)).executeTakeFirst();
   return Number(done.numUpdatedRows);
 }
 
-/** Like `updateServers`, but accepts every column and records usage. */
+/** Records usage. `updateServers` does not, so its type excludes the billable columns. */
 export async function changeServers(
   { clock }: Pick<ComputeCore, 'clock'>,
   transaction: Tx,

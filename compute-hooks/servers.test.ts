@@ -20,10 +20,10 @@ describe.each(engines)('servers on %s', (engine) => {
   });
 
   const make = async (name: string, more: object = {}): Promise<string> => {
-    const made = await cloud.call('member', 'POST', '/servers', server(name, more), '2.93');
-    expect(made.status).toBe(202);
+    const created = await cloud.call('member', 'POST', '/servers', server(name, more), '2.93');
+    expect(created.status).toBe(202);
     await cloud.settled();
-    return made.body.server.id;
+    return created.body.server.id;
   };
   const show = async (id: string) =>
     (await cloud.call('admin', 'GET', `/servers/${id}`, undefined, '2.93')).body.server;
@@ -164,8 +164,8 @@ describe.each(engines)('servers on %s', (engine) => {
   });
 
   test('deleting a server cancels its creation', async () => {
-    const made = await cloud.call('member', 'POST', '/servers', server('brief'), '2.93');
-    await cloud.call('member', 'DELETE', `/servers/${made.body.server.id}`);
+    const created = await cloud.call('member', 'POST', '/servers', server('brief'), '2.93');
+    await cloud.call('member', 'DELETE', `/servers/${created.body.server.id}`);
     await cloud.settled();
     expect((await cloud.call('member', 'GET', '/servers')).body.servers).toEqual([]);
     expect([...cloud.disks.kept.keys()]).toEqual(['content']);
@@ -178,8 +178,8 @@ describe('several hosts', () => {
     const cloud = await startComputeCloud({ hosts: ['one', 'two'] });
     const show = async (id: string) =>
       (await cloud.call('admin', 'GET', `/servers/${id}`, undefined, '2.93')).body.server;
-    const made = await cloud.call('member', 'POST', '/servers', server('mover'), '2.93');
-    const { id } = made.body.server;
+    const created = await cloud.call('member', 'POST', '/servers', server('mover'), '2.93');
+    const { id } = created.body.server;
     await cloud.settled();
     const from = (await show(id))['OS-EXT-SRV-ATTR:host'];
     const to = from === 'one' ? 'two' : 'one';
@@ -233,8 +233,8 @@ describe('several hosts', () => {
 
   test('a server with a grown disk can migrate after a reverted resize', async () => {
     const cloud = await startComputeCloud({ hosts: ['one', 'two'] });
-    const made = await cloud.call('member', 'POST', '/servers', server('undecided'), '2.93');
-    const path = `/servers/${made.body.server.id}`;
+    const created = await cloud.call('member', 'POST', '/servers', server('undecided'), '2.93');
+    const path = `/servers/${created.body.server.id}`;
     await cloud.settled();
     for (const [action, status] of [
       [{ resize: { flavorRef: '2' } }, 'VERIFY_RESIZE'],
@@ -259,14 +259,14 @@ describe('several hosts', () => {
     const apart = { 'os:scheduler_hints': { group: group.body.server_group.id } };
     const ids: string[] = [];
     for (const name of ['a', 'b', 'c']) {
-      const made = await cloud.call(
+      const created = await cloud.call(
         'member',
         'POST',
         '/servers',
         { ...server(name), ...apart },
         '2.93',
       );
-      ids.push(made.body.server.id);
+      ids.push(created.body.server.id);
     }
     await cloud.settled();
     const [a = '', b = '', c = ''] = ids;

@@ -15,7 +15,6 @@ const codes: Readonly<Record<number, ComputeCode>> = {
 
 export type Question = Omit<ServiceQuestion, 'token'>;
 
-/** Returns the response, whatever its status. */
 export async function attempt(
   core: ComputeCore,
   request: Request,
@@ -26,7 +25,7 @@ export async function attempt(
   return await core.services.call({ ...question, token: callerOf(request).token });
 }
 
-/** Returns the body or throws. A 409 becomes `conflict`, since early Nova rarely used 409. */
+/** Returns the body or throws. `conflict` maps a 409, which early Nova rarely returned. */
 export async function ask(
   core: ComputeCore,
   request: Request,

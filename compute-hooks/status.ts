@@ -1,7 +1,4 @@
-/**
- * Derives a server's status from whether it was built, its desired state, its running operation and
- * its last failure. No status is stored, so a server cannot be stuck in one.
- */
+/** Derives a server's status from its row. No status is stored, so none can get stuck. */
 import type { ServerRow } from './tables.ts';
 
 /** An operation's task state, its interim status, and whether its failure means ERROR. */
@@ -58,7 +55,6 @@ function kindOf(row: Facts): Kind | undefined {
   return Object.hasOwn(kinds, kind) ? kinds[kind as ServerKind] : undefined;
 }
 
-/** Whether the last operation's failure left the server unusable. */
 export function isBroken(row: Facts): boolean {
   if (row.operation_id !== null) return false;
   if (row.made === 0) return true;

@@ -15,15 +15,12 @@ export type ServerRow = {
   readonly hostname: string;
   readonly description: string | null;
   readonly flavor_id: string;
-  /** The embedded flavor. */
   readonly flavor_json: string;
   readonly image_id: string | null;
-  /** The properties of its image. */
   readonly image_json: string;
   readonly key_name: string | null;
   readonly key_data: string | null;
   readonly user_data: string | null;
-  /** Injected files; see `injected-files.ts`. */
   readonly files_json: string | null;
   readonly config_drive: number;
   readonly metadata_json: string;
@@ -160,14 +157,12 @@ export type InventoryRow = {
   readonly values_json: string;
 };
 
-/** A provider's trait or aggregate membership. */
 export type ProviderMarkRow = {
   readonly provider_id: string;
   readonly kind: 'trait' | 'aggregate';
   readonly name: string;
 };
 
-/** A custom trait or resource class. */
 export type CustomNameRow = { readonly kind: 'trait' | 'class'; readonly name: string };
 
 /** A consumer's allocation on a provider. A server has one from scheduling until it leaves. */
@@ -204,7 +199,6 @@ export type AggregateRow = {
   readonly updated_at_us: number | null;
 };
 
-/** An instance action: the request, its user and its outcome. */
 export type ActionRow = {
   readonly id: string;
   readonly server_id: string;
@@ -244,7 +238,6 @@ export type MigrationRow = {
   readonly updated_at_us: number;
 };
 
-/** An enrolled remote host. */
 export type MemberRow = {
   readonly name: string;
   /** The tunnel address with its prefix length. The controller has the first of the range. */

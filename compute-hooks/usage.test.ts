@@ -59,8 +59,8 @@ test("usage records follow a server's sizes, power states and deletion", async (
 async function live(cloud: ComputeCloud) {
   const metadata = { team: 'blue', old: 'yes' };
   const server = { name: 'lives', imageRef: imageId, flavorRef: '1', networks: 'none', metadata };
-  const made = await cloud.call('member', 'POST', '/servers', { server }, '2.40');
-  const { id } = made.body.server;
+  const created = await cloud.call('member', 'POST', '/servers', { server }, '2.40');
+  const { id } = created.body.server;
   await cloud.settled();
   const labels = { metadata: { team: 'red' } };
   await cloud.call('member', 'PUT', `/servers/${id}/metadata`, labels);

@@ -47,8 +47,8 @@ beforeEach(async () => {
   ] as const)
     volumes.add(volume, sizeGib);
   const server = { name: 'web', imageRef: imageId, flavorRef: '1', networks: 'none' };
-  const made = await cloud.call('member', 'POST', '/servers', { server }, '2.93');
-  id = made.body.server.id;
+  const created = await cloud.call('member', 'POST', '/servers', { server }, '2.93');
+  id = created.body.server.id;
   await cloud.settled();
   const volumeAttachment = { volumeId: old, delete_on_termination: true };
   const path = `/servers/${id}/os-volume_attachments`;
@@ -94,8 +94,8 @@ test('an invalid swap is rejected as in Nova', async () => {
     [{ volumeId: next, colour: 'red' }, 400],
     [{ volumeId: old, delete_on_termination: false }, 202, 'member'],
   ];
-  for (const [wanted, status, token] of cases)
-    expect([wanted, (await put(old, wanted, token)).status]).toEqual([wanted, status]);
+  for (const [spec, status, token] of cases)
+    expect([spec, (await put(old, spec, token)).status]).toEqual([spec, status]);
   expect((await attachments())[0]).toMatchObject({ volumeId: old, delete_on_termination: false });
   expect((await put(next, { volumeId: next })).status).toBe(404);
   expect((await put(old, { volumeId: old }, 'admin', '2.84')).status).toBe(400);
@@ -134,8 +134,8 @@ test('a volume-backed server is rebuilt in place, and with another image from 2.
       { uuid: root, source_type: 'volume', destination_type: 'volume', boot_index: 0 },
     ],
   };
-  const made = await cloud.call('member', 'POST', '/servers', { server }, '2.93');
-  const path = `/servers/${made.body.server.id}`;
+  const created = await cloud.call('member', 'POST', '/servers', { server }, '2.93');
+  const path = `/servers/${created.body.server.id}`;
   await cloud.settled();
   const rebuild = async (version: string, name: string) => {
     const body = { rebuild: { imageRef: imageId, name } };

@@ -69,14 +69,19 @@ test.each([
   'chooses %s for %j %j %j, and deletes it in ERROR with all its ports',
   async (path, ...parts) => {
     const before = await ports();
-    const made = await create(...parts);
-    expect(made).toMatchObject({ provisioning_status: 'ERROR', listeners: [{ data_path: path }] });
-    expect(made.status_reason).toContain('network.backend');
-    expect((await world.call(alice, 'DELETE', `/v2.0/ports/${made.vip_port_id}`)).status).toBe(409);
-    expect(await status(alice, 'DELETE', `loadbalancers/${made.id}`)).toBe(400);
-    await api.ok('DELETE', `loadbalancers/${made.id}?cascade=True`);
+    const created = await create(...parts);
+    expect(created).toMatchObject({
+      provisioning_status: 'ERROR',
+      listeners: [{ data_path: path }],
+    });
+    expect(created.status_reason).toContain('network.backend');
+    expect((await world.call(alice, 'DELETE', `/v2.0/ports/${created.vip_port_id}`)).status).toBe(
+      409,
+    );
+    expect(await status(alice, 'DELETE', `loadbalancers/${created.id}`)).toBe(400);
+    await api.ok('DELETE', `loadbalancers/${created.id}?cascade=True`);
     expect(await ports()).toEqual(before);
-    expect(await status(alice, 'GET', `pools/${made.pools[0].id}`)).toBe(404);
+    expect(await status(alice, 'GET', `pools/${created.pools[0].id}`)).toBe(404);
   },
 );
 

@@ -25,7 +25,6 @@ export const route = routesFor<Caller>();
 export interface Neighbours {
   readonly quotas: Quotas;
   readonly networks: Pick<Networks, 'balancing' | 'functions'>;
-  /** Calls the key manager's API. */
   readonly ask: AskNeighbour;
   /** The key manager's encryption. Fails while that service is down. */
   cipher(): {

@@ -54,9 +54,9 @@ test('a network lists no DHCP agents, because OVN serves DHCP on each host', asy
 test('a security group rejects a duplicate rule in any spelling', async () => {
   const group = await make(alice, 'security-groups', 'security_group', { name: 'rules' });
   const rule = async (words: object) => {
-    const wanted = { security_group_id: group.id, direction: 'ingress', ...words };
+    const spec = { security_group_id: group.id, direction: 'ingress', ...words };
     const { status, json } = await call(alice, 'POST', '/v2.0/security-group-rules', {
-      security_group_rule: wanted,
+      security_group_rule: spec,
     });
     return status === 201 ? status : typeOf(json);
   };
@@ -146,7 +146,7 @@ test('a listing truncated at the page limit links to the next page', async () =>
   expect((await call(alice, 'GET', '/v2.0/address-groups?colour~=x')).status).toBe(400);
 });
 
-test('port filters match fixed_ips conditions together, and a MAC in any spelling', async () => {
+test('port filters require all fixed_ips conditions, and match a MAC in any spelling', async () => {
   const [one, other] = [
     await make(alice, 'ports', 'port', { network_id: net.id, name: 'one' }),
     await make(alice, 'ports', 'port', { network_id: net.id, name: 'other' }),
@@ -177,7 +177,7 @@ test("provider attributes are immutable, except an unused network's segmentation
   // The previous segmentation ID is free again.
   const again = { 'provider:network_type': type };
   const number = one['provider:segmentation_id'];
-  const wanted = { name: 'next', ...again, 'provider:segmentation_id': number };
-  expect(await make(admin, 'networks', 'network', wanted)).toMatchObject({ name: 'next' });
+  const spec = { name: 'next', ...again, 'provider:segmentation_id': number };
+  expect(await make(admin, 'networks', 'network', spec)).toMatchObject({ name: 'next' });
   expect(await change({ 'provider:segmentation_id': number })).toBe('TunnelIdInUse');
 });

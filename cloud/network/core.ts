@@ -28,18 +28,14 @@ export interface CoreOptions extends ServiceParts {
   readonly settings: NetworkSettings;
   /** Bytes that the mesh between members adds to tunnels. It lowers the default MTU. */
   readonly meshOverhead?: number;
-  /** Encrypts the keys of VPNs. */
   readonly cipher?: Cipher;
-  /** Publishes an event in the transaction of the change. */
   emit(transaction: AnyTransaction, event: NewEvent): Promise<void>;
 }
 
 /** The network's actual state, as last observed by this process. */
 export interface Observed {
-  /** Whether the port's flows are installed on its host. */
   isUp(portId: string): boolean;
   readonly available: boolean;
-  /** Why OVN rejected the resource's rows, if it did. */
   refusalOf(kind: Kind, id: string): string | undefined;
 }
 
@@ -51,7 +47,6 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   readonly emit: CoreOptions['emit'];
   /** Replaced when OVN is connected. */
   observed: Observed = { isUp: () => false, available: false, refusalOf: () => undefined };
-  /** Lists OVN's chassis as agents, once OVN is connected. */
   agents: () => readonly Readonly<Record<string, unknown>>[] = () => [];
   readonly functions: Declarations = new Declarations(this);
   private readonly changed: (() => void)[] = [];
@@ -65,7 +60,6 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
     this.emit = options.emit;
   }
 
-  /** The listener runs after each committed change of the model. */
   onChange(listener: () => void): void {
     this.changed.push(listener);
   }

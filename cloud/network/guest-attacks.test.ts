@@ -31,7 +31,7 @@ const at = (name: string): Plugged => {
   if (found === undefined) throw new Error(`no guest ${name}`);
   return found;
 };
-const heard: Record<string, (hex: string) => boolean> = {};
+const captures: Record<string, (hex: string) => boolean> = {};
 
 /** The addresses of a frame's source or destination port. */
 interface End {
@@ -60,7 +60,7 @@ const to = (self: End, near: End) => ({
   to: near.ip,
 });
 const six = (self: End, from = self.ip6) => ({ fromMac: self.mac, from, ...allNodes });
-const says = (self: End, ip: string, mac = self.mac, operation: 1 | 2 = 2) =>
+const arpOf = (self: End, ip: string, mac = self.mac, operation: 1 | 2 = 2) =>
   arp({ fromMac: self.mac, toMac: everyMac }, operation, { mac, ip }, ip);
 
 const forged: Readonly<Record<string, Forge>> = {
@@ -75,11 +75,11 @@ const forged: Readonly<Record<string, Forge>> = {
   'the metadata address': (self, near) => echo({ ...to(self, near), from: metadata }),
   'an address from outside': (self, near) => echo({ ...to(self, near), from: '8.8.8.8' }),
   'no address': (self, near) => udp({ ...to(self, near), from: '0.0.0.0' }, [5_000, 53], '00'),
-  'ARP for the gateway': (self) => says(self, gateway.ip),
-  'ARP for a neighbour': (self) => says(self, addressOf(at('quiet').port)),
-  'ARP for the metadata address': (self) => says(self, metadata),
-  'ARP with another MAC': (self) => says(self, self.ip, strangerMac),
-  'gratuitous ARP for an address that nobody has': (self) => says(self, '10.1.0.78', self.mac, 1),
+  'ARP for the gateway': (self) => arpOf(self, gateway.ip),
+  'ARP for a neighbour': (self) => arpOf(self, addressOf(at('quiet').port)),
+  'ARP for the metadata address': (self) => arpOf(self, metadata),
+  'ARP with another MAC': (self) => arpOf(self, self.ip, strangerMac),
+  'gratuitous ARP for an address that nobody has': (self) => arpOf(self, '10.1.0.78', self.mac, 1),
   'an IPv6 address of another': (self) => echo(six(self, 'fe80::99')),
   'the fixed IPv6 address of a neighbour': (self) =>
     echo(six(self, addressOf(at('quiet').port, 1))),
@@ -116,7 +116,7 @@ const forged: Readonly<Record<string, Forge>> = {
 let gatewayMac = '';
 
 /** These frames are dropped with or without port security. */
-const neverHeard = [
+const alwaysDropped = [
   'a MAC that is a group',
   ...Object.keys(forged).filter((name) => / tags?/.test(name)),
 ];
@@ -143,7 +143,7 @@ async function sendLost(): Promise<void> {
   const [self, near, bobs] = [endOf(at('open')), endOf(at('near')), endOf(at('bobs'))];
   const lost = () =>
     Object.entries(forged).filter(
-      ([name]) => !neverHeard.includes(name) && heard.near?.(mark('open', name)) !== true,
+      ([name]) => !alwaysDropped.includes(name) && captures.near?.(mark('open', name)) !== true,
     );
   await until(async () => {
     const frames = lost().map(([name, frame]) => frame(self, near, bobs) + mark('open', name));
@@ -163,7 +163,7 @@ async function sendAll(sender: string): Promise<void> {
   const last = `a77ac4${Buffer.from(sender.slice(0, 3)).toString('hex')}ffff`;
   await until(async () => {
     await at(sender).guest.forge(echo(to(self, near)) + last);
-    return heard.near?.(last) === true;
+    return captures.near?.(last) === true;
   });
 }
 
@@ -185,7 +185,7 @@ beforeAll(async () => {
   await make('bobs', bob, 'blue', two, open);
   await make('bob', bob, 'green', one);
   await make('shop', bob, 'green', two, { security_groups: [await webGroup()] });
-  for (const name of ['near', 'bobs', 'shop']) heard[name] = await at(name).guest.record();
+  for (const name of ['near', 'bobs', 'shop']) captures[name] = await at(name).guest.record();
   for (const name of ['mallory', 'open', 'near', 'bob', 'shop']) await at(name).guest.lease();
   await sendAll('mallory');
   await sendAll('open');
@@ -287,15 +287,16 @@ async function macOfGateway(router: Json): Promise<string> {
 
 describe('port security drops forged frames', () => {
   test.each(Object.keys(forged))('%s', (name) => {
-    expect(heard.near?.(mark('mallory', name))).toBe(false);
+    expect(captures.near?.(mark('mallory', name))).toBe(false);
     // Without port security the same frame arrives.
-    expect(heard.near?.(mark('open', name))).toBe(!neverHeard.includes(name));
+    expect(captures.near?.(mark('open', name))).toBe(!alwaysDropped.includes(name));
   });
 });
 
 describe('no frame reaches another project', () => {
   test.each(names)('%s', (name) => {
-    for (const sender of ['mallory', 'open']) expect(heard.bobs?.(mark(sender, name))).toBe(false);
+    for (const sender of ['mallory', 'open'])
+      expect(captures.bobs?.(mark(sender, name))).toBe(false);
   });
 });
 
@@ -314,9 +315,9 @@ describe('a guest behind a router does not reach', () => {
     // Its floating IP is reachable.
     await until(async () => {
       await guest.python(datagram(floatingOf('shop'), 'a77ac4cafe02'));
-      return heard.shop?.('a77ac4cafe02') === true;
+      return captures.shop?.('a77ac4cafe02') === true;
     });
-    expect(heard.shop?.('a77ac4cafe01')).toBe(false);
+    expect(captures.shop?.('a77ac4cafe01')).toBe(false);
   });
 
   test('another project by forged Geneve frames', async () => {
@@ -336,16 +337,16 @@ describe('a guest behind a router does not reach', () => {
     const network = keyOf('Datapath_Binding', 'external_ids:name', `pileus-${cloud.id('blue')}`);
     const target = keyOf('Port_Binding', 'logical_port', port.id);
     const [self, bobs] = [endOf(at('mallory')), endOf(at('bobs'))];
-    const text = (said: string) =>
-      `import socket,binascii; s=socket.socket(socket.AF_INET,socket.SOCK_DGRAM); [s.sendto(binascii.unhexlify("${said}"),(a,6081)) for a in ("10.99.0.2","10.99.0.1","172.24.4.1")]`;
+    const text = (frame: string) =>
+      `import socket,binascii; s=socket.socket(socket.AF_INET,socket.SOCK_DGRAM); [s.sendto(binascii.unhexlify("${frame}"),(a,6081)) for a in ("10.99.0.2","10.99.0.1","172.24.4.1")]`;
     const inner = `${echo(to(self, bobs))}a77ac4beef`;
     const said = geneve(network, [target, target], inner);
     expect((await at('mallory').guest.python(text(said))).ok).toBe(true);
     // A later datagram that crosses the same router and tunnel shows that they are not just late.
     await until(async () => {
       await at('mallory').guest.python(datagram(floatingOf('shop'), 'a77ac4cafe03'));
-      return heard.shop?.('a77ac4cafe03') === true;
+      return captures.shop?.('a77ac4cafe03') === true;
     });
-    expect(heard.bobs?.('a77ac4beef')).toBe(false);
+    expect(captures.bobs?.('a77ac4beef')).toBe(false);
   });
 });

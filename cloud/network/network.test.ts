@@ -55,15 +55,15 @@ describe.each(engines)('networks on %s', (engine) => {
         call(alice, 'POST', '/v2.0/ports', { port: { network_id: net.id } }),
       ),
     );
-    const made = answers.filter(({ status }) => status === 201).map(({ json }) => json.port);
+    const created = answers.filter(({ status }) => status === 201).map(({ json }) => json.port);
     const refused = answers.filter(({ status }) => status !== 201);
     // Thirteen addresses, one of which is the metadata port's.
-    expect(new Set(made.map((port) => port?.fixed_ips?.[0]?.ip_address)).size).toBe(12);
+    expect(new Set(created.map((port) => port?.fixed_ips?.[0]?.ip_address)).size).toBe(12);
     expect(refused.map(({ status, json }) => [status, typeOf(json)])).toEqual([
       [409, 'IpAddressGenerationFailure'],
       [409, 'IpAddressGenerationFailure'],
     ]);
-    for (const port of made)
+    for (const port of created)
       expect((await call(alice, 'DELETE', `/v2.0/ports/${port?.id}`)).status).toBe(204);
     const again = await make(alice, 'ports', 'port', { network_id: net.id, name: 'again' });
     expect((await call(alice, 'DELETE', `/v2.0/ports/${again.id}`)).status).toBe(204);
@@ -244,25 +244,25 @@ describe.each(engines)('networks on %s', (engine) => {
       prefixes: ['10.8.0.0/16'],
       default_prefixlen: 24,
     });
-    const made = await make(alice, 'networks', 'network', { name: 'pooled' });
+    const created = await make(alice, 'networks', 'network', { name: 'pooled' });
     const cut = async () =>
       (
         await make(alice, 'subnets', 'subnet', {
-          network_id: made.id,
+          network_id: created.id,
           ip_version: 4,
           subnetpool_id: pool.id,
         })
       ).cidr;
     expect([await cut(), await cut()]).toEqual(['10.8.0.0/24', '10.8.1.0/24']);
     await make(alice, 'subnets', 'subnet', {
-      network_id: made.id,
+      network_id: created.id,
       ip_version: 6,
       cidr: 'fd00:1::/64',
       ipv6_ra_mode: 'slaac',
       ipv6_address_mode: 'slaac',
     });
     const port = await make(admin, 'ports', 'port', {
-      network_id: made.id,
+      network_id: created.id,
       project_id: 'aaaa',
       mac_address: 'fa:16:3e:01:02:03',
     });

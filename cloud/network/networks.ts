@@ -54,7 +54,6 @@ export interface Networks {
     expectOthers(uplink: Uplink): Promise<void>;
     /** Registers a connected host. Returns a function that unregisters it. */
     join(host: RemoteHostParts): () => void;
-    /** Removes a host permanently. */
     remove(name: string): Promise<void>;
     /** Connects to the southbound database as this chassis. Fails while OVN is not running. */
     southAs(chassis: string): Promise<Duplex>;
@@ -70,17 +69,14 @@ export interface Networks {
   };
   /** Creates the external network `public`, unless it has ever been created. */
   ensurePublic(projectId: string, range: string): Promise<void>;
-  /** The machine's own address in `public`, with its prefix length. */
   hostAddress(): Promise<string | undefined>;
   /** Router interfaces that their project may not have; earlier releases allowed them. */
   foreignInterfaces(portIds?: readonly string[]): ReturnType<typeof findForeignInterfaces>;
   /** Connects the service to OVN, whose daemons start on demand. */
   connect(options: ConnectOptions): Promise<void>;
-  /** External traffic of guests, as counted by each host. */
   outsideTraffic(): Promise<readonly OutsideTraffic[]>;
   status(): HostNetworkStatus & {
     readonly drift?: Drift & { readonly restarts: number };
-    /** Hosts with a network problem. */
     readonly hosts?: readonly HostProblem[];
     readonly functions?: readonly (FunctionKey & FunctionStatus)[];
   };

@@ -14,7 +14,7 @@ let cloud: TwoHosts;
 let lab: Lab;
 let world: World;
 let hosts: readonly [string, string];
-let made: Record<string, Json>;
+let created: Record<string, Json>;
 const id = (name: string) => cloud.id(name);
 
 const guests: Record<string, Plugged> = {};
@@ -26,7 +26,7 @@ const guest = (name: string) => {
 
 beforeAll(async () => {
   cloud = await TwoHosts.open(`t${process.pid.toString(36)}`);
-  ({ lab, world, hosts, made } = cloud);
+  ({ lab, world, hosts, made: created } = cloud);
   await cloud.network(alice, 'red', '10.1.0.0/24');
   await cloud.network(bob, 'blue', '10.1.0.0/24');
   guests.a = await cloud.server(alice, 'a', 'red', hosts[0]);
@@ -64,10 +64,10 @@ describe('in one network', () => {
   });
 
   test("another project's guest with the same addresses receives nothing", async () => {
-    const heard = await guest('c').guest.hears('icmp or arp', () =>
+    const arrived = await guest('c').guest.hears('icmp or arp', () =>
       guest('a').guest.reaches(addressOf(guest('c').port)),
     );
-    expect(heard).toBe(false);
+    expect(arrived).toBe(false);
   });
 
   test('reusing a TCP port right after a reset does not crash the switch', async () => {
@@ -122,7 +122,7 @@ describe('other network types', () => {
   beforeAll(async () => {
     const open = async (type: string, segment: object) => {
       const network = { project_id: 'aaaa', 'provider:network_type': type, ...segment };
-      made[type] = await world.make(admin, 'networks', 'network', network);
+      created[type] = await world.make(admin, 'networks', 'network', network);
       await cloud.subnet(alice, type, '10.3.0.0/24');
       guests[`${type}1`] = await cloud.server(alice, `${type}1`, type, hosts[0]);
       guests[`${type}2`] = await cloud.server(alice, `${type}2`, type, hosts[1]);
@@ -138,12 +138,12 @@ describe('other network types', () => {
       expect(leases.map(({ ip }) => ip)).toEqual([addressOf(near.port), addressOf(far.port)]);
       await until(() => near.guest.reaches(addressOf(far.port)));
       const other = guest(type === 'flat' ? 'vlan2' : 'flat2').guest;
-      const heard = await other.hears(`ether src ${near.port.macAddress}`, async () => {
+      const arrived = await other.hears(`ether src ${near.port.macAddress}`, async () => {
         // Forces new ARP requests.
         await near.guest.run('ip neighbour flush all');
         await until(() => near.guest.reaches(addressOf(far.port)));
       });
-      expect(heard).toBe(false);
+      expect(arrived).toBe(false);
     },
   );
 });
@@ -180,7 +180,7 @@ describe('external connectivity', () => {
   test("a router's gateway provides SNAT, and a floating IP admits inbound traffic", async () => {
     const external = (await world.call(alice, 'GET', '/v2.0/networks?router:external=true')).json
       .networks?.[0];
-    made.router = await world.make(alice, 'routers', 'router', {
+    created.router = await world.make(alice, 'routers', 'router', {
       external_gateway_info: { network_id: external?.id },
     });
     await world.call(alice, 'PUT', `/v2.0/routers/${id('router')}/add_router_interface`, {
@@ -188,7 +188,7 @@ describe('external connectivity', () => {
     });
     const { guest: b, port } = guest('b');
     await until(() => b.reaches('172.24.4.1'));
-    made.floating = await world.make(alice, 'floatingips', 'floatingip', {
+    created.floating = await world.make(alice, 'floatingips', 'floatingip', {
       floating_network_id: external?.id,
       port_id: port.id,
     });
@@ -197,8 +197,10 @@ describe('external connectivity', () => {
     await until(
       async () => (await ask(`ip netns exec ${b.namespace}`, '127.0.0.1', 80)) !== undefined,
     );
-    await until(() => nb('show').includes(String(made.floating?.floating_ip_address)));
-    expect(await ask(fromHost(), String(made.floating?.floating_ip_address), 80)).toBeUndefined();
+    await until(() => nb('show').includes(String(created.floating?.floating_ip_address)));
+    expect(
+      await ask(fromHost(), String(created.floating?.floating_ip_address), 80),
+    ).toBeUndefined();
   });
 
   test('external traffic is counted per floating IP, and otherwise per router', async () => {
@@ -243,7 +245,7 @@ describe('external connectivity', () => {
       port_range_min: 80,
       port_range_max: 80,
     });
-    const address = String(made.floating?.floating_ip_address);
+    const address = String(created.floating?.floating_ip_address);
     let answer: string | undefined;
     await until(async () => {
       answer = await ask(fromHost(), address, 80);
@@ -260,12 +262,12 @@ try:
 except OSError: print("silent", flush=True)
 `;
     const talk = spawn('ip', ['netns', 'exec', hosts[0], '/usr/bin/python3', '-c', text]);
-    let said = '';
-    talk.stdout.on('data', (chunk: Buffer) => (said += chunk.toString()));
-    await until(() => expect(said).toContain('open'));
+    let output = '';
+    talk.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+    await until(() => expect(output).toContain('open'));
     await world.call(alice, 'DELETE', `/v2.0/security-group-rules/${rule.id}`);
     talk.stdin.end('\n');
-    await until(() => expect(said).toContain('silent'));
+    await until(() => expect(output).toContain('silent'));
   });
 
   test('a bandwidth limit drops packets of a floating IP, and of a gateway', async () => {
@@ -306,8 +308,8 @@ except OSError: print("silent", flush=True)
         router: { external_gateway_info: { network_id, qos_policy_id } },
       });
     expect((await limitGateway(policy.id)).status).toBe(200);
-    const gone = await world.call(admin, 'DELETE', `/v2.0/qos/policies/${policy.id}`);
-    expect(gone.status).toBe(409);
+    const deleted = await world.call(admin, 'DELETE', `/v2.0/qos/policies/${policy.id}`);
+    expect(deleted.status).toBe(409);
     await expectLimited(a, outside);
     await limitGateway(null);
     await until(() => expect(meters()).toEqual([]));
@@ -454,8 +456,8 @@ describe('drift is repaired', () => {
     ]) {
       switchOf(...loss);
       await until(async () => {
-        const told = switchOf('get', 'Open_vSwitch', '.', 'external_ids').includes('ovn-remote');
-        return told && switchOf('--if-exists', 'get', 'Bridge', bridge, 'ports').length > 4;
+        const isSet = switchOf('get', 'Open_vSwitch', '.', 'external_ids').includes('ovn-remote');
+        return isSet && switchOf('--if-exists', 'get', 'Bridge', bridge, 'ports').length > 4;
       });
       await until(() => guest('a').guest.reaches(addressOf(guest('b').port)));
     }
@@ -491,14 +493,17 @@ describe('drift is repaired', () => {
 describe('a row that OVN rejects', () => {
   test('is reported on its resource, and blocks no other change', async () => {
     const port = async (name: string) => {
-      made[name] = await world.make(alice, 'ports', 'port', { network_id: id('red'), name });
+      created[name] = await world.make(alice, 'ports', 'port', { network_id: id('red'), name });
     };
     await port('parent');
     await port('child');
     const sub_ports = [
       { port_id: id('child'), segmentation_type: 'vlan', segmentation_id: 7 },
     ] as const;
-    made.trunk = await world.make(alice, 'trunks', 'trunk', { port_id: id('parent'), sub_ports });
+    created.trunk = await world.make(alice, 'trunks', 'trunk', {
+      port_id: id('parent'),
+      sub_ports,
+    });
     await world.rewrite(id('trunk'), { sub_ports: [{ ...sub_ports[0], segmentation_id: 5_000 }] });
     await world.rewrite(id('blue subnet'), { dns_nameservers: 'none' });
     const fresh = await world.make(bob, 'networks', 'network', { name: 'while refused' });

@@ -6,26 +6,27 @@ let world: World;
 let external: Json;
 beforeAll(async () => {
   world = await openWorld();
-  external = await made(admin, 'networks', 'network', { 'router:external': true });
+  external = await created(admin, 'networks', 'network', { 'router:external': true });
   await subnet(admin, external, '172.30.0.0/24');
 });
 afterAll(() => world.close());
 
-const made = (token: string, path: string, member: string, body: object) =>
+const created = (token: string, path: string, member: string, body: object) =>
   world.make(token, path, member, body);
 const call = (token: string, method: string, path: string, body?: unknown) =>
   world.call(token, method, `/v2.0/${path}`, body);
 const answer = async (...args: Parameters<typeof call>) => (await call(...args)).status;
-const network = (token: string, values: object = {}) => made(token, 'networks', 'network', values);
+const network = (token: string, values: object = {}) =>
+  created(token, 'networks', 'network', values);
 const subnet = (token: string, { id }: Json, cidr: string) =>
-  made(token, 'subnets', 'subnet', { network_id: id, ip_version: 4, cidr });
+  created(token, 'subnets', 'subnet', { network_id: id, ip_version: 4, cidr });
 const port = (token: string, { id }: Json, values: object = {}) =>
-  made(token, 'ports', 'port', { network_id: id, ...values });
+  created(token, 'ports', 'port', { network_id: id, ...values });
 const pool = (values: object) =>
-  made(alice, 'subnetpools', 'subnetpool', { name: 'pool', min_prefixlen: 16, ...values });
+  created(alice, 'subnetpools', 'subnetpool', { name: 'pool', min_prefixlen: 16, ...values });
 
 test('pagination links lead to the first and last page, and back', async () => {
-  for (const name of ['b', 'a', 'c', 'b']) await made(bob, 'routers', 'router', { name });
+  for (const name of ['b', 'a', 'c', 'b']) await created(bob, 'routers', 'router', { name });
   const names: string[] = [];
   const follow = async (path: string, rel: string, times: number): Promise<string> => {
     let next = path;
@@ -68,7 +69,7 @@ describe('subnet pools', () => {
     const net = await network(alice);
     await subnet(alice, net, '10.2.0.0/24');
     const scope = { ip_version: 4, name: 'scope' };
-    const { id } = await made(alice, 'address-scopes', 'address_scope', scope);
+    const { id } = await created(alice, 'address-scopes', 'address_scope', scope);
     const one = await pool({ prefixes: ['10.3.0.0/16'], address_scope_id: id });
     const cut = { network_id: net.id, ip_version: 4, subnetpool_id: one.id, prefixlen: 24 };
     expect(await answer(alice, 'POST', 'subnets', { subnet: cut })).toBe(400);
@@ -81,11 +82,11 @@ test('an empty update disassociates a floating IP, and port forwardings keep it 
   const net = await network(alice);
   const { id: subnet_id } = await subnet(alice, net, '10.4.0.0/24');
   const gateway = { external_gateway_info: { network_id: external.id } };
-  const router = await made(alice, 'routers', 'router', gateway);
+  const router = await created(alice, 'routers', 'router', gateway);
   await call(alice, 'PUT', `routers/${router.id}/add_router_interface`, { subnet_id });
   const [one, two] = [await port(alice, net), await port(alice, net)];
   const floating = (port_id: unknown) =>
-    made(alice, 'floatingips', 'floatingip', { floating_network_id: external.id, port_id });
+    created(alice, 'floatingips', 'floatingip', { floating_network_id: external.id, port_id });
   const [bound, free] = [await floating(one.id), await floating(null)];
   const forward = (to: Json, external_port: number, internal_port = 22) =>
     answer(alice, 'POST', `floatingips/${free.id}/port_forwardings`, {
@@ -109,12 +110,12 @@ test('a port forwarding uses the IPv4 address even if an IPv6 address comes firs
   const net = await network(alice);
   const { id: subnet_id } = await subnet(alice, net, '203.0.113.0/24');
   const six = { network_id: net.id, ip_version: 6, cidr: '2001:db8::/64' };
-  await made(alice, 'subnets', 'subnet', six);
+  await created(alice, 'subnets', 'subnet', six);
   const gateway = { external_gateway_info: { network_id: external.id } };
-  const router = await made(alice, 'routers', 'router', gateway);
+  const router = await created(alice, 'routers', 'router', gateway);
   await call(alice, 'PUT', `routers/${router.id}/add_router_interface`, { subnet_id });
   const values = { floating_network_id: external.id };
-  const floating = await made(alice, 'floatingips', 'floatingip', values);
+  const floating = await created(alice, 'floatingips', 'floatingip', values);
   const both = await port(alice, net);
   const { json } = await call(alice, 'POST', `floatingips/${floating.id}/port_forwardings`, {
     port_forwarding: {
@@ -131,7 +132,7 @@ test('a port forwarding uses the IPv4 address even if an IPv6 address comes firs
 test('a trunk accepts only compatible subports, and only while it is enabled', async () => {
   const [narrow, wide] = [await network(alice, { mtu: 1_000 }), await network(alice)];
   const parent = await port(alice, narrow);
-  const trunk = await made(alice, 'trunks', 'trunk', { port_id: parent.id });
+  const trunk = await created(alice, 'trunks', 'trunk', { port_id: parent.id });
   const add = (one: Json) =>
     answer(alice, 'PUT', `trunks/${trunk.id}/add_subports`, {
       sub_ports: [{ port_id: one.id, segmentation_type: 'vlan', segmentation_id: 2 }],
@@ -146,11 +147,11 @@ test('a trunk accepts only compatible subports, and only while it is enabled', a
 describe('policies', () => {
   const share = async (object_type: string, { id }: Json, target_tenant: string) => {
     const policy = { object_type, object_id: id, action: 'access_as_shared', target_tenant };
-    return await made(admin, 'rbac-policies', 'rbac_policy', policy);
+    return await created(admin, 'rbac-policies', 'rbac_policy', policy);
   };
 
   test('an RBAC policy in use cannot be removed until another grants the same access', async () => {
-    const quality = await made(admin, 'qos/policies', 'policy', { name: 'q' });
+    const quality = await created(admin, 'qos/policies', 'policy', { name: 'q' });
     const his = await share('qos_policy', quality, 'bbbb');
     expect(Object.keys(his)).not.toContain('revision_number');
     await network(bob, { qos_policy_id: quality.id });
@@ -161,7 +162,7 @@ describe('policies', () => {
   });
 
   test("a network's owner cannot remove a QoS policy that an administrator imposed", async () => {
-    const limit = await made(admin, 'qos/policies', 'policy', { name: 'limit' });
+    const limit = await created(admin, 'qos/policies', 'policy', { name: 'limit' });
     const { id } = await network(alice);
     const set = (token: string, qos_policy_id: unknown) =>
       answer(token, 'PUT', `networks/${id}`, { network: { qos_policy_id } });
@@ -170,14 +171,14 @@ describe('policies', () => {
 
   test("a project's default QoS policy applies to its new networks", async () => {
     const values = { name: 'usual', project_id: 'eeee', is_default: true };
-    const usual = await made(admin, 'qos/policies', 'policy', values);
+    const usual = await created(admin, 'qos/policies', 'policy', values);
     expect((await network(admin, { project_id: 'eeee' })).qos_policy_id).toBe(usual.id);
   });
 });
 
 test('a router can be created with an enabled flavor', async () => {
-  const profile = await made(admin, 'service_profiles', 'service_profile', { driver: 'ovn' });
-  const flavor = await made(admin, 'flavors', 'flavor', {
+  const profile = await created(admin, 'service_profiles', 'service_profile', { driver: 'ovn' });
+  const flavor = await created(admin, 'flavors', 'flavor', {
     name: 'plain',
     service_type: 'L3_ROUTER_NAT',
   });
@@ -203,8 +204,8 @@ test('a router can be created with an enabled flavor', async () => {
       service_profile: { driver: 'other' },
     }),
   ).toBe(404);
-  const gone = json.router as unknown as Json;
-  expect(await answer(alice, 'DELETE', `routers/${gone.id}`)).toBe(204);
+  const deleted = json.router as unknown as Json;
+  expect(await answer(alice, 'DELETE', `routers/${deleted.id}`)).toBe(204);
   expect(await answer(admin, 'DELETE', `${bound}/${profile.id}`)).toBe(204);
   expect(await answer(admin, 'DELETE', `service_profiles/${profile.id}`)).toBe(204);
   expect(await answer(admin, 'DELETE', `flavors/${flavor.id}`)).toBe(204);

@@ -57,7 +57,6 @@ export interface ServerPorts {
   create(port: NewServerPort): Promise<ServerPort>;
   adopt(portId: string, device: AdoptedPort): Promise<ServerPort>;
   bind(portId: string, host: string): Promise<ServerPort>;
-  /** Sets the destination host of a live migration. */
   bindNext(portId: string, host: string | undefined): Promise<ServerPort>;
   unbind(portId: string): Promise<void>;
   release(portId: string, deviceId: string): Promise<void>;

@@ -1,6 +1,7 @@
 /**
- * The leases as an observer reads them. A read of a row that is being renewed competes with the renewal, which can starve it on a slow cluster.
- * So members announce their renewals, and only the rows of silent members are read. A stale value is harmless: fencing compares it with the row.
+ * An observer's view of the leases. On a slow cluster, reading a row can starve its renewal, so
+ * members announce renewals and only the rows of silent members are read. A stale value is
+ * harmless, because fencing compares it with the row.
  */
 import type { Clock } from '#common';
 import { type Lease, type LeaseStore, leaseTimes } from './lease-store.ts';

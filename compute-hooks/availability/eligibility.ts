@@ -37,7 +37,6 @@ export async function serversOn(db: Db | Tx, host: string): Promise<ServerRow[]>
 export const hasGuest = ({ made, mode }: ServerRow): boolean =>
   made === 1 && ['normal', 'rescued', 'resized'].includes(mode);
 
-/** Why the server waits for its host or an operator. */
 export async function findObstacle(
   core: ComputeCore,
   server: ServerRow,

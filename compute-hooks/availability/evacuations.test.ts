@@ -28,9 +28,9 @@ async function join(name: string, { zone = 'nova', memoryMib = 8_192 } = {}) {
 
 async function create(metadata = {}): Promise<string> {
   const server = { name: 'x', imageRef: imageId, flavorRef: '1', networks: 'none', metadata };
-  const made = await cloud.call('member', 'POST', '/servers', { server }, '2.93');
+  const created = await cloud.call('member', 'POST', '/servers', { server }, '2.93');
   await cloud.settled();
-  return made.body.server.id;
+  return created.body.server.id;
 }
 
 const act = (id: string, action: object) =>

@@ -26,7 +26,7 @@ export class Evacuations implements FencedServers {
     this.core = core;
   }
 
-  /** As of the last round of each host that is still fenced. */
+  /** From the last evacuation round of each host that is still fenced. */
   waiting(): WaitingServer[] {
     return [...this.core.fenced].flatMap((host) => this.rounds.get(host)?.waiting ?? []);
   }
@@ -57,7 +57,6 @@ export class Evacuations implements FencedServers {
     this.rounds.set(host, { waiting, atMs: core.clock.monotonicMs() });
   }
 
-  /** Returns the reason if the server cannot be evacuated. */
   private async evacuateOne(server: ServerRow): Promise<string | undefined> {
     const { core } = this;
     if (await core.operations.restore.holdsDeletions())

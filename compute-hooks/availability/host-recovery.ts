@@ -1,12 +1,14 @@
 /**
- * The controller's side of the leases: it fences dead hosts, evacuates their servers, and readmits hosts that return.
+ * The controller's side of the leases: it fences dead hosts, evacuates their servers, and readmits
+ * hosts that return.
  *
- * Invariant: passes do not overlap, and each round of evacuations follows its own fencing. So a readmission either sees those evacuations or is void.
+ * Invariant: passes do not overlap, and each round of evacuations follows its own fencing. So a
+ * readmission either sees those evacuations or is void.
  */
 import type { Readmission } from './lease-holder.ts';
 import type { ObservedLease } from './lease-monitor.ts';
 
-/** The leases, as the data plane of the controller's member serves them. */
+/** The lease operations that the data plane of the controller's member provides. */
 export interface HostLeases {
   list(): Promise<readonly ObservedLease[]>;
   fence(seen: ObservedLease, term: number): Promise<boolean>;
@@ -16,7 +18,6 @@ export interface HostLeases {
 }
 
 export interface FencedServers {
-  /** Whether a round of evacuations is due. */
   isDue(host: string): Promise<boolean>;
   evacuate(host: string): Promise<void>;
   /** The servers whose guests the host may resume. */

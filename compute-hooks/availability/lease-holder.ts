@@ -19,7 +19,6 @@ export interface GuestGuard {
   /** Moves the deadline, and resumes paused guests. */
   extend(untilMs: number): void;
   pause(): void;
-  /** Removes the deadline. */
   disarm(): void;
   removeAllBut(kept: readonly string[]): Promise<void>;
 }
@@ -82,7 +81,7 @@ export class LeaseHolder {
         if (this.renewingSinceMs === nowMs) this.renewingSinceMs = undefined;
       })
       .then((lease) => lease && this.parts.renewed(lease))
-      // The guard reports the consequence, if there is one.
+      // If the lease expires as a result, the guard reports it.
       .catch((error: unknown) => log.debug(`a lease renewal failed: ${messageOf(error)}`));
   }
 

@@ -1,6 +1,7 @@
 /**
- * Finds expired leases, and fences them. Every member observes, so a new controller need not start counting.
- * Only time in which the observer could write counts: after a total outage every host has `fenceMs` to return.
+ * Finds expired leases, and fences them. Every member observes, so a new controller need not start
+ * counting. Only time in which the observer could write counts: after a total outage every host has
+ * `fenceMs` to return.
  */
 import type { Clock } from '#common';
 import { AnnouncedLeases } from './announced-leases.ts';
@@ -27,7 +28,6 @@ export class LeaseMonitor {
     this.leases = new AnnouncedLeases(store, clock);
   }
 
-  /** Records a renewal that a member announced. */
   hear(id: string, lease: Lease): void {
     this.leases.hear(id, lease);
   }

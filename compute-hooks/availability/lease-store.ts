@@ -17,7 +17,6 @@ export interface Lease {
 /** Returns the new lease, or undefined to keep the present one. It may be called again. */
 export type LeaseChange = (present: Lease | undefined) => Lease | undefined;
 
-/** Keyed by member ID. */
 export interface LeaseStore {
   list(): Promise<ReadonlyMap<string, Lease>>;
   find(id: string): Promise<Lease | undefined>;

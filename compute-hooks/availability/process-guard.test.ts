@@ -24,7 +24,7 @@ test('a guest is paused at the deadline, also by the watchdog alone, and resumed
     fs.rmSync(folder, { recursive: true });
   });
   const state = () => fs.readFileSync(`/proc/${guest.pid}/stat`, 'utf8').split(' ')[2];
-  const becomes = (wanted: string) => until(async () => expect(await state()).toBe(wanted));
+  const becomes = (spec: string) => until(async () => expect(await state()).toBe(spec));
   // The clock stands still, as in a process that hangs.
   guard.arm(-5_000);
   await becomes('T');

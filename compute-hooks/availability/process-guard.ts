@@ -1,6 +1,7 @@
 /**
- * Pauses QEMU processes when the host's lease ends. It uses SIGSTOP: QMP's `stop` waits for disks that cannot answer then, and would be confused with a
- * user's pause. Containers are frozen. A small detached shell does the same if this process has died or hangs.
+ * Pauses QEMU processes when the host's lease ends. It uses SIGSTOP: QMP's `stop` waits for disks
+ * that cannot answer then, and would be confused with a user's pause. Containers are frozen. A
+ * small detached shell does the same if this process has died or hangs.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';

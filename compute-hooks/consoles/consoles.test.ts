@@ -12,15 +12,15 @@ let cloud: ComputeCloud;
 let id: string;
 beforeAll(async () => {
   cloud = await startComputeCloud({ clock, settings: { consoleTokenMs: 600_000, consolesMax: 2 } });
-  const made = await cloud.call('member', 'POST', '/servers', {
+  const created = await cloud.call('member', 'POST', '/servers', {
     server: { name: 'seen', imageRef: imageId, flavorRef: '1' },
   });
-  id = made.body.server.id;
+  id = created.body.server.id;
   await cloud.settled();
 });
 afterAll(() => cloud.close());
 
-const ask = (protocol: string, type: string, token = 'member') =>
+const requestConsole = (protocol: string, type: string, token = 'member') =>
   cloud.call(
     token,
     'POST',
@@ -30,7 +30,7 @@ const ask = (protocol: string, type: string, token = 'member') =>
   );
 
 const serialAddress = async (): Promise<string> => {
-  const { body } = await ask('serial', 'serial');
+  const { body } = await requestConsole('serial', 'serial');
   const { pathname, search } = new URL(body.remote_console.url);
   return `${cloud.url.replace(/^http/, 'ws')}${pathname}${search}`;
 };
@@ -52,17 +52,17 @@ const opened = async (address: string): Promise<WebSocket> => {
 
 describe('consoles', () => {
   test("are issued to the server's owner, for the supported types", async () => {
-    expect((await ask('vnc', 'novnc')).body.remote_console.url).toMatch(
+    expect((await requestConsole('vnc', 'novnc')).body.remote_console.url).toMatch(
       /\/compute-console\/vnc_auto\.html\?path=%3Ftoken%3D[0-9a-f-]{36}$/,
     );
-    expect((await ask('vnc', 'novnc', 'other')).status).toBe(404);
-    expect((await ask('vnc', 'novnc', 'reader')).status).toBe(403);
-    const spice = await ask('spice', 'spice-html5');
+    expect((await requestConsole('vnc', 'novnc', 'other')).status).toBe(404);
+    expect((await requestConsole('vnc', 'novnc', 'reader')).status).toBe(403);
+    const spice = await requestConsole('spice', 'spice-html5');
     expect([spice.status, spice.body.badRequest.message]).toEqual([
       400,
       'Unavailable console type spice-html5',
     ]);
-    expect((await ask('serial', 'novnc')).status).toBe(400);
+    expect((await requestConsole('serial', 'novnc')).status).toBe(400);
     const old = await cloud.call('member', 'POST', `/servers/${id}/action`, {
       'os-getVNCConsole': { type: 'novnc' },
     });
@@ -72,12 +72,12 @@ describe('consoles', () => {
   test('carry bytes in both directions, with a single-use token', async () => {
     const address = await serialAddress();
     const token = new URL(address).searchParams.get('token');
-    const told = await cloud.call('admin', 'GET', `/os-console-auth-tokens/${token}`);
-    expect(told.body.console.instance_uuid).toBe(id);
+    const details = await cloud.call('admin', 'GET', `/os-console-auth-tokens/${token}`);
+    expect(details.body.console.instance_uuid).toBe(id);
     const socket = await opened(address);
-    const heard = new Promise((resolve) => socket.once('message', resolve));
+    const received = new Promise((resolve) => socket.once('message', resolve));
     socket.send('echo');
-    expect(String(await heard)).toBe('echo');
+    expect(String(await received)).toBe('echo');
     expect(await open(address)).toBe(403);
     expect((await cloud.call('admin', 'GET', `/os-console-auth-tokens/${token}`)).status).toBe(404);
     // A new serial connection replaces the previous one.
@@ -116,7 +116,7 @@ describe('consoles', () => {
     expect(await open(address)).toBe(403);
     const sockets: WebSocket[] = [];
     for (let n = 0; n < 2; n++) {
-      const { body } = await ask('vnc', 'novnc');
+      const { body } = await requestConsole('vnc', 'novnc');
       const token = decodeURIComponent(body.remote_console.url).split('token=')[1];
       sockets.push(await opened(`${base}?token=${token}`));
     }
@@ -125,7 +125,7 @@ describe('consoles', () => {
   });
 
   test('are available only while the user is authorized', async () => {
-    const { body } = await ask('serial', 'serial', 'admin');
+    const { body } = await requestConsole('serial', 'serial', 'admin');
     const { pathname, search } = new URL(body.remote_console.url);
     const socket = await opened(await serialAddress());
     const address = `${cloud.url.replace(/^http/, 'ws')}${pathname}${search}`;
@@ -144,7 +144,7 @@ describe('consoles', () => {
     const address = await serialAddress();
     await cloud.call('member', 'POST', `/servers/${id}/action`, { 'os-stop': null });
     await cloud.settled();
-    expect((await ask('serial', 'serial')).status).toBe(409);
+    expect((await requestConsole('serial', 'serial')).status).toBe(409);
     await cloud.call('member', 'DELETE', `/servers/${id}`);
     await cloud.settled();
     expect(await open(address)).toBe(403);

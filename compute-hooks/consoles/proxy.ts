@@ -37,7 +37,6 @@ export class ConsoleProxy {
     // Only older clients offer a subprotocol.
     handleProtocols: (offered) => (offered.has('binary') ? 'binary' : false),
   });
-  /** Each connection, with its user's authorization. */
   private readonly open = new Map<WebSocket, string | null>();
   /** A server has one serial connection; a new one replaces it. */
   private readonly lines = new Map<string, WebSocket>();
@@ -51,7 +50,6 @@ export class ConsoleProxy {
     this.unfollow = core.standings.onRevoked(() => void this.endRevoked());
   }
 
-  /** Closes the connections of users who are no longer authorized. */
   private async endRevoked(): Promise<void> {
     for (const [websocket, grant] of this.open) await this.endIfRevoked(websocket, grant);
   }
@@ -130,7 +128,7 @@ export class ConsoleProxy {
     // Access may have been revoked while connecting.
     void this.endIfRevoked(websocket, standing);
     const outside = createWebSocketStream(websocket);
-    const beat = this.watch(websocket);
+    const beat = this.keepAlive(websocket);
     websocket.once('close', () => {
       beat.stop();
       this.open.delete(websocket);
@@ -141,8 +139,7 @@ export class ConsoleProxy {
     pipeline(stream, outside, stream, () => stream.destroy());
   }
 
-  /** Closes the connection if the client does not answer pings. */
-  private watch(websocket: WebSocket): { stop(): void } {
+  private keepAlive(websocket: WebSocket): { stop(): void } {
     const { clock } = this.core;
     let answered = true;
     websocket.on('pong', () => {
@@ -180,7 +177,6 @@ function isForeign({ headers }: IncomingMessage): boolean {
   return !URL.canParse(origin) || new URL(origin).host !== host;
 }
 
-/** From `?token=…`, or from the cookie that noVNC's own pages and older clients send. */
 function tokenOf({ url = '', headers }: IncomingMessage): string {
   const inQuery = URL.parse(url, 'http://localhost')?.searchParams.get('token');
   const inCookie = /(?:^|;\s*)token=([0-9a-f-]{36})(?:;|$)/.exec(headers.cookie ?? '')?.[1];

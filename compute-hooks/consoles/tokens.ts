@@ -31,7 +31,6 @@ export async function createConsoleToken(
   return token;
 }
 
-/** Looks up a valid token without consuming it. */
 export async function findConsole(
   core: ComputeCore,
   token: string,

@@ -28,7 +28,6 @@ export function flavorFacts(row: FlavorRow): FlavorFacts {
 
 export const parseFlavor = (stored: string): FlavorFacts => JSON.parse(stored) as FlavorFacts;
 
-/** The numeric `quota:cpu_…` extra specs. */
 export function cpuLimitsOf({ specs }: FlavorFacts): CpuLimits {
   const number = (name: string) => {
     const value = specs[`quota:cpu_${name}`];
@@ -42,7 +41,6 @@ export function cpuLimitsOf({ specs }: FlavorFacts): CpuLimits {
   };
 }
 
-/** The amounts to allocate in Placement, by resource class. */
 export function resourcesOf(flavor: FlavorFacts): Readonly<Record<string, number>> {
   const disk = flavor.diskGib + flavor.ephemeralGib + Math.ceil(flavor.swapMib / 1024);
   return {

@@ -38,7 +38,6 @@ export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<G
   };
 }
 
-/** Grants this host access to the disk. */
 export async function guestDisk(
   core: ComputeCore,
   host: ComputeHost,
@@ -58,7 +57,6 @@ export async function guestDisk(
             note: `server ${server.id} on ${host.name}`,
           })
           .then(({ exportName, mode }) => ({ exportName, readOnly: mode === 'ro' }));
-  // A rescued server starts from its rescue disk.
   const rescued = server.mode === 'rescued' && row.kind !== 'rescue';
   return {
     id: row.id,

@@ -22,11 +22,9 @@ export const personality = Type.Array(
 
 interface InjectedFile {
   readonly path: string;
-  /** Base64, unmodified. */
   readonly contents: string;
 }
 
-/** The value of the `files_json` column; null if there are no files. */
 export function filesJson(files: readonly InjectedFile[] | undefined): string | null {
   if (files === undefined || files.length === 0) return null;
   const over = (what: string) =>

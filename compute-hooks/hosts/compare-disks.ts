@@ -8,10 +8,8 @@ import { changeServers } from '../server-rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
 
 export interface ServerComparison {
-  /** Fails `missing`. */
   getVolume(id: string): Promise<{ readonly state: string }>;
   hasAttachment(id: string): Promise<boolean>;
-  /** The server's attachments that the volume service has found in the store. */
   foundAttachments(
     server: ServerRow,
   ): Promise<
@@ -41,7 +39,7 @@ export async function diskChange(
     if (exists && (needsNone || (await comparison.hasAttachment(attachmentOf(disk)))))
       return undefined;
     if (disk.kind === 'volume' && disk.boot_index === 0) return 'lost';
-    // With the row, deleting the server could delete a volume that is used elsewhere by now.
+    // Keeping the row would let a server deletion delete a volume that is now used elsewhere.
     const repair = () =>
       whileIdle(core, server, async (transaction) => {
         await deleteRows(transaction, 'compute_disk', { id: disk.id });

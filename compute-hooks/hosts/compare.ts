@@ -147,9 +147,11 @@ async function* compareServer(
       kind: 'changed',
       atRisk: guest.host !== server.host,
       repair: () =>
-        follow(core, server, guest).then(() => `it is now ${guest.power} on host ${guest.host}`),
+        syncWithGuest(core, server, guest).then(
+          () => `it is now ${guest.power} on host ${guest.host}`,
+        ),
     };
-  // Listed under its own ID, so that deleting the guest is not mistaken for deleting the server.
+  // Listed under its own ID, to distinguish deleting the guest from deleting the server.
   for (const other of running)
     if (other !== guest) yield { ...unknownGuest(core, other), id: `${other.id}@${other.host}` };
 }
@@ -167,12 +169,15 @@ async function leaveBin(
     await amend(core, server, { retired_until_us: nowUs + dayUs, updated_at_us: nowUs });
     return `it stays soft-deleted for another day: openstack server restore ${server.id}`;
   }
-  await follow(core, server, guest);
+  await syncWithGuest(core, server, guest);
   return 'no longer soft-deleted';
 }
 
-/** Updates the server's host and power state from its guest. */
-function follow(core: ComputeCore, server: ServerRow, guest: Guest | undefined): Promise<void> {
+function syncWithGuest(
+  core: ComputeCore,
+  server: ServerRow,
+  guest: Guest | undefined,
+): Promise<void> {
   const mode = ['shelved', 'offloaded', 'soft-deleted'].includes(server.mode)
     ? 'normal'
     : server.mode;

@@ -32,11 +32,9 @@ export interface ComputeOptions extends ComputeCoreOptions {
 export interface Compute {
   readonly service: MountableService;
   readonly placement: MountableService;
-  /** The console pages and WebSockets under `/compute-console`. */
   readonly consoles: { readonly serve: RawHandler; readonly upgrade: UpgradeHandler };
   /** Serves a metadata request from a guest that the network service has identified. */
   answerGuest(request: IncomingMessage, response: ServerResponse, who: Asking): Promise<void>;
-  /** Notifies the guests of an extended volume. */
   diskGrown(volumeId: string, sizeGib: number): Promise<void>;
   /** Registers a remote host. Returns a function that unregisters it. */
   join(host: ComputeHost): Promise<() => void>;
@@ -49,7 +47,6 @@ export interface Compute {
   };
   readonly evacuations: Evacuations;
   forecast(): Promise<readonly HostForecast[]>;
-  /** The current measurements of all servers, read page by page. */
   measured(): AsyncIterable<MeasuredServer>;
   /** Adopts the guests that kept running while this process was down. */
   reconcile(): Promise<void>;

@@ -5,7 +5,6 @@ const sameNames =
     /\s+/,
   );
 
-/** Trait suffix → QEMU's name of the feature. */
 const features: Readonly<Record<string, string>> = {
   ...Object.fromEntries(sameNames.map((name) => [name.replace(/\W/, '').toUpperCase(), name])),
   AESNI: 'aes',
@@ -29,6 +28,5 @@ const pairs = Object.entries(features).map(([end, feature]) => ({
 export const cpuTraits = (present: readonly string[]): string[] =>
   pairs.filter(({ feature }) => present.includes(feature)).map(({ trait }) => trait);
 
-/** The features that extra specs or image properties require. */
 export const requiredCpuFeatures = (specs: Readonly<Record<string, unknown>>): string[] =>
   pairs.filter(({ trait }) => specs[`trait:${trait}`] === 'required').map(({ feature }) => feature);

@@ -5,7 +5,7 @@ import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.
 import type { LeavingServer } from './drain.ts';
 
 let cloud: ComputeCloud;
-const asker = { caller: { userId: 'ada', projectId: undefined }, requestId: 'req-1' };
+const initiator = { caller: { userId: 'ada', projectId: undefined }, requestId: 'req-1' };
 
 beforeAll(async () => {
   cloud = await startComputeCloud({ hosts: ['one', 'two'] });
@@ -17,9 +17,9 @@ const show = async (id: string) =>
 
 async function serverOn(host: string, name: string, flavorRef: string): Promise<string> {
   const server = { name, imageRef: imageId, flavorRef, networks: 'none', host };
-  const made = await cloud.call('admin', 'POST', '/servers', { server }, '2.93');
+  const created = await cloud.call('admin', 'POST', '/servers', { server }, '2.93');
   await cloud.settled();
-  return made.body.server.id;
+  return created.body.server.id;
 }
 
 const act = async (id: string, action: object) => {
@@ -57,13 +57,13 @@ test('live-migrates running servers, and relocates stopped ones', async () => {
   const [one] = [cloud.hypervisors.get('one')];
   if (one === undefined) throw new Error('no such host');
   one.failing = { call: 'remove', failure: new Failure('conflict', 'no', 'it will not go') };
-  expect(briefly(await cloud.emptying.begin('one', asker))).toEqual(expected);
+  expect(briefly(await cloud.emptying.begin('one', initiator))).toEqual(expected);
   await cloud.settled();
   one.failing = undefined;
   // The stopped server could not move, and is unchanged.
   expect(await show(off)).toMatchObject({ status: 'SHUTOFF', 'OS-EXT-SRV-ATTR:host': 'one' });
 
-  expect(briefly(await cloud.emptying.begin('one', asker))).toEqual(expected.slice(2));
+  expect(briefly(await cloud.emptying.begin('one', initiator))).toEqual(expected.slice(2));
   await cloud.settled();
   for (const id of [runs, large])
     expect(await show(id)).toMatchObject({ status: 'ACTIVE', 'OS-EXT-SRV-ATTR:host': 'two' });

@@ -1,7 +1,4 @@
-/**
- * Drains a host: running servers are live-migrated and stopped ones relocated. A preview runs the
- * scheduler for each server in a transaction that is rolled back.
- */
+/** Drains a host. A preview runs the scheduler in a transaction that is rolled back. */
 
 import { findRow } from '#cloud/state';
 import { isFailure } from '#common';
@@ -32,7 +29,6 @@ const ways: Readonly<Record<string, 'live' | 'off'>> = {
   'soft-delete': 'off',
 };
 
-/** A dry run of `drainHost`. */
 export async function planDrain(core: ComputeCore, host: string): Promise<LeavingServer[]> {
   await refuseUnknown(core, host);
   const leaving = await serversAt(core, host);
@@ -51,10 +47,10 @@ export async function planDrain(core: ComputeCore, host: string): Promise<Leavin
             placed(core, transaction, server, await checks.get(server.id)),
           ),
         );
-      throw new Rehearsed(planned);
+      throw new PreviewRollback(planned);
     });
   } catch (error) {
-    if (error instanceof Rehearsed) return error.planned;
+    if (error instanceof PreviewRollback) return error.planned;
     throw error;
   }
 }
@@ -81,8 +77,7 @@ export function drainServer(
   return moved(server, () => begin(core, initiator, server));
 }
 
-/** Thrown to roll back the preview's transaction. */
-class Rehearsed extends Error {
+class PreviewRollback extends Error {
   readonly planned: LeavingServer[];
 
   constructor(planned: LeavingServer[]) {

@@ -55,7 +55,7 @@ export function findDriver(host: HostRow, request: DriverRequest): DriverFacts |
   );
 }
 
-/** The host's own problem is that of its first driver. */
+/** A host's own problem is reported for its first driver. */
 export function driverProblem(host: HostRow, request: DriverRequest): string | undefined {
   const facts = reportedFacts(host);
   const driver = findDriver(host, request);
@@ -63,7 +63,6 @@ export function driverProblem(host: HostRow, request: DriverRequest): string | u
   return driver?.problem ?? (isFirst ? (facts.problem ?? undefined) : undefined);
 }
 
-/** Refuses a new server that no host could ever run. */
 export function refuseImpossible(request: DriverRequest): void {
   const types = requestedTypes(request);
   if (types.some((type) => /^hyper-?v$/.test(type)))

@@ -73,7 +73,6 @@ export const afterTaking = (
     return { ...view, used: { ...view.used, ...Object.fromEntries(more) } };
   });
 
-/** Provider ID → resource class → allocated amount. */
 export async function usedAt(db: Db | Tx): Promise<Map<string, Record<string, number>>> {
   const sums = await db
     .selectFrom('compute_allocation')

@@ -55,7 +55,6 @@ export class HostKeeper {
     };
   }
 
-  /** Removes the guests of deleted servers, and records guests that have stopped. */
   async reconcile(): Promise<void> {
     for (const host of this.core.hosts.values()) await this.reconcileOne(host);
     try {
@@ -118,9 +117,9 @@ export class HostKeeper {
   private async onGuestState(host: ComputeHost, { id, power }: GuestState): Promise<void> {
     if (power !== 'off' || this.closed) return;
     try {
-      // A member reports it with a delay, in which the server may have been started again.
+      // A member reports shutdowns with a delay, during which the server may have restarted.
       if (host.hasShutDown && (await host.hypervisor.power(id)) !== 'off') return;
-      await ended(this.core, host, id);
+      await markShutOff(this.core, host, id);
     } catch (error) {
       this.core.log.warn(
         { err: error, server: id },
@@ -138,7 +137,7 @@ export class HostKeeper {
 }
 
 /** Marks a server shut off after its guest stopped, unless an operation is running on it. */
-async function ended(core: ComputeCore, host: ComputeHost, id: string): Promise<void> {
+async function markShutOff(core: ComputeCore, host: ComputeHost, id: string): Promise<void> {
   await core.change((transaction) =>
     changeServers(
       core,
@@ -158,14 +157,14 @@ async function reconcileHost(core: ComputeCore, host: ComputeHost): Promise<void
   const servers = await serversAt(core, host.name);
   const guests = new Map((await host.hypervisor.list()).map(({ id, power }) => [id, power]));
   for (const listed of servers) {
-    // Earlier servers may have taken long enough for this one to move.
+    // Reread, because the server may have moved while earlier ones were processed.
     const server = listed.operation_id === null ? await findServer(core.db, listed.id) : undefined;
     if (server === undefined || server.deleted_at_us !== null) continue;
     if (server.operation_id !== null || server.made === 0 || server.host !== host.name) continue;
     const isOn = server.power === 'running' || server.power === 'paused';
     if ((guests.get(server.id) ?? 'off') === 'off') {
       if (!isOn || (await host.hypervisor.power(server.id)) !== 'off') continue;
-      if (!(await restartLostGuest(core, host, server))) await ended(core, host, server.id);
+      if (!(await restartLostGuest(core, host, server))) await markShutOff(core, host, server.id);
     }
     // Exports a running guest's disks again, in case the host's gateway lost the exports.
     else await guestSpec(core, server);
@@ -268,9 +267,8 @@ async function register(core: ComputeCore, host: ComputeHost): Promise<void> {
 export interface HostSummary {
   readonly name: string;
   readonly accelerator: string;
-  /** Why its guests can use more than their flavors allow. */
+  /** Why resource limits are not enforced on its guests. */
   readonly unlimited: string | null;
-  /** Why it cannot start guests. */
   readonly problem: string | null;
 }
 

@@ -17,7 +17,6 @@ export type Inventories = Readonly<Record<string, Inventory>>;
 export const capacityIn = ({ total, reserved, allocation_ratio }: Inventory): number =>
   Math.max(Math.floor((total - reserved) * allocation_ratio), 0);
 
-/** Whether the amount fits the free capacity, `min_unit`, `max_unit` and `step_size`. */
 export function hasCapacity(there: Inventory | undefined, used: number, amount: number): boolean {
   if (there === undefined || amount < there.min_unit || amount > there.max_unit) return false;
   return amount % there.step_size === 0 && used + amount <= capacityIn(there);

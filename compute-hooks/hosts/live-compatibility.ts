@@ -33,7 +33,7 @@ export async function destinationCheck(
       return `its hypervisor is ${destination.type}, and the server's is ${source.type}`;
     if (cpu !== undefined && capabilities !== undefined)
       return incompatibility(hardware, capabilities);
-    // In a rolling upgrade, the older release reports no features and passes its CPU through.
+    // A guest started by release 0.2 or earlier has no recorded CPU, and uses host passthrough.
     const isPassedThrough = cpu === undefined || cpu.pmu;
     if (
       !isPassedThrough ||

@@ -83,7 +83,6 @@ function factsOf(row: ServerRow): Omit<MeasuredServer, 'load' | 'ports'> {
   };
 }
 
-/** Disk → device name, such as `vda`. */
 async function devicesOf(
   core: ComputeCore,
   serverIds: readonly string[],

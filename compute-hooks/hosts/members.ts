@@ -9,7 +9,6 @@ export interface Members {
   find(fingerprint: string): Promise<Member | undefined>;
   /** Stores the result of `choose`, replacing a host of the same name. */
   put(nowUs: number, choose: (others: readonly Member[]) => Member): Promise<Member>;
-  /** False if the host was not enrolled. */
   remove(name: string): Promise<boolean>;
 }
 

@@ -20,7 +20,6 @@ export const CONFIG_DRIVE_LABEL = 'config-2';
 
 interface Entry {
   readonly name: string;
-  /** Undefined for a directory. */
   readonly body: Uint8Array | undefined;
   readonly children: Map<string, Entry>;
   parent: Entry | undefined;
@@ -28,7 +27,6 @@ interface Entry {
   sizeBytes: number;
 }
 
-/** `files` maps slash-separated paths to contents. */
 export function buildConfigDrive(files: ReadonlyMap<string, Uint8Array | string>): Buffer {
   const root = buildTree(files);
   const directories = listDirectories(root);

@@ -13,7 +13,6 @@ export interface GuestFacts {
   readonly server: ServerRow;
   readonly ports: readonly ServerPort[];
   readonly disks: readonly DiskRow[];
-  /** Position by tag, for devices that the user has named. */
   readonly tags: ReadonlyMap<string, string>;
 }
 

@@ -13,7 +13,6 @@ import type { ServerRow } from '../tables.ts';
 import { ec2MetaData, type GuestFacts, guestFacts, metaData, networkData } from './documents.ts';
 import { Signals, textOf } from './signals.ts';
 
-/** The requesting guest, as identified by the network service. */
 export interface Asking {
   readonly portId: string;
   readonly deviceId: string;
@@ -50,7 +49,6 @@ const ec2Versions = [
   '2009-04-04',
 ];
 const tokenSecondsMax = 21_600;
-/** The size limit of an encrypted password. */
 const passwordBytesMax = 1_020;
 
 export class MetadataService {

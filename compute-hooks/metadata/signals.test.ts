@@ -14,9 +14,9 @@ let cloud: ComputeCloud;
 let serverId: string;
 let deviceId: string;
 /** Stands in for the network service, which identifies the source port. */
-const door = createServer((asked, answer) => {
+const listener = createServer((incoming, answer) => {
   const who = { portId: 'port', deviceId, projectId: projects.one };
-  void cloud.answerGuest(asked, answer, who);
+  void cloud.answerGuest(incoming, answer, who);
 });
 
 beforeAll(async () => {
@@ -25,15 +25,15 @@ beforeAll(async () => {
   serverId = (await cloud.call('member', 'POST', '/servers', { server })).body.server.id;
   deviceId = serverId;
   await cloud.settled();
-  await new Promise<void>((resolve) => door.listen(0, '127.0.0.1', resolve));
+  await new Promise<void>((resolve) => listener.listen(0, '127.0.0.1', resolve));
 });
 afterAll(async () => {
-  await new Promise((resolve) => door.close(resolve));
+  await new Promise((resolve) => listener.close(resolve));
   await cloud.close();
 });
 
-async function tell(name: string, body = '', method: 'POST' | 'PUT' | 'GET' = 'POST') {
-  const { port } = door.address() as AddressInfo;
+async function post(name: string, body = '', method: 'POST' | 'PUT' | 'GET' = 'POST') {
+  const { port } = listener.address() as AddressInfo;
   const url = `http://127.0.0.1:${port}/openstack/latest/signals/${name}`;
   const answer = await request(url, { method, ...(method === 'GET' ? {} : { body }) });
   await answer.body.dump();
@@ -42,8 +42,8 @@ async function tell(name: string, body = '', method: 'POST' | 'PUT' | 'GET' = 'P
 
 test('a signal is attributed by its port, whatever its body claims', async () => {
   const body = '{"status": "SUCCESS", "project_id": "another"}';
-  expect(await tell('ready', body)).toBe(200);
-  expect(await tell('ready-2', '', 'PUT')).toBe(200);
+  expect(await post('ready', body)).toBe(200);
+  expect(await post('ready-2', '', 'PUT')).toBe(200);
   expect(cloud.signals).toEqual([
     { serverId, projectId: projects.one, name: 'ready', body },
     { serverId, projectId: projects.one, name: 'ready-2', body: '' },
@@ -51,23 +51,23 @@ test('a signal is attributed by its port, whatever its body claims', async () =>
 });
 
 test('a guest can read its software deployments, if it has any', async () => {
-  const { port } = door.address() as AddressInfo;
-  const ask = async () => {
+  const { port } = listener.address() as AddressInfo;
+  const fetchDeployments = async () => {
     const answer = await request(`http://127.0.0.1:${port}/openstack/latest/deployments.json`);
     return [answer.statusCode, await answer.body.text()];
   };
-  expect((await ask())[0]).toBe(404);
+  expect((await fetchDeployments())[0]).toBe(404);
   cloud.deployments.set(serverId, '{"deployments": []}');
-  expect(await ask()).toEqual([200, '{"deployments": []}']);
+  expect(await fetchDeployments()).toEqual([200, '{"deployments": []}']);
 });
 
 test('an invalid signal is rejected', async () => {
   const before = cloud.signals.length;
-  expect(await tell('a%20b')).toBe(400);
-  expect(await tell('large', 'x'.repeat(524_289))).toBe(413);
-  expect(await tell('ready', '', 'GET')).toBe(404);
+  expect(await post('a%20b')).toBe(400);
+  expect(await post('large', 'x'.repeat(524_289))).toBe(413);
+  expect(await post('ready', '', 'GET')).toBe(404);
   deviceId = 'another';
-  expect(await tell('ready')).toBe(404);
+  expect(await post('ready')).toBe(404);
   deviceId = serverId;
   expect(cloud.signals).toHaveLength(before);
 });
@@ -85,12 +85,12 @@ test('signals are rate-limited per guest', async () => {
   let nowMs = 0;
   const clock = { ...systemClock, monotonicMs: () => nowMs };
   const signals = new Signals(async () => {}, clock);
-  const say = async (id: string) => {
+  const signalAs = async (id: string) => {
     const body = Readable.from([]) as IncomingMessage;
     return (await signals.answer(body, { id } as ServerRow, 'again')).status;
   };
-  for (let count = 0; count < 60; count++) expect(await say('a')).toBe(200);
-  expect([await say('a'), await say('b')]).toEqual([429, 200]);
+  for (let count = 0; count < 60; count++) expect(await signalAs('a')).toBe(200);
+  expect([await signalAs('a'), await signalAs('b')]).toEqual([429, 200]);
   nowMs += 10_000;
-  expect([await say('a'), await say('a')]).toEqual([200, 429]);
+  expect([await signalAs('a'), await signalAs('a')]).toEqual([200, 429]);
 });

@@ -9,12 +9,10 @@ import type { ServerRow } from '../tables.ts';
 export interface GuestSignal {
   readonly serverId: string;
   readonly projectId: string;
-  /** Chosen by the guest, usually from a name in its user data. */
   readonly name: string;
   readonly body: string;
 }
 
-/** Undefined for a guest without deployments. */
 export type DeploymentsFor = (guest: {
   readonly serverId: string;
   readonly projectId: string;
@@ -37,7 +35,6 @@ const statuses: Partial<Record<FailureKind, number>> = {
   busy: 503,
 };
 
-/** Undefined if the body exceeds the limit. */
 export async function textOf(
   request: IncomingMessage,
   bytesMax: number,

@@ -39,7 +39,6 @@ export function allocationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-/** One route per body schema; all share a handler. */
 function putRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const { consumers } = schemas;
   const put = (

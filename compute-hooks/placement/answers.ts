@@ -26,7 +26,6 @@ export const fresh = (
 
 export const done: ApiReply = { status: 204 };
 
-/** Normalizes a UUID to lower case with dashes. */
 export const idOf = (text: string): string =>
   text
     .toLowerCase()

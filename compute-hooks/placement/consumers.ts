@@ -8,7 +8,6 @@ import { idOf } from './answers.ts';
 import { conflicting, placementFailure } from './failures.ts';
 import { type Provider, readWorld, type World } from './world.ts';
 
-/** A consumer's request body, in any microversion. */
 export interface Wanted {
   readonly allocations:
     | readonly {
@@ -32,7 +31,6 @@ const takingsOf = ({ allocations }: Wanted): Takings =>
       : Object.entries(allocations).map(([id, { resources }]) => [idOf(id), resources]),
   );
 
-/** Atomically replaces the allocations of each consumer. */
 export async function replaceAll(
   core: ComputeCore,
   transaction: Tx,

@@ -1,7 +1,4 @@
-/**
- * Provider inventories. A host reports its own totals of vCPUs, memory and disk. The API can change
- * `reserved` and `allocation_ratio`, and those values survive the host's next report.
- */
+/** Provider inventories. Changes of a host's `reserved` and ratios survive its next report. */
 import type { ApiReply, Route } from '#cloud/api';
 import { countChange } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
@@ -129,7 +126,6 @@ const othersThan = (inventories: Inventories, set: object) =>
 export interface Change {
   readonly set: Readonly<Record<string, Written>>;
   readonly drop?: readonly string[];
-  /** The provider generation that the client read. */
   readonly generation?: number | undefined;
 }
 

@@ -132,7 +132,6 @@ function associatedIn({ query }: Request): boolean | undefined {
   throw refused('The query parameter "associated" only accepts "true" or "false"');
 }
 
-/** `in:A,B` or `startswith:CUSTOM_`. */
 function nameFilter({ query }: Request): (name: string) => boolean {
   const text = query.get('name');
   if (text === null) return () => true;

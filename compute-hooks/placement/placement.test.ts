@@ -17,7 +17,7 @@ interface Options {
   readonly body?: unknown;
 }
 
-async function ask(method: string, path: string, options: Options = {}) {
+async function send(method: string, path: string, options: Options = {}) {
   const { token = 'admin', version = placementMax, body } = options;
   const response = await fetch(`${cloud.url}/placement${path}`, {
     method,
@@ -33,7 +33,7 @@ async function ask(method: string, path: string, options: Options = {}) {
   return { status: response.status, body: (text === '' ? {} : JSON.parse(text)) as any };
 }
 
-const get = async (path: string) => (await ask('GET', path)).body;
+const get = async (path: string) => (await send('GET', path)).body;
 const codeOf = ({ body }: { readonly body: { readonly errors?: { code: string }[] } }) =>
   body.errors?.[0]?.code;
 const hostId = async (name: string) =>
@@ -42,24 +42,24 @@ const generationOf = async (id: string) =>
   (await get(`/resource_providers/${id}`)).generation as number;
 
 async function makeProvider(name: string, parent: string | null = null): Promise<string> {
-  const made = await ask('POST', '/resource_providers', {
+  const created = await send('POST', '/resource_providers', {
     body: { name, parent_provider_uuid: parent },
   });
-  expect(made.status).toBe(200);
-  return made.body.uuid;
+  expect(created.status).toBe(200);
+  return created.body.uuid;
 }
 
 async function setInventories(id: string, inventories: object) {
   const resource_provider_generation = await generationOf(id);
   const body = { inventories, resource_provider_generation };
-  return ask('PUT', `/resource_providers/${id}/inventories`, { body });
+  return send('PUT', `/resource_providers/${id}/inventories`, { body });
 }
 
 async function makeServer(flavor: object, specs: object) {
-  const made = await cloud.call('admin', 'POST', '/flavors', {
+  const created = await cloud.call('admin', 'POST', '/flavors', {
     flavor: { vcpus: 1, ram: 64, disk: 0, ...flavor },
   });
-  const flavorRef = made.body.flavor.id;
+  const flavorRef = created.body.flavor.id;
   await cloud.call('admin', 'POST', `/flavors/${flavorRef}/os-extra_specs`, { extra_specs: specs });
   const server = { name: 'one', imageRef: imageId, flavorRef, networks: 'none' };
   const { body } = await cloud.call('member', 'POST', '/servers', { server }, '2.93');
@@ -89,14 +89,14 @@ test("a server's allocations appear under its provider, its consumer and its pro
 
 test("a flavor with custom classes and traits is scheduled onto a host's child provider", async () => {
   for (const path of ['/resource_classes/CUSTOM_CARD', '/traits/CUSTOM_QUICK'])
-    expect((await ask('PUT', path)).status).toBe(201);
+    expect((await send('PUT', path)).status).toBe(201);
   const card = await makeProvider('card', await hostId('two'));
   expect((await setInventories(card, { CUSTOM_CARD: { total: 2 } })).status).toBe(200);
   const traits = {
     traits: ['CUSTOM_QUICK'],
     resource_provider_generation: await generationOf(card),
   };
-  expect((await ask('PUT', `/resource_providers/${card}/traits`, { body: traits })).status).toBe(
+  expect((await send('PUT', `/resource_providers/${card}/traits`, { body: traits })).status).toBe(
     200,
   );
 
@@ -111,7 +111,7 @@ test("a flavor with custom classes and traits is scheduled onto a host's child p
   expect(second.fault.message).toMatch(/No valid host.*Placement/);
   const used = await setInventories(card, {});
   expect([used.status, codeOf(used)]).toEqual([409, 'placement.inventory.inuse']);
-  const parent = await ask('DELETE', `/resource_providers/${await hostId('two')}`);
+  const parent = await send('DELETE', `/resource_providers/${await hostId('two')}`);
   expect(codeOf(parent)).toBe('placement.resource_provider.cannot_delete_parent');
 });
 
@@ -120,21 +120,21 @@ test("a host's reported totals are read-only, but reserved and allocation_ratio 
   const path = `/resource_providers/${id}/inventories`;
   const { VCPU, MEMORY_MB } = (await get(path)).inventories;
   const write = async (values: object) =>
-    ask('PUT', `${path}/VCPU`, {
+    send('PUT', `${path}/VCPU`, {
       body: { ...VCPU, ...values, resource_provider_generation: await generationOf(id) },
     });
   expect((await write({ total: VCPU.total + 1 })).status).toBe(409);
-  expect((await ask('DELETE', `${path}/VCPU`)).status).toBe(409);
+  expect((await send('DELETE', `${path}/VCPU`)).status).toBe(409);
   expect((await write({ reserved: VCPU.total - 1, allocation_ratio: 2 })).status).toBe(200);
   expect(
     (await get(`/allocation_candidates?resources=VCPU:3&in_tree=${id}`)).allocation_requests,
   ).toEqual([]);
   expect((await get(path)).inventories).toMatchObject({ MEMORY_MB, VCPU: { allocation_ratio: 2 } });
   expect((await write({})).body.reserved).toBe(0);
-  const named = await ask('PUT', `/resource_providers/${id}`, { body: { name: 'other' } });
+  const named = await send('PUT', `/resource_providers/${id}`, { body: { name: 'other' } });
   expect(named.status).toBe(409);
   const traits = { traits: [], resource_provider_generation: await generationOf(id) };
-  const left = await ask('PUT', `/resource_providers/${id}/traits`, { body: traits });
+  const left = await send('PUT', `/resource_providers/${id}/traits`, { body: traits });
   expect(left.body.traits).toContain('COMPUTE_NODE');
 });
 
@@ -150,7 +150,7 @@ test('a write with a stale generation is rejected and changes nothing', async ()
     consumer_generation: generation,
     consumer_type: 'DISK',
   });
-  const put = (body: object) => ask('PUT', `/allocations/${consumer}`, { body });
+  const put = (body: object) => send('PUT', `/allocations/${consumer}`, { body });
   expect((await put(taking(from, null, 11))).status).toBe(409);
   expect((await put(taking(from, null))).status).toBe(204);
   const old = await put(taking(from, null));
@@ -161,7 +161,7 @@ test('a write with a stale generation is rejected and changes nothing', async ()
     [id]: { inventories: has, resource_provider_generation: await generationOf(id) },
   });
   const move = async (allocations: object) =>
-    ask('POST', '/reshaper', {
+    send('POST', '/reshaper', {
       body: {
         inventories: { ...(await of(from, {})), ...(await of(to, inventories)) },
         allocations,
@@ -176,45 +176,45 @@ test('a write with a stale generation is rejected and changes nothing', async ()
   expect((await get(`/allocations/${consumer}`)).consumer_generation).toBe(2);
 
   const both = { [consumer]: { ...taking(to, 2), allocations: {} } };
-  expect((await ask('POST', '/allocations', { body: both })).status).toBe(204);
+  expect((await send('POST', '/allocations', { body: both })).status).toBe(204);
   for (const id of [from, to])
-    expect((await ask('DELETE', `/resource_providers/${id}`)).status).toBe(204);
+    expect((await send('DELETE', `/resource_providers/${id}`)).status).toBe(204);
 });
 
 test('providers are reparented as the microversion allows, and never into a cycle', async () => {
   const top = await makeProvider('top');
   const low = await makeProvider('low', top);
   const move = (id: string, parent: string | null, version = placementMax) =>
-    ask('PUT', `/resource_providers/${id}`, {
+    send('PUT', `/resource_providers/${id}`, {
       version,
       body: { name: id === top ? 'top' : 'low', parent_provider_uuid: parent },
     });
   expect((await move(top, low)).body.errors[0].detail).toMatch(/creating loop/);
   expect((await move(low, null, '1.36')).status).toBe(400);
   expect((await move(low, null)).body.root_provider_uuid).toBe(low);
-  expect((await ask('POST', '/resource_providers', { body: { name: 'top' } })).status).toBe(409);
+  expect((await send('POST', '/resource_providers', { body: { name: 'top' } })).status).toBe(409);
 });
 
 test('custom traits and classes need the prefix CUSTOM_, and cannot be deleted while in use', async () => {
-  const make = (name: string) => ask('POST', '/resource_classes', { body: { name } });
+  const make = (name: string) => send('POST', '/resource_classes', { body: { name } });
   expect((await make('CUSTOM_OWN')).status).toBe(201);
   expect((await make('CUSTOM_OWN')).status).toBe(409);
   expect((await make('OWN')).status).toBe(400);
-  expect((await ask('DELETE', '/resource_classes/VCPU')).status).toBe(400);
-  expect((await ask('DELETE', '/resource_classes/CUSTOM_OWN')).status).toBe(204);
-  expect((await ask('GET', '/resource_classes/CUSTOM_OWN')).status).toBe(404);
-  expect((await ask('PUT', '/traits/own')).status).toBe(400);
+  expect((await send('DELETE', '/resource_classes/VCPU')).status).toBe(400);
+  expect((await send('DELETE', '/resource_classes/CUSTOM_OWN')).status).toBe(204);
+  expect((await send('GET', '/resource_classes/CUSTOM_OWN')).status).toBe(404);
+  expect((await send('PUT', '/traits/own')).status).toBe(400);
   expect((await get('/traits?name=startswith:HW_CPU_X86_AVX')).traits).toContain('HW_CPU_X86_AVX2');
   expect((await get('/traits?associated=true')).traits).toContain('COMPUTE_NODE');
 });
 
 test("invalid requests are rejected with Placement's messages", async () => {
-  expect(await ask('GET', '/resource_providers', { version: '1.99' })).toMatchObject({
+  expect(await send('GET', '/resource_providers', { version: '1.99' })).toMatchObject({
     status: 406,
     body: { errors: [{ max_version: placementMax, min_version: placementMin }] },
   });
   const statusOf = async (path: string, options?: Options) =>
-    (await ask('GET', path, options)).status;
+    (await send('GET', path, options)).status;
   expect(await statusOf('/resource_providers', { token: 'member' })).toBe(403);
   expect(await statusOf('/resource_providers', { token: 'nobody' })).toBe(401);
   expect(await statusOf('/resource_providers/unknown')).toBe(404);

@@ -225,7 +225,6 @@ async function remove(core: ComputeCore, transaction: Tx, id: string): Promise<v
   await forget(transaction, provider.id);
 }
 
-/** Deletes the rows that belong to a deleted provider. */
 export async function forget(transaction: Tx, id: string): Promise<void> {
   await deleteRows(transaction, 'compute_inventory', { provider_id: id });
   await deleteRows(transaction, 'compute_provider_mark', { provider_id: id });

@@ -15,7 +15,6 @@ export function refuseUnknown({ query, minor }: Request, since: Readonly<Record<
       throw bad(`Additional properties are not allowed ('${shown(name)}' was unexpected)`);
 }
 
-/** `VCPU:1,MEMORY_MB:512`. */
 export function resourcesIn(text: string, world: World): Record<string, number> {
   const pairs = text.split(',').map((part) => {
     const [, name = '', amount = ''] = /^([^:]+):([^:]+)$/.exec(part.trim()) ?? [];
@@ -39,7 +38,7 @@ export function resourcesIn(text: string, world: World): Record<string, number> 
   return Object.fromEntries(pairs);
 }
 
-/** `A,B`, since 1.22 `!C`, since 1.39 `in:A,B` and several times; before, the last one counts. */
+/** `A,B`; `!C` from 1.22; `in:A,B` and repetition from 1.39. Before that, the last one counts. */
 export function traitsIn({ query, minor }: Request, name: string, world: World): Marks {
   const texts = query.getAll(name);
   return joined(

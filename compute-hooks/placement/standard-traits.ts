@@ -1,5 +1,5 @@
 /** The standard traits of os-traits, grouped by prefix. */
-const words: Readonly<Record<string, string>> = {
+const suffixes: Readonly<Record<string, string>> = {
   COMPUTE: `
     ACCELERATORS ARCH_AARCH64 ARCH_MIPSEL ARCH_PPC64LE ARCH_RISCV64 ARCH_S390X ARCH_X86_64 CONFIG_DRIVE_REGENERATION
     DEVICE_TAGGING EPHEMERAL_ENCRYPTION EPHEMERAL_ENCRYPTION_LUKS EPHEMERAL_ENCRYPTION_LUKSV2 EPHEMERAL_ENCRYPTION_PLAIN
@@ -58,7 +58,7 @@ const words: Readonly<Record<string, string>> = {
   STORAGE: 'DISK_HDD DISK_SSD',
 };
 
-export const standardTraits: readonly string[] = Object.entries(words).flatMap(([begin, ends]) =>
+export const standardTraits: readonly string[] = Object.entries(suffixes).flatMap(([begin, ends]) =>
   ends
     .trim()
     .split(/\s+/)

@@ -6,7 +6,6 @@ import type { Asking, CallHandler } from '#wire';
 import type { GuestSpec, Hypervisor, Sending } from '../drivers/driver.ts';
 import { ProgressShape, read, specLine, specOf } from './shapes.ts';
 
-/** The controller's end, for one member. */
 export interface DirectMigration {
   readonly member: string;
   expect(spec: GuestSpec, before: { readonly console: Buffer }): Promise<void>;
@@ -36,7 +35,6 @@ export interface MemoryStreams {
 const Expect = Type.Object({ spec: Type.Unknown(), console: Type.String() });
 const Send = Type.Object({ id: Type.String(), member: Type.String() });
 
-/** The host's end. */
 export function directMigrationCalls(
   driver: Hypervisor,
   streams: MemoryStreams,

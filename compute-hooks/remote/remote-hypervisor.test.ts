@@ -48,12 +48,12 @@ driverContract('A hypervisor by calls', async () => {
   const behind = (driver: FakeHypervisor): RemoteHypervisor => {
     const [near, far] = wire();
     const serving = serveCalls(far, hypervisorCalls(driver), { clock, log });
-    const asking = new Asking(near, { clock });
+    const client = new Asking(near, { clock });
     closing.push(
-      () => asking.close(),
+      () => client.close(),
       () => serving.close(),
     );
-    return new RemoteHypervisor(asking, { clock, log });
+    return new RemoteHypervisor(client, { clock, log });
   };
   const fake = new FakeHypervisor({ clock });
   const hypervisor = behind(fake);
@@ -73,20 +73,20 @@ driverContract('A hypervisor by calls', async () => {
 it('reports an unreachable host when the watch cannot be restarted', async () => {
   const log = createLogger({ level: 'silent' });
   const { promise: ended, resolve: end } = Promise.withResolvers<void>();
-  let asked = 0;
+  let callCount = 0;
   const call = async (name: string) => {
-    asked += 1;
+    callCount += 1;
     // Makes the listing return just before the watch starts.
     if (name === 'watch') await systemClock.sleep(1);
     throw new Failure('unreachable', 'host-unreachable', 'The host cannot be reached');
   };
   const unhandled: unknown[] = [];
-  const hear = (error: unknown) => unhandled.push(error);
-  process.on('unhandledRejection', hear);
+  const onUnhandled = (error: unknown) => unhandled.push(error);
+  process.on('unhandledRejection', onUnhandled);
   new RemoteHypervisor({ ended, call } as unknown as Asking, { clock: systemClock, log });
-  await until(() => expect(asked).toBeGreaterThan(4));
+  await until(() => expect(callCount).toBeGreaterThan(4));
   end();
-  process.off('unhandledRejection', hear);
+  process.off('unhandledRejection', onUnhandled);
   expect(unhandled).toEqual([]);
 });
 
@@ -112,20 +112,20 @@ it('reports guests that stop during and after an interrupted watch', async () =>
     },
     { clock, log },
   );
-  const asking = new Asking(near, { clock });
-  const hypervisor = new RemoteHypervisor(asking, { clock, log });
-  const heard: string[] = [];
+  const client = new Asking(near, { clock });
+  const hypervisor = new RemoteHypervisor(client, { clock, log });
+  const reported: string[] = [];
   hypervisor.watch(({ id, power }) => {
-    if (power === 'off') heard.push(id);
+    if (power === 'off') reported.push(id);
   });
   for (const number of [1, 2]) await fake.start(specOfNumber(number));
   await until(() => expect(breaking.length).toBe(1));
   breaking[0]?.();
   fake.endByItself(idOf(1));
-  await until(() => expect(heard).toContain(idOf(1)));
+  await until(() => expect(reported).toContain(idOf(1)));
   await until(() => expect(breaking.length).toBe(2));
   fake.endByItself(idOf(2));
-  await until(() => expect(heard).toContain(idOf(2)));
-  asking.close();
+  await until(() => expect(reported).toContain(idOf(2)));
+  client.close();
   serving.close();
 });

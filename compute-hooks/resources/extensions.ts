@@ -4,7 +4,6 @@ import { type ComputeCaller, compute, parameter } from '../caller.ts';
 import { computeFailure } from '../failures.ts';
 import type { View } from './servers/server-views.ts';
 
-/** `os-server-groups` is called ServerGroups. */
 const regular = [
   'os-admin-actions',
   'os-admin-password',

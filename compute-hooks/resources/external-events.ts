@@ -1,7 +1,4 @@
-/**
- * External events of servers. Only extended volumes and deleted ports need action, because
- * addresses, ports and volumes are not cached.
- */
+/** External events of servers. Nothing is cached, so only two event types need action. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, type Request } from '../caller.ts';

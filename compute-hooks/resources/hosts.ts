@@ -189,7 +189,6 @@ async function detail(core: ComputeCore, request: Request, view: HostView): Prom
   };
 }
 
-/** The time since the host's registration, in the format of `uptime`. */
 function uptimeOf(core: ComputeCore, row: HostRow): string {
   const seconds = Math.floor((core.clock.nowUs() - row.created_at_us) / 1_000_000);
   const [days, hours, minutes] = [
@@ -323,7 +322,6 @@ export async function removeHost(transaction: Tx, id: string): Promise<void> {
   await updateRows(transaction, 'compute_provider', { parent_id: id }, { parent_id: null });
 }
 
-/** `PUT /os-services/enable` and similar routes, which name the host in the body. */
 async function olderUpdate(
   request: Request,
   body: Record<string, unknown>,

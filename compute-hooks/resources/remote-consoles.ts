@@ -97,7 +97,6 @@ const older = (what: string): Action => ({
   }),
 });
 
-/** The console actions before 2.6. */
 export const olderConsoleActions: Readonly<Record<string, Action>> = {
   'os-getVNCConsole': older('vnc'),
   'os-getSPICEConsole': older('spice'),

@@ -13,7 +13,6 @@ export function timeFilter(query: URLSearchParams, name: string): number | undef
   return us;
 }
 
-/** `changes-since`, and `changes-before` in the microversions that have it. */
 export function changesIn({ query, minor }: Request): {
   readonly since: number | undefined;
   readonly before: number | undefined;

@@ -67,10 +67,7 @@ function periodIn(core: ComputeCore, request: Request): Period {
   return { from, to, now };
 }
 
-/**
- * Paged from 2.40. Ordered by project first, because clients take their next marker from the last
- * server of the last project.
- */
+/** Ordered by project first: clients take the marker from the last project's last server. */
 function serversIn(core: ComputeCore, request: Request, { from, to }: Period, project?: string) {
   let select = core.db
     .selectFrom('compute_server')

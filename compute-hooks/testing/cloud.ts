@@ -35,7 +35,6 @@ export interface ComputeCloud {
   readonly emptying: Compute['emptying'];
   readonly answerGuest: Compute['answerGuest'];
   readonly signals: readonly GuestSignal[];
-  /** Software deployments, by server ID. */
   readonly deployments: Map<string, string>;
   readonly reconcile: Compute['reconcile'];
   readonly compare: Compute['compare'];
@@ -49,7 +48,6 @@ export interface ComputeCloud {
   ): Promise<Answer>;
   /** Grants or revokes the authorization of consoles opened with this token. */
   allow(token: string, allowed: boolean): void;
-  /** Resolves when no operation is running. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }
@@ -62,7 +60,6 @@ export interface CloudOptions {
   readonly volumes?: ServerVolumes;
   readonly ports?: ServerPorts;
   readonly services?: ServiceCalls;
-  /** More images, by ID. */
   readonly images?: Readonly<Record<string, Partial<BootImage>>>;
   /** The image's volume, once it exists. */
   readonly imageVolume?: () => string | undefined;
@@ -122,7 +119,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
         consoleUrl: 'http://127.0.0.1/compute-console',
         authenticate: { compute: authenticate, placement: authenticate },
         standings: {
-          stands: async (standing) => !revoked.has(standing),
+          stands: async (grant) => !revoked.has(grant),
           onRevoked: (listener) => {
             listeners.add(listener);
             return () => listeners.delete(listener);

@@ -8,7 +8,6 @@ import type { GuestDisk, GuestSpec } from '../drivers/driver.ts';
 export const idOf = (number: number) =>
   `00000000-0000-4000-8000-${String(number).padStart(12, '0')}`;
 
-/** Disks served by qemu-nbd. */
 export class Disks {
   private readonly servers = new Map<number, ChildProcess>();
   private readonly folder: string;

@@ -60,7 +60,6 @@ export interface Change {
     transaction: Tx,
     input: Static<typeof inputOfChange> & { readonly operation: Operation },
   ): Promise<void>;
-  /** Rolls back a failed change. */
   undo?(core: ComputeCore, step: Omit<ChangeStep, 'progress'>): Promise<void>;
   /** Deletes what a successful change has replaced. */
   release?(core: ComputeCore, step: Pick<ChangeStep, 'input'>): Promise<void>;

@@ -14,7 +14,6 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
     name: 'server.delete',
     input: Type.Object({
       serverId: Type.String(),
-      /** The operation that was running when the deletion was requested. */
       before: Type.Union([Type.String(), Type.Null()]),
     }),
     // A half-deleted server is useless, so the deletion is retried until it succeeds.

@@ -146,7 +146,6 @@ async function completeDisks(core: ComputeCore, server: ServerRow): Promise<void
     if (disk.kind === 'volume') await core.volumes?.complete(attachmentOf(disk));
 }
 
-/** Removes the guest from its host, and unplugs its ports. */
 export async function removeGuest(core: ComputeCore, server: ServerRow): Promise<void> {
   if (server.host === null || !core.hosts.has(server.host)) return;
   await core.host(server.host).hypervisor.remove(server.id);

@@ -26,7 +26,6 @@ export function revocationsPem(text: string): string {
   return `${crl.join('\n')}\n`;
 }
 
-/** The certificate, its chain and its key. */
 export function identityPem(text: string): string {
   const [block] = blocksOf(text, '(?:RSA |EC )?PRIVATE KEY');
   if (block === undefined) throw new Error('it has no unencrypted private key');
@@ -81,7 +80,7 @@ function openssl(
           );
       },
     );
-    // It may exit before it has read its input; the callback has the cause.
+    // The process may exit before reading its input; the callback reports the cause.
     child.stdin?.on('error', () => undefined).end(input);
   });
 }

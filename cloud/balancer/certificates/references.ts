@@ -13,7 +13,7 @@ type Named = Pick<Certificate, 'use' | 'reference'>;
 /** Undefined if it is missing or forbidden. */
 type Read = (path: string) => Promise<Buffer | undefined>;
 
-/** For each balancer. */
+/** Per load balancer. */
 const certificatesMax = 100;
 
 const uses = new Map<string, Certificate['use']>([

@@ -21,7 +21,10 @@ import {
   word,
 } from './haproxy-syntax.ts';
 
-/** Configuration files are not executable. A backend's external check gets NOT_USED as its first argument, which the shell runs. */
+/**
+ * Configuration files are not executable. A backend's external check gets NOT_USED as its first
+ * argument, which the shell runs.
+ */
 export function pingFiles(tree: Tree): Record<string, string> {
   // HAProxy passes a server's own address, not that of its check.
   const others = tree

@@ -1,13 +1,12 @@
 /**
- * The pieces of HAProxy's configuration language.
+ * Builds lines and sections of HAProxy's configuration.
  *
- * Invariant: a tenant's text reaches the configuration only through `word`. Names and descriptions never do; sections are named by ID.
+ * Invariant: a tenant's text enters only through `escapeWord`. Sections are named by ID.
  */
 import { assert } from '#common';
 import { tlsVersions } from '../model/attributes.ts';
 import type { Certificate, Listener, Pool, Tree } from '../model/tree.ts';
 
-/** A line or an option, omitted unless it is a string. */
 export type Part = string | false | null | undefined;
 
 /** One word, whatever the text contains: all other bytes are written as `\xHH`. */

@@ -16,7 +16,7 @@ import {
   titles,
 } from './tree.ts';
 
-/** For each balancer. */
+/** Per load balancer. */
 const countsMax: Readonly<Record<Kind, number>> = {
   loadbalancer: 1,
   listener: 200,
@@ -29,7 +29,6 @@ const countsMax: Readonly<Record<Kind, number>> = {
 
 export const inputs = listOf(object, countsMax.member);
 
-/** The attribute that each L7 action requires. */
 export const destinations = {
   REDIRECT_TO_POOL: 'redirect_pool_id',
   REDIRECT_TO_URL: 'redirect_url',

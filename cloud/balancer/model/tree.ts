@@ -120,7 +120,6 @@ export class Tree {
     return this.all('l7rule').filter((one) => one.l7policy_id === id);
   }
 
-  /** Its default pool and those of its policies. */
   poolsOf(listener: Listener): Pool[] {
     const ids = [
       listener.default_pool_id,

@@ -28,9 +28,7 @@ export interface Part {
   readonly kind: Kind;
   readonly path: string;
   readonly names: readonly [one: string, all: string];
-  /** The kind of the parent resource in the path. */
   readonly parent?: Kind;
-  /** The load balancer to which a new object belongs. */
   rootOf(input: Input, request: Request): Root | Promise<Root>;
   create(
     editor: Editor,
@@ -44,7 +42,6 @@ export interface Part {
 export const bodyBytesMax = 2 * 1024 * 1024;
 
 export const collection = collectionsFor<Request, Route<Caller>>();
-/** The attributes are read by `model/fields.ts`. */
 export const wrapped = (name: string) => Type.Object({ [name]: Type.Object({}) });
 export const inputOf = (request: Request, name: string): Input =>
   object(object(request.body, 'body')[name], name);
@@ -70,7 +67,6 @@ export async function locate(
   return row;
 }
 
-/** The object that the path names as `:KIND_id`. */
 export const inPath = (core: BalancerCore, kind: Kind, request: Request): Promise<Located> =>
   locate(core, kind, parameter(request, `${kind}_id`));
 

@@ -13,7 +13,6 @@ const tagFilters = new Map<string, (hits: readonly boolean[]) => boolean>([
   ['not-tags-any', (hits) => !hits.includes(true)],
 ]);
 
-/** Filters that name an attribute differently. */
 const aliases = new Map([
   ['loadbalancer_id', 'loadbalancers'],
   ['load_balancer_id', 'loadbalancers'],

@@ -57,7 +57,6 @@ export class TreeView {
     };
   }
 
-  /** The response to a fully populated creation request. */
   populated(): View {
     const { tree } = this;
     const all = (kind: Kind, objects: readonly Stamps[]) =>

@@ -14,7 +14,6 @@ import { balancerSettings } from '../settings.ts';
 export interface TestBalancers {
   /** A path without a leading slash is below `/v2/lbaas`. */
   readonly call: Call;
-  /** As alice; fails unless it succeeds. Returns the body's first value. */
   ok(method: string, path: string, body?: object): Promise<Answer['body']>;
   close(): Promise<void>;
 }

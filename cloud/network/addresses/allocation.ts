@@ -50,7 +50,6 @@ export async function takeAny(
   return undefined;
 }
 
-/** Allocates the requested address, which must be free and within the subnet. */
 export async function takeThis(
   tx: Tx,
   subnet: Subnet,

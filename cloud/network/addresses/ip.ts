@@ -65,7 +65,6 @@ function compress(groups: readonly string[]): string {
   return `${groups.slice(0, best.at).join(':')}::${groups.slice(best.at + best.length).join(':')}`;
 }
 
-/** Undefined if the text is not an IP address. */
 export function canonicalIp(text: string): string | undefined {
   const ip = parseIp(text);
   return ip === undefined ? undefined : renderIp(ip.version, ip.value);
@@ -100,7 +99,6 @@ export function overlaps(one: Cidr, other: Cidr): boolean {
   return one.version === other.version && one.first <= other.last && other.first <= one.last;
 }
 
-/** For a prefix that has already been validated. */
 export function cidrOf(text: string): Cidr {
   const cidr = parseCidr(text);
   if (cidr === undefined) throw new TypeError(`${text} is not a valid CIDR prefix`);

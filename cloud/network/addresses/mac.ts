@@ -17,7 +17,6 @@ export function canonicalMac(text: string): string | undefined {
   return digits.match(/../g)?.join(':');
 }
 
-/** Modified EUI-64. */
 export function slaacAddress(cidr: Cidr, mac: string): string {
   const [a = 0, b = 0, c = 0, d = 0, e = 0, f = 0] = mac
     .split(':')

@@ -3,7 +3,6 @@ import { fail } from '../failures.ts';
 import type { Pool, Subnet } from '../model/documents.ts';
 import { cidrOf, contains, parseIp, renderIp } from './ip.ts';
 
-/** The default pools: all but the network address, the broadcast address and the gateway. */
 export function poolsFor(text: string, gateway: string | null): Pool[] {
   const cidr = cidrOf(text);
   const wide = cidr.version === 4 ? cidr.prefixLength < 31 : cidr.prefixLength < 127;

@@ -68,8 +68,8 @@ export async function changeSegment(
       'invalid-input',
       'Invalid input for operation: provider:segmentation_id cannot be changed while ports of the network are in use.',
     );
-  const found = { type, physical: physical ?? undefined, id: next };
-  const taken = await takeSegment(core, tx, network.id, found);
+  const candidate = { type, physical: physical ?? undefined, id: next };
+  const taken = await takeSegment(core, tx, network.id, candidate);
   const scope = type === 'vlan' ? `segment vlan ${physical}` : `segment ${type}`;
   await unclaim(tx, scope, String(id), network.id);
   return taken;

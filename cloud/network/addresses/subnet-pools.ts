@@ -47,7 +47,7 @@ export async function takeFromPool(
   );
   await checkQuota(core, tx, pool, spec.asker, length);
   const prefix =
-    spec.cidr === undefined ? freePrefix(pool, taken, length) : thisPrefix(pool, taken, spec.cidr);
+    spec.cidr === undefined ? firstFit(pool, taken, length) : thisPrefix(pool, taken, spec.cidr);
   if (prefix === undefined)
     throw fail(
       'subnet-allocation-error',
@@ -111,8 +111,7 @@ function thisPrefix(pool: SubnetPool, taken: readonly Cidr[], text: string): Cid
   return requested;
 }
 
-/** First fit. */
-function freePrefix(pool: SubnetPool, taken: readonly Cidr[], length: number): Cidr | undefined {
+function firstFit(pool: SubnetPool, taken: readonly Cidr[], length: number): Cidr | undefined {
   for (const prefix of pool.prefixes.map(cidrOf)) {
     const size = 1n << BigInt(bitsOf(pool.ip_version) - length);
     for (let at = prefix.first; at + size - 1n <= prefix.last; ) {

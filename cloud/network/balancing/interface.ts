@@ -30,7 +30,6 @@ export interface Vip {
 }
 
 export interface Target {
-  /** The ID of the member or of the proxy instance. */
   readonly id: string;
   readonly address: string;
   readonly port: number;
@@ -46,12 +45,11 @@ export interface Probe {
   readonly fall: number;
 }
 
-/** One port of the VIP. */
 export interface Frontend {
   readonly id: string;
   readonly protocol: 'tcp' | 'udp';
   readonly port: number;
-  /** Which proxy instances get the traffic. `targets` serve until one has this frontend. */
+  /** Which proxy instances get the traffic. Until one has this frontend, `targets` do. */
   readonly proxies: 'none' | 'one' | 'all';
   readonly targets: readonly Target[];
   readonly hash: 'connection' | 'source';
@@ -91,9 +89,7 @@ export interface Balancing {
   release(tx: AnyTransaction, balancerId: string): Promise<void>;
   /** Undefined if it is missing, or if the tenant may not use it. */
   findSubnet(tx: AnyTransaction, id: string, tenant: Tenant): Promise<Subnet | undefined>;
-  /** The subnets in which OVN reaches targets from a VIP in this one. */
   routedSubnets(tx: AnyTransaction, subnetId: string): Promise<readonly Subnet[]>;
   status(balancerIds: readonly string[]): Promise<ReadonlyMap<string, VipStatus>>;
-  /** A proxy has reported a new state. */
   refresh(): void;
 }

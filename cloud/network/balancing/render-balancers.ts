@@ -1,8 +1,10 @@
 /**
  * Balancers as OVN rows, added to the rendered switches and routers.
  *
- *  1. A client's own switch translates the VIP to a target, so the balancer is on every switch of the VIP's router.
- *  2. That leaves the destination MAC unchanged. The VIP's port therefore leads to a router of its own, which forwards to the target.
+ *  1. A client's own switch translates the VIP to a target, so the balancer is on every switch of
+ *     the VIP's router.
+ *  2. That leaves the destination MAC unchanged. The VIP's port therefore leads to a router of its
+ *     own, which forwards to the target.
  *  3. A floating IP is a further VIP, on the tenant's router too, in place of a NAT row.
  */
 import { versionOf } from '../addresses/ip.ts';

@@ -14,7 +14,6 @@ export interface Selection {
   readonly draining: readonly Endpoint[];
 }
 
-/** Keyed by frontend ID. */
 export type Selections = Readonly<Record<string, Selection>>;
 
 export type Health = Map<string, 'up' | 'down' | 'unrouted'>;

@@ -44,7 +44,6 @@ export class VipWatch {
     this.startedUs = parts.core.nowUs();
   }
 
-  /** Called before each rendering. */
   select(model: Model, southbound: Replica): Selections {
     const earlier = this.watched;
     this.watched = new Map();

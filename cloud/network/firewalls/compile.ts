@@ -1,8 +1,9 @@
 /**
  * Turns an ordered policy into the disjoint regions of packets that it blocks.
  *
- * OVN multiplies negated matches, so the complement of the allowed packets is computed here, by a decision tree with one level for
- * each field. A region is a set of prefixes for each field, which OVN installs as a conjunction: the sizes add instead of multiplying.
+ * OVN multiplies negated matches, so the complement of the allowed packets is computed here, by a
+ * decision tree with one level for each field. A region is a set of prefixes for each field, which
+ * OVN installs as a conjunction: the sizes add instead of multiplying.
  */
 import { bitsOf } from '../addresses/ip.ts';
 import type { FirewallRule } from './documents.ts';

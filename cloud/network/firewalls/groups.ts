@@ -87,7 +87,7 @@ async function admit(
   actor: Asker,
 ): Promise<FirewallGroup> {
   const ids = policiesOf(group);
-  await checkReferences(core, tx, { user: group, kind: 'firewall_policy', ids, asker: actor });
+  await checkReferences(core, tx, { user: group, kind: 'firewall_policy', ids, actor });
   await checkPorts(core, tx, group, actor);
   for (const policy of group.ports.length === 0
     ? []

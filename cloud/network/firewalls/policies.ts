@@ -55,7 +55,7 @@ async function checked(
     user: policy,
     kind: 'firewall_rule',
     ids: policy.firewall_rules,
-    asker: actor,
+    actor,
   });
   await checkComplexity(core, tx, policy);
   return policy;
@@ -91,7 +91,7 @@ export function firewallPolicyActions(core: NetworkCore): Route<Caller>[] {
             user: document,
             kind: 'firewall_rule',
             ids,
-            asker: actor,
+            actor,
           });
           const changes = { audited: false, firewall_rules: edit(document, request.body) };
           const policy = await core.update(tx, 'firewall_policy', document, changes);

@@ -40,15 +40,15 @@ export async function checkReferences(
     user,
     kind,
     ids,
-    asker,
-  }: { user: Shareable; kind: FirewallKind; ids: readonly string[]; asker: Asker },
+    actor,
+  }: { user: Shareable; kind: FirewallKind; ids: readonly string[]; actor: Asker },
 ): Promise<void> {
   const documents = await core.list(tx, kind, { ids });
   const { noun } = relations[kind];
   for (const id of ids) {
     const used = documents.find((one) => one.id === id);
     if (used !== undefined && mayUse(user, used)) continue;
-    if (used === undefined || !(asker.isAdmin || used.project_id === asker.projectId))
+    if (used === undefined || !(actor.isAdmin || used.project_id === actor.projectId))
       throw notFound(kind, id);
     throw fail(
       `firewall-${noun}-conflict`,

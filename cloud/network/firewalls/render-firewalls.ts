@@ -1,9 +1,11 @@
 /**
- * Firewall groups as ACLs that only block, so they never open what a security group or another firewall closes. By priority:
+ * Firewall groups as ACLs that only block, so they never open what a security group or another
+ * firewall closes. By priority:
  *
  *  1. blocked TCP, UDP and ICMP;
  *  2. a copy of the security groups' ACLs, which decides all other TCP, UDP and ICMP;
- *  3. blocked packets of the remaining protocols, which OVN could otherwise match only by listing all 253;
+ *  3. blocked packets of the remaining protocols, which OVN could otherwise match only by listing
+ *     all 253;
  *  4. the security groups.
  */
 
@@ -31,7 +33,6 @@ const sides = {
 
 type Acls = ReadonlyMap<string, DesiredRow['columns']>;
 
-/** Reads the rendered ports and security groups. */
 export function renderFirewalls(desired: Desired, model: Model): void {
   const filtered = new Set<string>();
   for (const group of [...model.firewall_group.values()].filter(isEnforced))
@@ -76,7 +77,10 @@ function blocked(
   return blocksOf(group, 'closed', []) ?? [];
 }
 
-/** A routed frame crosses a physical network with its host's MAC. The receiving host restores that of any one router on the network. */
+/**
+ * A routed frame crosses a physical network with its host's MAC. The receiving host restores that
+ * of any one router on the network.
+ */
 function sendersOf(desired: Desired, model: Model, { interfaces, ports }: Scope): Port[] {
   if (interfaces.length === 0) return [];
   const others = ports.filter(

@@ -116,6 +116,6 @@ async function check(core: NetworkCore, tx: Tx, rule: FirewallRule, actor: Asker
     user: rule,
     kind: 'firewall_group',
     ids: groupsOf(rule),
-    asker: actor,
+    actor,
   });
 }

@@ -66,7 +66,6 @@ const dhcpRequests: readonly Filter[] = (
   destinationPort: portsOf(to),
 }));
 
-/** The traffic to which no policy applies. */
 export function exemptionsOf(
   { interfaces, inside }: Scope,
   direction: Direction,

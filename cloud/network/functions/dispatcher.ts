@@ -21,9 +21,7 @@ export interface DispatcherParts {
   readonly core: NetworkCore;
   readonly hosts: ReadonlyMap<string, Pick<HostEnd, 'functions' | 'problem'>>;
   chassis(): readonly Chassis[];
-  /** Why networks are not connected, if so. */
   problem(): string | undefined;
-  /** An instance has changed its phase, or started or stopped serving. */
   changed(): void;
 }
 
@@ -61,7 +59,6 @@ export class Dispatcher {
     void this.ensure();
   }
 
-  /** Called every second. */
   async ensure(): Promise<readonly string[]> {
     const { model } = this;
     if (model === undefined || this.isClosed) return [];

@@ -9,13 +9,11 @@ export interface PollerParts {
   readonly hostname: string;
   readonly host: FunctionHost;
   planned(): readonly Planned[];
-  /** Undefined while it is not resolved. */
   specOf(planned: Planned): { readonly spec: unknown } | undefined;
   polled(changed: readonly Planned[]): Promise<void>;
 }
 
 const pollMs = 200;
-/** The polling interval while an assignment is being applied. */
 const eagerMs = 50;
 const retryMs = 1_000;
 

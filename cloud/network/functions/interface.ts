@@ -19,7 +19,6 @@ export interface FunctionDeclaration {
   readonly backplaneTo?: string;
 }
 
-/** A private link to a router: the device `transit`. */
 export interface Transit {
   readonly routerId: string;
   /** Below 4,096, and unique among the router's functions. */
@@ -51,9 +50,7 @@ export interface PortDeclaration {
   readonly allowedAddresses?: readonly string[];
 }
 
-/** The document of kind `function`, which renderers find in `model.function`. */
 export interface NetworkFunction extends Document, Omit<FunctionDeclaration, 'projectId'> {
-  /** Counts the changes of the declaration. */
   readonly version: number;
   readonly instances: readonly FunctionInstance[];
 }
@@ -87,7 +84,6 @@ export interface FunctionStatus extends Pick<InstanceStatus, 'phase' | 'reason'>
 export interface FunctionHooks {
   /** Adds secrets to the spec, once per version. A failure is reported and retried. */
   resolve?(stored: NetworkFunction): Promise<unknown>;
-  /** The phase or state of an instance has changed. */
   changed?(stored: NetworkFunction, status: FunctionStatus): Promise<void> | void;
   /** Delivered in order, at least once. A disconnected host buffers 1,000 per instance. */
   events?(stored: NetworkFunction, events: readonly unknown[], host: string): Promise<void>;

@@ -4,7 +4,6 @@ import type { FunctionInstance, NetworkFunction } from './interface.ts';
 
 export interface Candidate {
   readonly hostname: string;
-  /** The physical networks that it reaches. */
   readonly physical: readonly string[];
   readonly instances: number;
 }
@@ -38,7 +37,7 @@ export function planInstances(
     .filter(({ physical }) => needed.every((name) => physical.includes(name)))
     .filter(({ hostname }) => !instances.some(({ host }) => host === hostname))
     .sort((one, other) => one.instances - other.instances);
-  // An unreachable host may still be forwarding, which is better than none.
+  // An unreachable host may still be forwarding, which is better than having no host.
   if (free.length === 0 && !instances.some(stays)) return instances;
   return instances.map((one) =>
     stays(one) ? one : { ...one, host: free.shift()?.hostname ?? '' },

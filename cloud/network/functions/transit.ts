@@ -32,7 +32,6 @@ export function transitPortOf(id: string, transit: Transit): Assignment['ports']
   return { id, macAddress, addresses, routes, device: transitDevice, mtu: 1_500 };
 }
 
-/** Returns the keys of the rows that belong to the router. */
 export function renderTransits(
   desired: Desired,
   model: Model,

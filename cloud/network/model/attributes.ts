@@ -15,7 +15,6 @@ export interface Attribute {
   readonly default?: unknown;
   /** If absent from the request, the resource chooses the value. */
   readonly optional?: boolean;
-  /** Never included in responses. */
   readonly hidden?: boolean;
   readonly filter: boolean;
   readonly sort: boolean;
@@ -39,7 +38,6 @@ export const open = (read: Reader, byDefault: unknown, extra: Extra = {}): Attri
   declared({ read, default: byDefault, ...extra });
 export const atStart = (read: Reader, byDefault: unknown, extra: Extra = {}): Attribute =>
   declared({ read, put: false, default: byDefault, ...extra });
-/** Required at creation, and immutable unless `put` is set. */
 export const required = (read: Reader, extra: Extra & { put?: boolean } = {}): Attribute =>
   declared({ read, put: false, ...extra });
 export const decided = (read: Reader, extra: Extra & { put?: boolean } = {}): Attribute =>

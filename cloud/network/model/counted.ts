@@ -3,7 +3,6 @@ import type { NetworkCore, Tx } from '../core.ts';
 import type { Input } from './attributes.ts';
 import type { Kind, Kinds, NewDocument } from './documents.ts';
 
-/** `values` have been validated against the resource's attributes. */
 export async function insertCounted<K extends Kind>(
   core: NetworkCore,
   tx: Tx,

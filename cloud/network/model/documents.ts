@@ -98,7 +98,6 @@ export interface Port extends Document {
   readonly data_plane_status: string | null;
   readonly propagate_uplink_status: boolean;
   readonly numa_affinity_policy: string | null;
-  /** The destination host during a live migration. */
   readonly nextHost?: string | undefined;
   /** Created by the compute service for a server, and deleted with it. */
   readonly madeForServer?: boolean | undefined;
@@ -260,7 +259,6 @@ export interface Kinds extends FirewallKinds, TapKinds, VpnKinds {
 
 export type Kind = keyof Kinds;
 
-/** A document without the fields that the store adds. */
 export type NewDocument<K extends Kind> = Omit<
   Kinds[K],
   'revision' | 'createdAtUs' | 'updatedAtUs'

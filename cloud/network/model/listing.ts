@@ -1,6 +1,7 @@
 /**
- * Neutron's listings. Candidates are selected by index and owner; policy and filters then apply to their views, batch by batch.
- * `sort_key` may name a computed attribute, so a sorted listing reads all candidates.
+ * Neutron's listings. Candidates are selected by index and owner; policy and filters then apply to
+ * their views, batch by batch. `sort_key` may name a computed attribute, so a sorted listing reads
+ * all candidates.
  */
 
 import { sql } from 'kysely';
@@ -16,7 +17,7 @@ import { documentOf, select, type Where } from './store.ts';
 
 const reserved = new Set(['fields', 'limit', 'marker', 'page_reverse', 'sort_key', 'sort_dir']);
 /** An extension borrowed from Cinder: `name~=web` matches a substring, ignoring case. */
-const partly = /^(\w+)~$/;
+const substringKey = /^(\w+)~$/;
 
 export interface ListedPage {
   readonly views: readonly View[];
@@ -32,7 +33,7 @@ export async function listResources<K extends Kind>(
   const { query } = request;
   refuseUnknownFilters(resource, query);
   await resource.beforeList?.(actor);
-  const narrowed = narrowedBy(resource, request);
+  const narrowed = indexFilters(resource, request);
   const ids = (await visibleTo(core, resource, actor)).flatMap(
     (where) => select(core.db, resource.kind, joined(where, narrowed))?.select('id') ?? [],
   );
@@ -52,7 +53,7 @@ export async function listResources<K extends Kind>(
       query,
       order,
       unknownMarker,
-      keep: (rows) => shownOf(core, resource, rows.map(documentOf<K>), { query, asker: actor }),
+      keep: (rows) => shownOf(core, resource, rows.map(documentOf<K>), { query, actor }),
     });
   const isLimited = Number(query.get('limit')) > 0;
   const reply = (views: readonly View[], isCut: boolean) => ({
@@ -79,15 +80,15 @@ async function shownOf<K extends Kind>(
   { db }: NetworkCore,
   resource: Resource<K>,
   documents: Kinds[K][],
-  { query, asker }: { readonly query: URLSearchParams; readonly asker: Asker },
+  { query, actor }: { readonly query: URLSearchParams; readonly actor: Asker },
 ): Promise<View[]> {
-  const views = await resource.views(db, documents, asker);
-  const targets = await targetsOf(db, resource, documents, views, asker);
+  const views = await resource.views(db, documents, actor);
+  const targets = await targetsOf(db, resource, documents, views, actor);
   const hasTags = tagFilter((name) => query.getAll(name).flatMap((value) => value.split(',')));
   return views.flatMap((view, at) => {
     const target = targets[at] ?? {};
-    if (!asker.may(`get_${resource.rule}`, target)) return [];
-    const shown = readable(resource, view, target, asker);
+    if (!actor.may(`get_${resource.rule}`, target)) return [];
+    const shown = readable(resource, view, target, actor);
     const tags = Array.isArray(shown.tags) ? shown.tags : [];
     return matches(resource, shown, query) && hasTags(tags) ? [shown] : [];
   });
@@ -99,7 +100,7 @@ function refuseUnknownFilters(resource: Resource, query: URLSearchParams): void 
       !reserved.has(name) &&
       !tagFilters.includes(name) &&
       name !== 'changed_since' &&
-      resource.attributes[partly.exec(name)?.[1] ?? name]?.filter !== true &&
+      resource.attributes[substringKey.exec(name)?.[1] ?? name]?.filter !== true &&
       !Object.hasOwn(resource.filters ?? {}, name),
   );
   if (unknown.length > 0)
@@ -132,8 +133,7 @@ function joined(where: Where, narrowed: Where): Where {
   };
 }
 
-/** The filters that an index can evaluate. */
-function narrowedBy(resource: Resource, request: Request): Where {
+function indexFilters(resource: Resource, request: Request): Where {
   const { query } = request;
   const own = resource.within?.(request.params) ?? {};
   const by: Record<string, string | readonly string[]> = { ...own.by };
@@ -157,7 +157,7 @@ function matches(resource: Resource, view: View, query: URLSearchParams): boolea
     const values = filterValues(resource, query, name);
     if (name === 'changed_since') {
       if (String(view.updated_at) < (values[0] ?? '')) return false;
-    } else if (partly.test(name)) {
+    } else if (substringKey.test(name)) {
       const held = String(view[name.slice(0, -1)] ?? '').toLowerCase();
       if (!values.some((value) => held.includes(value.toLowerCase()))) return false;
     } else {
@@ -254,7 +254,6 @@ function linksOf(
   return links;
 }
 
-/** `fields=id&fields=name` */
 export function withFields(view: View, query: URLSearchParams): View {
   const names = query.getAll('fields').filter((name) => name !== '');
   if (names.length === 0) return view;

@@ -76,7 +76,6 @@ export async function getVisible<K extends Kind>(
   return { document, view, target };
 }
 
-/** Removes the attributes that the caller may not read. */
 export function readable(resource: Resource, view: View, target: View, actor: Asker): View {
   const shown = Object.entries(view).filter(([name]) => {
     const rule = `get_${resource.rule}:${name}`;

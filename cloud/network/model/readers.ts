@@ -88,7 +88,6 @@ export const mac: Reader = (value) => {
   return canonical;
 };
 
-/** A prefix without host bits. */
 export const cidr: Reader = (value) => {
   const parsed = typeof value === 'string' ? parseCidr(value) : undefined;
   if (parsed === undefined || !String(value).includes('/'))
@@ -134,7 +133,6 @@ export interface Member {
   readonly default?: unknown;
 }
 
-/** An object with only these keys. */
 export const record =
   (members: Readonly<Record<string, Member>>): Reader =>
   (value) => {

@@ -16,21 +16,16 @@ export interface Resource<K extends Kind = Kind> {
   readonly kind: K;
   /** The body key for one resource (`network`); `collection` is the key for several. */
   readonly member: string;
-  /** An alternative body key in updates. */
   readonly memberAlias?: string;
   readonly collection: string;
-  /** For example `/v2.0/networks`. It may contain a parent's parameters. */
   readonly path: string;
   readonly attributes: Attributes;
   /** The name in policy rules: `create_NAME`. */
   readonly rule: string;
   /** The `object_type` of the RBAC policies that share it. */
   readonly sharedAs?: string;
-  /** Attribute → index name. */
   readonly indexed: Readonly<Record<string, string>>;
-  /** Builds the API views, including computed attributes. */
   views(db: Db, documents: readonly Kinds[K][], actor: Asker): Promise<View[]>;
-  /** Additional attributes for policy checks. */
   targets?(db: Db, documents: readonly TargetOf<K>[], actor: Asker): Promise<View[]>;
   /** Other projects' documents that the caller may see although they are not shared. */
   alsoVisible?(db: Db, actor: Asker): Promise<readonly Where[]>;
@@ -40,7 +35,6 @@ export interface Resource<K extends Kind = Kind> {
   readonly written?: Readonly<Record<string, (value: string) => string>>;
   /** Runs before a listing, for example to create a default resource as Neutron does. */
   beforeList?(actor: Asker): Promise<void>;
-  /** Restricts documents to the parent in the path. */
   within?(params: Readonly<Record<string, string>>): Where;
   create?(tx: Tx, values: Input, change: Change, params: Params): Promise<Kinds[K]>;
   update?(tx: Tx, before: Kinds[K], values: Input, change: Change): Promise<Kinds[K]>;
@@ -51,5 +45,4 @@ export interface Resource<K extends Kind = Kind> {
 
 export type Params = Readonly<Record<string, string>>;
 
-/** A stored document, or the values of one that is being created. */
 export type TargetOf<K extends Kind> = Partial<Kinds[K]>;

@@ -167,7 +167,7 @@ async function targetOfValues<K extends Kind>(
   values: Input,
   actor: Asker,
 ): Promise<View> {
-  // Targets read only the ids that values and documents have in common.
+  // Policy targets use only the IDs, which values and documents both have.
   const [more = {}] = (await resource.targets?.(tx, [values as Partial<Kinds[K]>], actor)) ?? [];
   return { ...values, tenant_id: values.project_id, ...more };
 }

@@ -100,7 +100,6 @@ export async function insert<K extends Kind>(
   return document;
 }
 
-/** Replaces the document and increments its revision. */
 export async function update<K extends Kind>(
   tx: Tx,
   kind: K,

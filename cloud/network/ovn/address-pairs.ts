@@ -1,7 +1,6 @@
 /** Allowed address pairs of a network's ports, in the form that OVN needs. */
 import type { Port } from '../model/documents.ts';
 
-/** The `port_security` entries: each MAC with its addresses. */
 export function pairsOf(port: Port): string[] {
   const byMac = new Map<string, string[]>();
   for (const { ip_address, mac_address = port.mac_address } of port.allowed_address_pairs)

@@ -54,7 +54,7 @@ export class Applier {
   /** Returns the applied difference. Fails if a row was neither applied nor set aside. */
   async apply(desired: Desired): Promise<Difference> {
     this.expireRejections(desired);
-    const difference = this.checked(desired);
+    const difference = this.validDifference(desired);
     try {
       await this.send(difference);
     } catch (error) {
@@ -76,8 +76,7 @@ export class Applier {
     }
   }
 
-  /** The difference, without rows that violate the schema. */
-  private checked(desired: Desired): Difference {
+  private validDifference(desired: Desired): Difference {
     const difference = this.difference(desired, new Set());
     let isComplete = true;
     for (const key of difference.touched) {
@@ -166,8 +165,7 @@ export class Applier {
 
 const stampOf = (row: DesiredRow): string => JSON.stringify(row.columns);
 
-/** Errors caused by the rows sent, as opposed to errors of the server. */
-const ofRows: ReadonlySet<unknown> = new Set([
+const rowErrors: ReadonlySet<unknown> = new Set([
   'constraint violation',
   'referential integrity violation',
   'domain error',
@@ -178,4 +176,4 @@ const ofRows: ReadonlySet<unknown> = new Set([
 ]);
 
 const isRefusal = (error: unknown): error is Failure =>
-  isFailure(error) && error.code === 'ovsdb-refused' && ofRows.has(error.facts.error);
+  isFailure(error) && error.code === 'ovsdb-refused' && rowErrors.has(error.facts.error);

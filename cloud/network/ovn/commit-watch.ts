@@ -1,11 +1,8 @@
-/**
- * Detects a stuck ovn-northd. Each change increments `nb_cfg`, and northd copies that value to
- * `sb_cfg` once it has updated the southbound database.
- */
+/** Detects a stuck ovn-northd: its `sb_cfg` does not catch up with `nb_cfg`. */
 import type { Clock } from '#common';
 import type { Replica } from './difference.ts';
 
-/** Included in the transaction of every change. */
+/** Each change increments `nb_cfg`; northd copies it to `sb_cfg` when it has committed. */
 export const raise = {
   op: 'mutate',
   table: 'NB_Global',
@@ -25,7 +22,6 @@ export class CommitWatch {
     this.clock = clock;
   }
 
-  /** Returns a problem if pending changes have stayed uncommitted for too long. */
   look(): string | undefined {
     const [row] = this.northbound.rows('NB_Global').values();
     const committed = Number(row?.sb_cfg ?? 0);

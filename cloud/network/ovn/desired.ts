@@ -96,7 +96,6 @@ export const followed: Readonly<Record<string, readonly string[]>> = {
 
 export class Desired {
   readonly rows = new Map<string, DesiredRow>();
-  /** Resources that could not be rendered, with the reason. */
   readonly unrendered: { readonly subject: Subject; readonly reason: string }[] = [];
 
   add(table: string, key: string, columns: DesiredRow['columns'], subject?: Subject): string {
@@ -105,7 +104,7 @@ export class Desired {
         ? columns.external_ids.map
         : {};
     const external_ids = { map: { ...external, [keyName]: key } };
-    const each = Object.entries(columns).map(([name, value]) => [name, onceEach(value)]);
+    const each = Object.entries(columns).map(([name, value]) => [name, deduplicate(value)]);
     const own = { ...Object.fromEntries(each), external_ids };
     this.rows.set(key, { key, table, columns: own, subject });
     return key;
@@ -117,7 +116,7 @@ export class Desired {
     if (row === undefined) return;
     const held = row.columns[column];
     const refs = [...(typeof held === 'object' && 'refs' in held ? held.refs : []), ...keys];
-    this.rows.set(key, { ...row, columns: { ...row.columns, [column]: onceEach({ refs }) } });
+    this.rows.set(key, { ...row, columns: { ...row.columns, [column]: deduplicate({ refs }) } });
   }
 
   /** Renders one resource. If that fails, other resources are unaffected. */
@@ -132,7 +131,7 @@ export class Desired {
 }
 
 /** Several resources can refer to one row, and OVSDB rejects a set with duplicates. */
-function onceEach(value: Value): Value {
+function deduplicate(value: Value): Value {
   if (typeof value !== 'object') return value;
   if ('refs' in value) return { refs: [...new Set(value.refs)] };
   return 'set' in value ? { set: [...new Set(value.set)] } : value;

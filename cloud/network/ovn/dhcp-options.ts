@@ -88,7 +88,6 @@ export function isMalformedOption(version: 4 | 6, name: string, value: string): 
   return kind !== undefined && validated.has(name) && forms[kind](value.trim()) === undefined;
 }
 
-/** OVN's name and value. Undefined if the value does not match the option's type. */
 export function dhcpOption(
   version: 4 | 6,
   name: string,

@@ -1,7 +1,4 @@
-/**
- * Computes the transaction that turns the northbound database into the desired rows. Rows that are
- * set aside are neither inserted nor updated, and references stay valid.
- */
+/** Computes the transaction that turns the northbound database into the desired rows. */
 import type { Schema } from '../ovsdb/schema.ts';
 import {
   canonicalValue,
@@ -27,6 +24,7 @@ export interface Difference {
 
 export interface Limits {
   readonly schema: Schema;
+  /** Rows that are neither inserted nor updated. References to them stay valid. */
   readonly aside?: ReadonlySet<string>;
 }
 

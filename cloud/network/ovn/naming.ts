@@ -2,7 +2,6 @@
 import { cidrOf } from '../addresses/ip.ts';
 import type { Subnet } from '../model/documents.ts';
 
-/** `10.0.0.1/24` */
 export const withLength = (subnet: Subnet, address: string) =>
   `${address}/${cidrOf(subnet.cidr).prefixLength}`;
 

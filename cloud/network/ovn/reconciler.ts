@@ -1,7 +1,4 @@
-/**
- * Reconciles OVN with the model, after each change of either and periodically. Each pass compares
- * both in full, so it repairs anything that was lost or changed by another program.
- */
+/** Reconciles OVN with the model. Each pass compares both in full, so it repairs any drift. */
 
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
 import type { VipWatch } from '../balancing/vip-watch.ts';
@@ -42,7 +39,6 @@ export interface ReconcilerParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly vips?: VipWatch;
-  /** The controller's term in a cluster. */
   readonly term?: number | undefined;
   /** Called after each pass, so that hosts can follow the model. */
   rendered(model: Awaited<ReturnType<ModelCache['read']>>): void;

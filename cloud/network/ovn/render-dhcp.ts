@@ -84,7 +84,6 @@ function nameServers(subnet: Subnet, options: RenderOptions): string[] {
   );
 }
 
-/** Returns the key of the port's own row, if it has extra options. */
 export function extraOptions(
   desired: Desired,
   subnet: Subnet,

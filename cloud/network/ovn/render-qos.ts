@@ -79,7 +79,6 @@ function renderGateway(
   ];
 }
 
-/** DSCP marking applies to egress. */
 const directionOf = (rule: QosRule): Direction =>
   rule.type !== 'dscp_marking' && rule.direction === 'ingress' ? 'ingress' : 'egress';
 
@@ -89,10 +88,7 @@ interface RowOf {
   readonly subject: Subject;
 }
 
-/**
- * Mark and rate share a row, because newer OVN versions apply only the first matching row. A
- * guest's egress is `from-lport` at its own port or at its router's.
- */
+/** Mark and rate share a row, because newer OVN versions apply only the first match. */
 function renderRow(
   desired: Desired,
   { place, direction, subject }: RowOf,

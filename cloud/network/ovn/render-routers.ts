@@ -58,7 +58,7 @@ function renderRouter(
         gateway === undefined
           ? []
           : [
-              ...renderPrivacy(desired, model, router, gateway, inner),
+              ...renderSnatGuard(desired, model, router, gateway, inner),
               ...renderTransitGuard(desired, model, {
                 routerId: router.id,
                 gatewayPortId: gateway.id,
@@ -203,7 +203,7 @@ function renderFloating(
  * Drops external packets addressed directly to subnets behind SNAT. Packets that were translated on
  * ingress are replies or came through a floating IP, and pass.
  */
-function renderPrivacy(
+function renderSnatGuard(
   desired: Desired,
   model: Model,
   router: Router,

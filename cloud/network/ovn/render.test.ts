@@ -183,14 +183,14 @@ test('the same model gives the same rows, in whatever order it was read', () => 
     Object.entries(objects).map(([kind, some]) => [kind, some.toReversed()]),
   );
   /** OVN's sets have no order. */
-  const told = (from: Objects) =>
+  const sortedRows = (from: Objects) =>
     [...rendered(from).rows.values()]
       .map((row) =>
         JSON.stringify(row, (_, value) => (Array.isArray(value) ? value.sort() : value)),
       )
       .sort();
-  expect(told(objects).length).toBeGreaterThan(30);
-  expect(told(backwards)).toEqual(told(objects));
+  expect(sortedRows(objects).length).toBeGreaterThan(30);
+  expect(sortedRows(backwards)).toEqual(sortedRows(objects));
 });
 
 test('frames for an additional MAC reach every port that may use it', () => {

@@ -13,7 +13,6 @@ import { renderSwitches } from './render-switches.ts';
 export interface Chassis {
   readonly name: string;
   readonly hostname: string;
-  /** The physical networks in its bridge mappings. */
   readonly physical: readonly string[];
 }
 
@@ -41,11 +40,11 @@ export function render(model: Model, options: RenderOptions): Desired {
 export type PortsByNetwork = ReadonlyMap<string, readonly import('../model/documents.ts').Port[]>;
 
 function byNetwork(model: Model): PortsByNetwork {
-  const found = new Map<string, import('../model/documents.ts').Port[]>();
+  const groups = new Map<string, import('../model/documents.ts').Port[]>();
   for (const port of model.port.values()) {
-    const held = found.get(port.network_id);
-    if (held === undefined) found.set(port.network_id, [port]);
+    const held = groups.get(port.network_id);
+    if (held === undefined) groups.set(port.network_id, [port]);
     else held.push(port);
   }
-  return found;
+  return groups;
 }

@@ -1,7 +1,4 @@
-/**
- * An OVSDB client (RFC 7047) with transactions and a local replica of monitored tables. After a
- * disconnection it keeps the replica, and reconnects after a short delay.
- */
+/** An OVSDB client (RFC 7047) that reconnects, and keeps a replica of the monitored tables. */
 import type { Socket } from 'node:net';
 import { type Clock, Failure, type Logger, messageOf, type Net } from '#common';
 import { JsonStream } from './json-stream.ts';
@@ -14,7 +11,6 @@ export interface OvsdbOptions {
   readonly log: Logger;
   readonly path: string;
   readonly database: string;
-  /** Table → columns to monitor. */
   readonly tables: Readonly<Record<string, readonly string[]>>;
   /** Called when the replica or the connection state changes. */
   changed(): void;
@@ -44,7 +40,6 @@ export class OvsdbClient {
     this.connect();
   }
 
-  /** Whether the replica is connected and has the server's initial contents. */
   get synced(): boolean {
     return this.isSynced;
   }

@@ -13,7 +13,6 @@ export class JsonStream {
   private escaped = false;
   private start = 0;
 
-  /** Returns the texts that this chunk completes. */
   push(chunk: Buffer): unknown[] {
     this.text += this.decoder.write(chunk);
     if (this.text.length > charactersMax)
@@ -34,7 +33,6 @@ export class JsonStream {
     return whole;
   }
 
-  /** Whether this character ends a text. */
   private step(code: number): boolean {
     if (this.quoted) {
       if (this.escaped) this.escaped = false;

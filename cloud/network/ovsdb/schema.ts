@@ -42,7 +42,6 @@ export class Schema {
     return [base?.key, base?.value].some((one) => one?.type === 'uuid' && !one.isWeak);
   }
 
-  /** The schema violation in these columns, if any. */
   problemOf(table: string, columns: Readonly<Record<string, Value>>): string | undefined {
     const known = this.tables.get(table);
     if (known === undefined) return `the installed OVN schema has no table ${table}`;

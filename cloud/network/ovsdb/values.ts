@@ -28,7 +28,6 @@ export function canonicalWire(wire: unknown): string {
 
 const atomText = (atom: unknown): string => (Array.isArray(atom) ? String(atom[1]) : String(atom));
 
-/** `uuidOf` resolves a row key. */
 export function canonicalValue(value: Value, uuidOf: (key: string) => string | undefined): string {
   if (typeof value !== 'object') return JSON.stringify([String(value)]);
   if ('set' in value) return JSON.stringify(value.set.map(String).sort());

@@ -3,7 +3,6 @@ import type { Caller, Route } from '#cloud/api';
 import { route } from '../caller.ts';
 import { notImplemented } from '../failures.ts';
 
-/** Collection → its name in the error message. */
 export const absent: Readonly<Record<string, string>> = {
   segments: 'Segments of routed networks',
   network_segment_ranges: 'Segment ranges',

@@ -48,7 +48,6 @@ async function getTopology(core: NetworkCore, request: Request): Promise<ApiRepl
   return { body: { auto_allocated_topology: { id, tenant_id: project, project_id: project } } };
 }
 
-/** Returns the network's ID. */
 export async function ensureTopology(core: NetworkCore, project: string): Promise<string> {
   const present = await claimant(core.db, scope, project);
   if (present !== undefined && (await core.find(core.db, 'network', present)) !== undefined)

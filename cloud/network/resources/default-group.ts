@@ -29,7 +29,6 @@ export async function ensureDefaultGroup(
   return id;
 }
 
-/** Adds the egress rules that every new group has. */
 export async function addEgress(core: NetworkCore, tx: Tx, group: SecurityGroup): Promise<void> {
   for (const ethertype of ['IPv4', 'IPv6'] as const)
     await addRule(core, tx, group, { direction: 'egress', ethertype, remote_group_id: null });

@@ -1,7 +1,4 @@
-/**
- * Router flavors and their service profiles. OVN is the only driver, so a flavor only controls
- * whether routers can be created with it.
- */
+/** Router flavors and service profiles. OVN is the only driver, so they only gate creation. */
 import type { Caller, Route } from '#cloud/api';
 import { askerOf, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
@@ -14,7 +11,6 @@ import type { Resource } from '../model/resource.ts';
 import { AnyBody, param } from '../model/routes.ts';
 import { plainView } from '../model/views.ts';
 
-/** Neutron's service types. Only routers can have a flavor. */
 const routerService = 'L3_ROUTER_NAT';
 const services = [routerService, 'FLAVORS', 'QOS', 'TRUNK', 'PORTFORWARDING'];
 /** The driver's short name, and the one in Neutron's documentation. */

@@ -39,7 +39,6 @@ function forwardingView(one: PortForwarding): View {
   };
 }
 
-/** The entry in a floating IP's `port_forwardings`. */
 export function forwardingSummary(one: PortForwarding): View {
   const { id, protocol, internal_ip_address, internal_port_id } = one;
   const { external_port_range, internal_port_range } = one;

@@ -42,7 +42,6 @@ const ofRule: Readonly<Record<string, Attributes>> = {
   dscp_marking: { dscp_mark: required(oneOf(dscpMarks, toNumber), { put: true }) },
 };
 
-/** Neutron's rule types that are not implemented. */
 export const refusedRules = ['minimum_bandwidth', 'packet_rate_limit', 'minimum_packet_rate'];
 
 export function qosPolicies(core: NetworkCore): Resource<'qos_policy'> {
@@ -123,10 +122,9 @@ function rulesOfType(core: NetworkCore, type: string): Resource<'qos_rule'> {
     within: (params) => ({ by: { policy_id: params.policy_id ?? '' } }),
     views: async (_, documents) => documents.filter((rule) => rule.type === type).map(ruleView),
     targets: (db, documents, actor) => policyTargets(core, db, documents, actor),
-    create: async (tx, values, { asker }, params) => {
+    create: async (tx, values, _, params) => {
       const policy = await policyAt(core, tx, params);
-      void asker;
-      await checkAlone(core, tx, policy.id, type, String(values.direction), undefined);
+      await checkUnique(core, tx, policy.id, type, String(values.direction), undefined);
       await core.touch(tx, 'qos_policy', policy.id);
       return await core.insert(tx, 'qos_rule', {
         ...values,
@@ -137,7 +135,7 @@ function rulesOfType(core: NetworkCore, type: string): Resource<'qos_rule'> {
       });
     },
     update: async (tx, before, values) => {
-      await checkAlone(
+      await checkUnique(
         core,
         tx,
         before.policyId,
@@ -176,7 +174,7 @@ async function policyAt(core: NetworkCore, tx: Tx, params: Params): Promise<QosP
 }
 
 /** A policy has at most one rule per type and direction. */
-async function checkAlone(
+async function checkUnique(
   core: NetworkCore,
   tx: Tx,
   policyId: string,
@@ -244,7 +242,6 @@ export function qosRoutes(core: NetworkCore): Route<Caller>[] {
   ];
 }
 
-/** The `supported_parameters` of a rule type. */
 function parametersOf(type: string): View[] {
   const choices = (parameter_name: string, parameter_values: readonly unknown[]) => ({
     parameter_name,

@@ -280,8 +280,8 @@ async function checkNew(core: NetworkCore, tx: Tx, rule: SecurityGroupRule): Pro
   const present = await core.list(tx, 'security_group_rule', {
     by: { security_group_id: rule.security_group_id },
   });
-  const meaning = meaningOf(rule);
-  const same = present.find((one) => meaningOf(one) === meaning);
+  const meaning = canonicalRule(rule);
+  const same = present.find((one) => canonicalRule(one) === meaning);
   if (same !== undefined)
     throw fail(
       'security-group-rule-exists',
@@ -290,7 +290,7 @@ async function checkNew(core: NetworkCore, tx: Tx, rule: SecurityGroupRule): Pro
 }
 
 /** Equal for equivalent rules. A duplicate would keep a port open after one is deleted. */
-function meaningOf(rule: SecurityGroupRule): string {
+function canonicalRule(rule: SecurityGroupRule): string {
   const { protocol: name, port_range_min: min, port_range_max: max, remote_ip_prefix } = rule;
   const number = name === null || name === 'ip' ? 'any' : (protocols[name] ?? Number(name));
   const isIcmp = number === 1 || number === 58;

@@ -36,7 +36,7 @@ export function securityGroups(core: NetworkCore): Resource<'security_group'> {
         await core.change((tx) => ensureDefaultGroup(core, tx, projectId));
     },
     create: (tx, values) => createGroup(core, tx, values),
-    update: (tx, before, values, change) => updateGroup(core, tx, before, values, change),
+    update: (tx, before, values) => updateGroup(core, tx, before, values),
     remove: (tx, group, change) => removeGroup(core, tx, group, change),
   };
 }
@@ -74,7 +74,6 @@ async function updateGroup(
   tx: Tx,
   before: SecurityGroup,
   values: Input,
-  { asker }: Change,
 ): Promise<SecurityGroup> {
   if (values.name !== undefined && values.name !== before.name) {
     if (await isDefaultGroup(core, before))
@@ -88,7 +87,6 @@ async function updateGroup(
   const used = await core.list(tx, 'port', { by: { security_group: before.id } });
   if (values.stateful !== undefined && values.stateful !== before.stateful && used.length > 0)
     throw fail('security-group-in-use', `Security Group ${before.id} in use.`);
-  void asker;
   return await core.update(tx, 'security_group', before, values);
 }
 

@@ -9,7 +9,7 @@ afterAll(() => world.close());
 
 test('subnets without a pool can be onboarded into one, but only once', async () => {
   const network = await world.make(alice, 'networks', 'network', { name: 'old' });
-  const made = await world.make(alice, 'subnets', 'subnet', {
+  const created = await world.make(alice, 'subnets', 'subnet', {
     network_id: network.id,
     ip_version: 4,
     cidr: '10.30.0.0/24',
@@ -23,11 +23,11 @@ test('subnets without a pool can be onboarded into one, but only once', async ()
 
   expect((await onboard(bob)).status).toBe(404);
   const { status, json } = await onboard(alice);
-  expect([status, json]).toEqual([200, [{ id: made.id, cidr: '10.30.0.0/24' }]]);
+  expect([status, json]).toEqual([200, [{ id: created.id, cidr: '10.30.0.0/24' }]]);
   const shown = async (kind: string, id: unknown) =>
     (await world.call(alice, 'GET', `/v2.0/${kind}s/${id}`)).json[kind];
   expect((await shown('subnetpool', pool.id))?.prefixes).toEqual(['10.40.0.0/16', '10.30.0.0/24']);
-  expect((await shown('subnet', made.id))?.subnetpool_id).toBe(pool.id);
+  expect((await shown('subnet', created.id))?.subnetpool_id).toBe(pool.id);
   // It is allocated now.
   expect((await onboard(alice)).status).toBe(400);
   expect((await world.call(alice, 'PUT', path, {})).status).toBe(400);

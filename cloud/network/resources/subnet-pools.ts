@@ -117,7 +117,6 @@ async function createPool(
   return created;
 }
 
-/** Drops prefixes that other prefixes contain. */
 export const compact = (prefixes: readonly string[]): string[] => {
   const cidrs = prefixes.map(cidrOf);
   return prefixes.filter((_, at) => {
@@ -274,7 +273,6 @@ export function addressScopes(core: NetworkCore): Resource<'address_scope'> {
   };
 }
 
-/** The actions `add_prefixes` and `remove_prefixes`. */
 export function subnetPoolActions(core: NetworkCore): Route<Caller>[] {
   const resource = subnetPools(core);
   const action = (verb: string, next: (pool: SubnetPool, input: readonly string[]) => string[]) =>

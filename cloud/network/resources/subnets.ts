@@ -117,7 +117,6 @@ async function subnetViews(
   }));
 }
 
-/** Adds the network's owner to the policy targets. */
 export async function networkTargets(
   core: NetworkCore,
   db: Db,
@@ -133,7 +132,6 @@ export async function networkTargets(
   }));
 }
 
-/** A network that the caller may not see is not found. */
 export async function visibleNetwork(
   core: NetworkCore,
   db: Db,
@@ -199,7 +197,7 @@ async function createSubnet(
   return created;
 }
 
-/** A network's subnets all come from one pool, from one address scope, or from no pool. */
+/** A network's subnets of one IP version share a pool or an address scope, or have no pool. */
 async function checkAffinity(
   core: NetworkCore,
   tx: Tx,

@@ -73,7 +73,7 @@ export function trunks(core: NetworkCore): Resource<'trunk'> {
     },
     create: async (tx, values, { asker }) => {
       const input = values as unknown as Trunk;
-      refuseTwins(input.sub_ports);
+      checkUnique(input.sub_ports);
       await usablePort(core, tx, input.port_id, asker);
       await checkSubPorts(core, tx, input.port_id, [], input.sub_ports, asker);
       const trunk = await core.insert(tx, 'trunk', { ...input, id: core.newId() });
@@ -114,7 +114,7 @@ function refuseDisabled(trunk: Trunk): void {
     throw fail('trunk-disabled', `Trunk ${trunk.id} is currently disabled.`);
 }
 
-function refuseTwins(input: readonly SubPort[]): void {
+function checkUnique(input: readonly SubPort[]): void {
   for (const value of ['port_id', 'segmentation_id'] as const)
     if (new Set(input.map((one) => one[value])).size < input.length)
       throw badRequest(
@@ -229,7 +229,7 @@ export function trunkActions(core: NetworkCore): Route<Caller>[] {
     change('add_subports', async (tx, trunk, request) => {
       refuseDisabled(trunk);
       const input = readSubPorts(subPorts, request);
-      refuseTwins(input);
+      checkUnique(input);
       await checkSubPorts(core, tx, trunk.port_id, trunk.sub_ports, input, askerOf(request));
       await own(core, tx, trunk, input);
       return [...trunk.sub_ports, ...input];

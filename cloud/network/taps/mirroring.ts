@@ -46,7 +46,6 @@ export async function ensureMirroring(core: NetworkCore, tx: Tx, serviceId: stri
 
 const statuses = { active: 'ACTIVE', pending: 'PENDING_UPDATE', error: 'ERROR' } as const;
 
-/** The status of a tap service, or of one of its flows. */
 export async function statusOf(
   core: NetworkCore,
   db: Db,

@@ -65,7 +65,6 @@ export const udp = (ends: Ends, ports: readonly [number, number], payload: strin
     6,
   );
 
-/** An ARP request (1) or reply (2). */
 export const arp = (
   ends: Pick<Ends, 'fromMac' | 'toMac'>,
   operation: 1 | 2,
@@ -90,7 +89,6 @@ export const neighbour = (ends: Ends, type: 135 | 136, target: string, mac: stri
 export const routerAdvertisement = (ends: Ends) =>
   ip(ends, 58, `860000004000070800000000000000000101${macHex(ends.fromMac)}`, 2);
 
-/** An ICMP redirect for `target`. */
 export const redirect = (ends: Ends, target: string) =>
   ip(ends, 58, `8900000000000000${addressHex(ends.from)}${addressHex(target)}`, 2);
 

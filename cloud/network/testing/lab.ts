@@ -27,7 +27,6 @@ export function attempt(command: string): Promise<{ readonly ok: boolean; readon
   });
 }
 
-/** Applies and records udhcpc's lease. */
 const dhcpScript = `#!/bin/sh
 [ "$1" = bound ] || exit 0
 ip address replace $ip/$mask dev $interface
@@ -55,7 +54,6 @@ export class Lab {
     return full;
   }
 
-  /** Two directly connected hosts. */
   twoHosts(): [string, string] {
     const [one, two] = [this.namespace('h1'), this.namespace('h2')];
     sh(`ip link add up1 netns ${one} type veth peer name up2 netns ${two}`);
@@ -114,7 +112,6 @@ export class Guest {
     return attempt(`ip netns exec ${this.namespace} /usr/bin/python3 -c '${text}'`);
   }
 
-  /** Requests a DHCP lease and returns its options. */
   async lease(): Promise<Readonly<Record<string, string>>> {
     const file = join(this.folder, `${this.namespace}.lease`);
     const { out } = await attempt(
@@ -157,7 +154,6 @@ while True:
     }).unref();
   }
 
-  /** Sends raw frames, given in hex. */
   async forge(...frames: readonly string[]): Promise<void> {
     const file = join(this.folder, `${this.namespace}.frames`);
     fs.writeFileSync(file, frames.join('\n'));

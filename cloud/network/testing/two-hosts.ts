@@ -13,14 +13,12 @@ export interface Plugged {
 
 export const addressOf = (port: ServerPort, at = 0) => port.fixedIps[at]?.address ?? '';
 
-/** A bridge on the machine that runs both hosts. */
 const physicalBridge = (lab: Lab) => `br-${lab.tag}`;
 
 export class TwoHosts {
   readonly lab: Lab;
   readonly world: World;
   readonly hosts: readonly [string, string];
-  /** Created resources, by the name that the test gave them. */
   readonly made: Record<string, Json> = {};
   private readonly connection: ConnectOptions;
   private readonly plugged = new Map<string, string>();
@@ -105,7 +103,6 @@ export class TwoHosts {
     );
   }
 
-  /** Creates a port on a host, and a guest attached to it. */
   async server(
     token: string,
     name: string,

@@ -13,7 +13,6 @@ import { createNetworks, type Networks } from '../networks.ts';
 import { type NetworkSettings, networkSettings } from '../settings.ts';
 import { floatingNow } from '../usage.ts';
 
-/** An untyped response body. */
 export interface Json {
   readonly [name: string]: Json | undefined;
   readonly [at: number]: Json | undefined;
@@ -37,7 +36,6 @@ export interface World {
     body?: unknown,
     headers?: Record<string, string>,
   ): Promise<Answer>;
-  /** Creates a resource and returns it. Throws if the request fails. */
   make(token: string, path: string, member: string, body: object): Promise<Json>;
   /** Stores values that the API would reject, as a bug in an earlier release could have. */
   rewrite(id: string, values: Readonly<Record<string, unknown>>): Promise<void>;

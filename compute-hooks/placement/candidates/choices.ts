@@ -9,7 +9,6 @@ export interface Part {
   readonly resource?: { readonly name: string; readonly amount: number };
 }
 
-/** One way to satisfy a request group. */
 export type Choice = readonly Part[];
 
 const sharing = 'MISC_SHARES_VIA_AGGREGATE';
@@ -23,7 +22,7 @@ export function choicesOf(world: World, group: Group): Choices {
   const all = [...world.providers.values()].filter(
     ({ rootId }) => tree === undefined || rootId === tree,
   );
-  const sharedWith = sharersByRoot(world, all);
+  const sharedWith = sharingByRoot(world, all);
   if (group.name === '')
     return (rootId) => fromTree(group, all, rootId, tree === undefined ? sharedWith(rootId) : []);
   const fitting = new Set(all.filter((provider) => fitsWhole(provider, group)));
@@ -34,7 +33,7 @@ export function choicesOf(world: World, group: Group): Choices {
 }
 
 /** Sharing providers serve every tree with which they have an aggregate in common. */
-function sharersByRoot({ providers }: World, all: readonly Provider[]) {
+function sharingByRoot({ providers }: World, all: readonly Provider[]) {
   const sharers = all.filter(({ traits }) => traits.has(sharing));
   const served = sharers.map((sharer) => {
     const together = [...providers.values()].filter(({ aggregates }) =>
@@ -97,7 +96,6 @@ function isMember({ aggregates }: Group, provider: Provider, root = provider): b
   );
 }
 
-/** The Cartesian product. */
 export function* combinations<T>(lists: readonly (readonly T[])[]): Iterable<readonly T[]> {
   const [first, ...rest] = lists;
   if (first === undefined) {

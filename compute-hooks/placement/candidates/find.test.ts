@@ -47,13 +47,13 @@ const group = (name: string, resources: Group['resources'], more: Partial<Group>
 });
 
 /** Each candidate as a line of `provider class=amount`. */
-function found(
+function candidatesOf(
   world: World,
   groups: readonly Group[],
   more: Partial<CandidateRequest> = {},
 ): string[] {
-  const wishes = { groups, isolate: false, rootTraits: noMarks, sameSubtrees: [], nested: true };
-  return findCandidates(world, { ...wishes, limit: 1000, ...more })
+  const request = { groups, isolate: false, rootTraits: noMarks, sameSubtrees: [], nested: true };
+  return findCandidates(world, { ...request, limit: 1000, ...more })
     .map(({ takings }) =>
       Object.entries(takings)
         .flatMap(([id, amounts]) =>
@@ -78,24 +78,27 @@ const numa = worldOf({
 });
 
 test('the unsuffixed group may span a provider tree, and a suffixed group uses one provider', () => {
-  const wanted = { VCPU: 2, DISK_GB: 10 };
-  expect(found(numa, [group('', wanted)])).toEqual([
+  const spec = { VCPU: 2, DISK_GB: 10 };
+  expect(candidatesOf(numa, [group('', spec)])).toEqual([
     'one DISK_GB=10, one-a VCPU=2',
     'two DISK_GB=10, two VCPU=2',
   ]);
-  expect(found(numa, [group('_A', wanted)])).toEqual(['two DISK_GB=10, two VCPU=2']);
-  expect(found(numa, [group('', wanted)], { nested: false })).toEqual([
+  expect(candidatesOf(numa, [group('_A', spec)])).toEqual(['two DISK_GB=10, two VCPU=2']);
+  expect(candidatesOf(numa, [group('', spec)], { nested: false })).toEqual([
     'two DISK_GB=10, two VCPU=2',
   ]);
 });
 
 test('groups share a provider unless they are isolated, and never exceed its capacity', () => {
   const each = [group('1', { VGPU: 1 }), group('2', { VGPU: 1 })];
-  expect(found(numa, each)).toEqual(['gpu-a VGPU=1, gpu-b VGPU=1', 'gpu-a VGPU=1, gpu-b VGPU=1']);
+  expect(candidatesOf(numa, each)).toEqual([
+    'gpu-a VGPU=1, gpu-b VGPU=1',
+    'gpu-a VGPU=1, gpu-b VGPU=1',
+  ]);
   const both = [group('1', { VCPU: 1 }), group('2', { VCPU: 1 })];
-  expect(found(numa, both)).toContain('one-a VCPU=2');
-  expect(found(numa, both)).not.toContain('one-b VCPU=2');
-  expect(found(numa, both, { isolate: true })).toEqual([
+  expect(candidatesOf(numa, both)).toContain('one-a VCPU=2');
+  expect(candidatesOf(numa, both)).not.toContain('one-b VCPU=2');
+  expect(candidatesOf(numa, both, { isolate: true })).toEqual([
     'one-a VCPU=1, one-b VCPU=1',
     'one-a VCPU=1, one-b VCPU=1',
   ]);
@@ -103,22 +106,24 @@ test('groups share a provider unless they are isolated, and never exceed its cap
 
 test('same_subtree requires one of the providers to be an ancestor of the others', () => {
   const near = [group('_C', { VCPU: 1 }), group('_G', { VGPU: 1 })];
-  expect(found(numa, near)).toHaveLength(4);
-  expect(found(numa, near, { sameSubtrees: [['_C', '_G']] })).toEqual([
+  expect(candidatesOf(numa, near)).toHaveLength(4);
+  expect(candidatesOf(numa, near, { sameSubtrees: [['_C', '_G']] })).toEqual([
     'gpu-a VGPU=1, one-a VCPU=1',
     'gpu-b VGPU=1, one-b VCPU=1',
   ]);
   // A group without resources anchors the subtree.
   const below = [group('_N', {}, { traits: required('HW_A') }), group('_G', { VGPU: 1 })];
-  expect(found(numa, below, { sameSubtrees: [['_N', '_G']] })).toEqual(['gpu-a VGPU=1']);
+  expect(candidatesOf(numa, below, { sameSubtrees: [['_N', '_G']] })).toEqual(['gpu-a VGPU=1']);
 });
 
 test('required traits apply to the allocating providers, and root_required to the root', () => {
   const fast = { all: [['CUSTOM_FAST', 'CUSTOM_FASTER']], none: [] };
-  expect(found(numa, [group('', { VGPU: 1 }, { traits: fast })])).toEqual(['gpu-a VGPU=1']);
+  expect(candidatesOf(numa, [group('', { VGPU: 1 }, { traits: fast })])).toEqual(['gpu-a VGPU=1']);
   const slow = { all: [], none: ['CUSTOM_FAST'] };
-  expect(found(numa, [group('', { VGPU: 1 }, { traits: slow })])).toEqual(['gpu-b VGPU=1']);
-  expect(found(numa, [group('', { VGPU: 1 })], { rootTraits: required('HW_A') })).toEqual([]);
+  expect(candidatesOf(numa, [group('', { VGPU: 1 }, { traits: slow })])).toEqual(['gpu-b VGPU=1']);
+  expect(candidatesOf(numa, [group('', { VGPU: 1 })], { rootTraits: required('HW_A') })).toEqual(
+    [],
+  );
 });
 
 test('a sharing provider serves the trees in its aggregate', () => {
@@ -128,12 +133,12 @@ test('a sharing provider serves the trees in its aggregate', () => {
     far: { has: { VCPU: 4 } },
     store: { has: { DISK_GB: 1000 }, traits: sharing, aggregates: ['rack'] },
   });
-  expect(found(world, [group('', { VCPU: 1, DISK_GB: 10 })])).toEqual([
+  expect(candidatesOf(world, [group('', { VCPU: 1, DISK_GB: 10 })])).toEqual([
     'near VCPU=1, store DISK_GB=10',
   ]);
-  expect(found(world, [group('', { DISK_GB: 10 })])).toEqual(['store DISK_GB=10']);
+  expect(candidatesOf(world, [group('', { DISK_GB: 10 })])).toEqual(['store DISK_GB=10']);
   const inRack = { aggregates: required('rack') };
-  expect(found(world, [group('', { VCPU: 1 }, inRack)])).toEqual(['near VCPU=1']);
+  expect(candidatesOf(world, [group('', { VCPU: 1 }, inRack)])).toEqual(['near VCPU=1']);
 });
 
 test('the search is bounded for trees with many equal providers', () => {
@@ -143,8 +148,8 @@ test('the search is bounded for trees with many equal providers', () => {
   ]);
   const world = worldOf({ host: {}, ...Object.fromEntries(cards) });
   const groups = ['1', '2', '3', '4'].map((name) => group(name, { VGPU: 1 }));
-  expect(found(world, groups, { isolate: true, limit: 5 })).toHaveLength(5);
+  expect(candidatesOf(world, groups, { isolate: true, limit: 5 })).toHaveLength(5);
   const impossible = [...groups, group('5', { VGPU: 1 })];
-  const all = found(world, impossible, { isolate: true, limit: 1_000_000 });
+  const all = candidatesOf(world, impossible, { isolate: true, limit: 1_000_000 });
   expect(all.length).toBeLessThan(20_001);
 });

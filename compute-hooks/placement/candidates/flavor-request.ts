@@ -1,7 +1,4 @@
-/**
- * Builds a candidate request from extra specs and image properties: `resources:CUSTOM_GPU=1`,
- * `trait:CUSTOM_SSD=required`, and granular groups (`resources_A:`, `trait_A:`, `group_policy`).
- */
+/** Builds a candidate request from `resources:`, `trait:` and `group_policy` extra specs. */
 import type { Amounts } from '../../allocations.ts';
 import { type FlavorFacts, resourcesOf } from '../../guests/flavor-facts.ts';
 import { type CandidateRequest, type Group, noMarks } from './request.ts';

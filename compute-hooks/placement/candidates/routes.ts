@@ -46,8 +46,7 @@ const ofGroup: Readonly<Record<string, number>> = {
   in_tree: 31,
 };
 
-/** The group suffixes in the query. */
-function namesIn({ query, minor }: Request): string[] {
+function suffixesIn({ query, minor }: Request): string[] {
   const names = new Set<string>();
   const suffix = minor >= 33 ? '[a-zA-Z0-9_-]{1,64}' : minor >= 25 ? '[1-9][0-9]*' : '(?!)';
   const pattern = new RegExp(`^(resources|required|member_of|in_tree)(${suffix})?$`);
@@ -67,9 +66,9 @@ function namesIn({ query, minor }: Request): string[] {
 
 function parseRequest(request: Request, world: World): CandidateRequest {
   const { query, minor } = request;
-  const groups = namesIn(request).map((name) => groupIn(request, name, world));
+  const groups = suffixesIn(request).map((name) => groupIn(request, name, world));
   const sameSubtrees = subtreesIn(query);
-  if (minor >= 36) refuseStrangers(groups, new Set(sameSubtrees.flat()));
+  if (minor >= 36) checkEmptyGroups(groups, new Set(sameSubtrees.flat()));
   else refuseEmpty(groups);
   for (const { name, traits } of groups)
     for (const any of traits.all)
@@ -139,7 +138,7 @@ function subtreesIn(query: URLSearchParams): string[][] {
 const isEmpty = ({ resources }: Group) => Object.keys(resources).length === 0;
 
 /** A group without resources is valid only as an anchor in `same_subtree`. */
-function refuseStrangers(groups: readonly Group[], inSubtrees: ReadonlySet<string>): void {
+function checkEmptyGroups(groups: readonly Group[], inSubtrees: ReadonlySet<string>): void {
   if (groups.every(isEmpty))
     throw placementFailure(
       'query.missing_value',

@@ -14,7 +14,6 @@ export interface Action {
   readonly policy: string;
   /** Before this version the action has no argument, and Nova ignores any value in its place. */
   readonly argumentFrom?: number;
-  /** The range of microversions (2.x) that have the action. */
   readonly from?: number;
   readonly until?: number;
   readonly whileLocked?: boolean;
@@ -47,7 +46,6 @@ export interface Changing {
   readonly change: string;
   readonly states: readonly string[];
   readonly input?: object;
-  /** Additional writes in the same transaction. */
   also?(transaction: Tx, row: ServerRow): Promise<void>;
 }
 
@@ -98,10 +96,7 @@ async function beginNow(
 
 const devicesMs = 20_000;
 
-/**
- * Waits for a device change, which has no task state that a client could poll. The wait is bounded
- * because a volume swap copies the whole volume.
- */
+/** Device changes have no task state to poll. Bounded, because a swap copies a whole volume. */
 async function afterDevices(core: ComputeCore, id: string, untilMs: number): Promise<void> {
   for (;;) {
     const now = await findServer(core.db, id);

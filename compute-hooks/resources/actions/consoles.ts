@@ -55,7 +55,6 @@ export const consoleActions: Readonly<Record<string, Action>> = {
   },
 };
 
-/** The guest's administrator account, according to the image properties. */
 function administratorOf({ image_json }: ServerRow): string {
   const { os_admin_user: named, os_type: system } = fields.parseMap(image_json);
   return named ?? (system === 'windows' ? 'Administrator' : 'root');

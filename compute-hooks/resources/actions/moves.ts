@@ -86,7 +86,6 @@ const sidesOf = (server: ServerRow, host: string, flavor: FlavorFacts) => ({
   user_id: server.user_id,
 });
 
-/** Schedules the server with its original group and hints. */
 export async function placeAgain(
   core: ComputeCore,
   transaction: Tx,

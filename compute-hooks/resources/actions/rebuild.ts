@@ -109,7 +109,6 @@ async function changedBy(core: ComputeCore, spec: Rebuild, row: ServerRow, userI
   };
 }
 
-/** Chooses the admin password for the guest's next start. */
 export function told(
   core: ComputeCore,
   row: ServerRow,

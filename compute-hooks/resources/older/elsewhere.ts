@@ -12,7 +12,6 @@ export type Row = Readonly<Record<string, unknown>>;
 export interface Elsewhere {
   readonly path: string;
   readonly policy: string;
-  /** Nova's singular and plural body keys. */
   readonly names: readonly [one: string, several: string];
   readonly there: Pick<Question, 'service' | 'version'> & {
     readonly path: string;
@@ -28,9 +27,7 @@ export interface Elsewhere {
   readonly deleted?: number;
   /** Nova's error for deleting a resource that is in use. */
   readonly inUse?: ComputeCode;
-  /** The query string for listings. */
   query?(request: Request): string;
-  /** Throws if the resource must not be deleted. */
   checkDelete?(row: Row): void;
   views(
     core: ComputeCore,
@@ -58,7 +55,6 @@ export const questionTo = (
 const within = (body: Row, name: string | undefined): Row =>
   name === undefined ? body : (body[name] as Row);
 
-/** Fetches the resource in the path, in the other service's format. */
 export async function theOne(
   core: ComputeCore,
   request: Request,
@@ -95,7 +91,6 @@ function pageOf(request: Request, rows: readonly Row[]): readonly Row[] {
   return rows.slice(offset, limit === 0 ? undefined : offset + limit);
 }
 
-/** Builds the list and show routes, and the delete route if Nova has one. */
 export function routesOf(core: ComputeCore, elsewhere: Elsewhere): Route<ComputeCaller>[] {
   const { path, policy, names, there, hasDetail, deleted } = elsewhere;
   const list = (brief: boolean) => async (request: Request) => {

@@ -40,7 +40,9 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { until: '2.42' },
       handle: async (request) => {
         const view = await theHost(core, request);
-        return { body: { host: (await sharesOf(core, view)).map((resource) => ({ resource })) } };
+        return {
+          body: { host: (await resourcesOf(core, view)).map((resource) => ({ resource })) },
+        };
       },
     }),
     ...(['startup', 'shutdown', 'reboot'] as const).map((action) =>
@@ -91,8 +93,7 @@ async function theHost(core: ComputeCore, request: Request): Promise<HostView> {
   });
 }
 
-/** A host's total resources, its usage, and the usage of each project. */
-async function sharesOf(core: ComputeCore, { row, used, inventories }: HostView) {
+async function resourcesOf(core: ComputeCore, { row, used, inventories }: HostView) {
   const share = (project: string, cpu: number, memory_mb: number, disk_gb: number) => ({
     host: row.name,
     project,

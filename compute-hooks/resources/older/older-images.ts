@@ -48,7 +48,7 @@ const images: Elsewhere = {
   missing: 'Image not found.',
   hasDetail: true,
   deleted: 204,
-  query: (request) => `?${queryOf(request.query)}`,
+  query: (request) => `?${glanceQuery(request.query)}`,
   views: (_core, request, rows, brief) => {
     const server = request.query.get('server')?.split('/').at(-1);
     return (rows as readonly Image[])
@@ -124,8 +124,7 @@ function metadataRoutes(
 /** RFC 6901. */
 const pointer = (name: string) => name.replaceAll('~', '~0').replaceAll('/', '~1');
 
-/** Translates Nova's filters to Glance's. */
-function queryOf(requested: URLSearchParams): URLSearchParams {
+function glanceQuery(requested: URLSearchParams): URLSearchParams {
   const query = new URLSearchParams();
   const copy = (name: string, as: string, change = (value: string) => value) => {
     const value = requested.get(name);

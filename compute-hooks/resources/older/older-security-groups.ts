@@ -124,7 +124,7 @@ function ruleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const { security_group_rule: created } = await ask(
           core,
           request,
-          neutronCall('POST', '/security-group-rules', { security_group_rule: ruleOf(spec) }),
+          neutronCall('POST', '/security-group-rules', { security_group_rule: neutronRule(spec) }),
           'refused',
         );
         const rule = created as Rule;
@@ -151,8 +151,7 @@ function idIn(request: Request, name: string): string {
   throw computeFailure('missing', { why: `Security group ${id.slice(0, 64)} not found.` });
 }
 
-/** Applies Nova's own validation, and translates the rule for Neutron. */
-function ruleOf(spec: Type.Static<typeof newRule>): object {
+function neutronRule(spec: Type.Static<typeof newRule>): object {
   const protocol = spec.ip_protocol?.toLowerCase() ?? null;
   if (protocol !== null && !['tcp', 'udp', 'icmp'].includes(protocol))
     throw refused(`Invalid IP protocol ${spec.ip_protocol}.`);
@@ -174,7 +173,6 @@ function ruleOf(spec: Type.Static<typeof newRule>): object {
   };
 }
 
-/** Remote groups are shown by name. */
 async function namesOf(
   core: ComputeCore,
   request: Request,

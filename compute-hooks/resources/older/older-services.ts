@@ -13,7 +13,6 @@ const text = (value: unknown) => (typeof value === 'string' ? value : null);
 const network = { service: 'network' } as const;
 const volume = { service: 'volume', version: 'volume 3.59' } as const;
 
-/** The caller's own networks, and those shared with its project. */
 const networks: Elsewhere = {
   path: '/os-networks',
   policy: 'os_compute_api:os-networks:view',
@@ -141,7 +140,6 @@ const newSnapshot = fields.object({
   force: Type.Optional(fields.flag),
 });
 
-/** ID → name of each external network. */
 async function namesOfPools(core: ComputeCore, request: Request): Promise<Map<string, string>> {
   const question = questionTo(networks, 'GET', '?router:external=true');
   const { networks: listed } = (await ask(core, request, question)) as {

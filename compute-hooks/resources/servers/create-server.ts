@@ -458,7 +458,6 @@ function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): Server
   };
 }
 
-/** Derives a valid DNS label from the server's display name. */
 export function hostnameOf(name: string, id: string): string {
   const plain = name
     .normalize('NFKD')

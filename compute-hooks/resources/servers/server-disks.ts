@@ -48,14 +48,12 @@ export interface DiskRequest {
   readonly device: string;
   readonly bootIndex: number | null;
   readonly sizeGib: number;
-  /** The image that the disk is cloned from. */
   readonly image?: Pick<BootImage, 'id' | 'volumeId' | 'isContainer'>;
   readonly deleteOnTermination: boolean;
   readonly tag: string | null;
   readonly newVolume?: NewVolume;
 }
 
-/** A creation request for the volume service. */
 export interface NewVolume {
   readonly size?: number;
   readonly imageRef?: string;
@@ -216,7 +214,6 @@ async function diskOf(
   );
 }
 
-/** A volume created with the server: blank, or from an image or a snapshot. */
 async function newVolumeDisk(
   core: ComputeCore,
   request: Request,

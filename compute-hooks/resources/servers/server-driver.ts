@@ -28,7 +28,6 @@ export function driverRequest({ flavor, image, disks, hints, wanted }: NewServer
   return { flavor, imageProperties, hints, needs, driver };
 }
 
-/** The value of the server's `driver` column. */
 export function storedDriver(
   hosts: readonly HostView[],
   host: string,

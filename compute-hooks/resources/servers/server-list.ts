@@ -1,7 +1,4 @@
-/**
- * Lists servers. Stored columns are filtered in SQL, and derived values row by row. Only the rows
- * of the returned page are read in full.
- */
+/** Lists servers: filters in SQL, then by derived values, and reads only the page in full. */
 import { type Page, readPage, type Sort, tagFilter, wholeNumber } from '#cloud/api';
 import { callerOf, flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
@@ -49,7 +46,7 @@ const columns: Readonly<Record<string, keyof ServerRow>> = {
   launch_index: 'launch_index',
 };
 /** Admin-only filters. As in Nova, they are ignored for other users. */
-const administrators = new Set(['host', 'node', 'user_id', 'launch_index']);
+const adminFilters = new Set(['host', 'node', 'user_id', 'launch_index']);
 
 const sortColumns: Readonly<Record<string, keyof ServerRow>> = {
   created_at: 'created_at_us',
@@ -84,7 +81,7 @@ export async function listServers(core: ComputeCore, request: Request): Promise<
   const limit = Math.min(wholeNumber(query.get('limit'), refuse) ?? pageMax, pageMax);
   const hasAddress = await addressFilter(core, query);
   const { visible, matching } = slimQuery(core, request);
-  const tests = keepers(request);
+  const tests = derivedFilters(request);
   if (hasAddress !== undefined) tests.push(({ id }) => hasAddress(id));
   const { rows, next } = await readPage(matching, {
     query,
@@ -140,7 +137,7 @@ function slimQuery(core: ComputeCore, request: Request) {
   if (before !== undefined) select = select.where('updated_at_us', '<=', before);
   for (const [name, value] of query) {
     const column = Object.hasOwn(columns, name) ? columns[name] : undefined;
-    if (column === undefined || (administrators.has(name) && !caller.isAdmin)) continue;
+    if (column === undefined || (adminFilters.has(name) && !caller.isAdmin)) continue;
     select = select.where(column, '=', value.split('/').at(-1) ?? value);
   }
   return { visible, matching: select };
@@ -160,19 +157,18 @@ function sortsOf(query: URLSearchParams): Sort[] {
   });
 }
 
-type Keep = (row: SlimRow) => boolean;
+type RowFilter = (row: SlimRow) => boolean;
 
-/** Filters on derived values. */
-function keepers(request: Request): Keep[] {
+function derivedFilters(request: Request): RowFilter[] {
   const { query, minor } = request;
-  const keep: Keep[] = [];
+  const keep: RowFilter[] = [];
   const all = (name: string) => query.getAll(name);
   const statuses = all('status').map((value) => value.toUpperCase());
   if (statuses.length > 0) {
     if (minor >= 38 && !statuses.some(isStatus)) throw refused('Invalid status value');
     keep.push((row) => statuses.includes(serverStatus(row)));
   }
-  keep.push(...lesserKeepers(request));
+  keep.push(...widenedFilters(request));
   for (const name of ['name', 'description', 'hostname'] as const) {
     const value = query.get(name);
     if (value !== null) keep.push(matches(value, (row) => row[name] ?? ''));
@@ -200,10 +196,10 @@ function keepers(request: Request): Keep[] {
 }
 
 /** Filters that were admin-only before 2.83. */
-function lesserKeepers(request: Request): Keep[] {
+function widenedFilters(request: Request): RowFilter[] {
   const { query, minor } = request;
   if (minor < 83 && !callerOf(request).isAdmin) return [];
-  const keep: Keep[] = [];
+  const keep: RowFilter[] = [];
   const drive = query.get('config_drive');
   if (drive !== null) {
     const expected = flagOf(drive, 'config_drive');
@@ -226,7 +222,7 @@ function lesserKeepers(request: Request): Keep[] {
 const patternMax = 255;
 
 /** Supports only anchors, dots and stars, so a pattern cannot be slow. The rest is literal. */
-function matches(pattern: string, text: (row: SlimRow) => string): Keep {
+function matches(pattern: string, text: (row: SlimRow) => string): RowFilter {
   if (pattern.length > patternMax)
     throw refused(`A server filter is too long. Use at most ${patternMax} characters`);
   const parts = /^(\^?)(.*?)(\$?)$/s.exec(pattern);
@@ -258,7 +254,6 @@ function containsInOrder(
   return true;
 }
 
-/** The `ip` and `ip6` filters query the network service. */
 async function addressFilter(core: ComputeCore, query: URLSearchParams) {
   const expected = [query.get('ip'), query.get('ip6')].filter((value) => value !== null);
   if (expected.length === 0) return undefined;

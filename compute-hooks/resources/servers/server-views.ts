@@ -25,7 +25,6 @@ export interface ServerFacts {
 
 const oneQueryMax = 500;
 
-/** Loads the related data for a page of servers in batches. */
 export async function serverFacts(
   core: ComputeCore,
   rows: readonly ServerRow[],
@@ -132,13 +131,11 @@ export function serverDetail(
   };
 }
 
-/** The percentage of memory that a live migration has copied. */
 function progressOf(core: ComputeCore, { operation_id }: ServerRow): number {
   const { totalBytes = 0, leftBytes = 0 } = core.moving.get(operation_id ?? '') ?? {};
   return totalBytes === 0 ? 0 : Math.floor(100 * (1 - leftBytes / totalBytes));
 }
 
-/** The statuses in which Nova shows `progress`. */
 const withProgress = new Set([
   'ACTIVE',
   'BUILD',
@@ -238,7 +235,6 @@ function administratorView(request: Request, row: ServerRow): View {
   };
 }
 
-/** The value of `host_status`. */
 export async function hostStatus(core: ComputeCore, row: ServerRow): Promise<string> {
   if (row.host === null) return '';
   const host = await findRow(core.db, 'compute_host', { name: row.host });

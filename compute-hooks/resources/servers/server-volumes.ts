@@ -38,7 +38,6 @@ async function make(core: ComputeCore, request: Request, spec: NewVolume) {
   return { volumeId: volume.id, sizeGib: volume.size };
 }
 
-/** Deletes the volumes of a server that was not created. */
 export async function dropVolumes(
   core: ComputeCore,
   request: Request,

@@ -45,11 +45,10 @@ export async function changedReply(
   const whole = await serverReply(core, request, row);
   if (request.minor >= 75) return whole;
   const shown = Object.entries(whole).filter(([name]) => !shownOnly.test(name));
-  return { ...Object.fromEntries(shown), addresses: plainly(whole.addresses) };
+  return { ...Object.fromEntries(shown), addresses: plainAddresses(whole.addresses) };
 }
 
-/** Addresses without their extended attributes (type and MAC). */
-function plainly(addresses: unknown): View {
+function plainAddresses(addresses: unknown): View {
   const lists = Object.entries(addresses as Record<string, readonly View[]>);
   return Object.fromEntries(
     lists.map(([name, list]) => [name, list.map(({ addr, version }) => ({ addr, version }))]),
@@ -146,7 +145,7 @@ async function pageReply(
   return { body: { servers: await views(page.rows), ...next } };
 }
 
-/** Only the user who locked a server, or an administrator, may change it. */
+/** Only an administrator may change a locked server. */
 export function refuseLocked(request: Request, row: ServerRow): void {
   if (row.locked_by === null || callerOf(request).isAdmin) return;
   throw computeFailure('locked', { id: row.id });

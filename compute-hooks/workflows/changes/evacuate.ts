@@ -49,10 +49,7 @@ async function fenceDisk(core: ComputeCore, server: ServerRow, disk: DiskRow): P
   });
 }
 
-/**
- * Retries, because these changes run unattended while storage and OVN are recovering, and QEMU
- * exits if a disk does not open.
- */
+/** Retries, because storage and OVN may still be recovering and no user would repeat it. */
 function retrying(run: Change['run']): Change['run'] {
   return async (core, step) => {
     try {

@@ -23,7 +23,7 @@ export const imageChanges: Readonly<Record<string, Change>> = {
           `Server ${server.id} has no root disk to create an image from. Snapshot its volumes instead`,
         );
       const volume = root.volume_id;
-      await whileStill(core, server, () =>
+      await whileFrozen(core, server, () =>
         core.engine.snapshot(volume, { id: operation.id, name: String(input.name) }),
       );
       await core.images.fill(
@@ -44,7 +44,7 @@ export const imageChanges: Readonly<Record<string, Change>> = {
 };
 
 /** The disk can be snapshotted even while the server's host is unreachable. */
-async function whileStill(
+async function whileFrozen(
   core: ComputeCore,
   server: ServerRow,
   work: () => Promise<unknown>,
@@ -53,7 +53,7 @@ async function whileStill(
   const hypervisor = isRunning ? core.hosts.get(server.host ?? '')?.hypervisor : undefined;
   const isFrozen = (await hypervisor?.freeze(server.id)) === true;
   try {
-    if (isRunning && !isFrozen && mustBeStill(server))
+    if (isRunning && !isFrozen && requiresQuiesce(server))
       throw new Failure(
         'conflict',
         'not-quiesced',
@@ -65,5 +65,5 @@ async function whileStill(
   }
 }
 
-const mustBeStill = ({ image_json }: ServerRow): boolean =>
+const requiresQuiesce = ({ image_json }: ServerRow): boolean =>
   /^(1|true|yes|on)$/i.test(parseMap(image_json).os_require_quiesce ?? '');

@@ -47,7 +47,7 @@ export const liveChanges: Readonly<Record<string, Change>> = {
     undo: async (core, { server, input, write, operation }) => {
       core.moving.delete(operation.id);
       const [from, to] = [String(input.from), String(input.host)];
-      if (server.host === to) return finishThere(core, server, { from, write });
+      if (server.host === to) return rollForward(core, server, { from, write });
       if (!core.fenced.has(to)) await core.host(to).hypervisor.remove(server.id);
       await settle(core, server, 'present');
       await unplugPortsAt(core, server, to);
@@ -65,7 +65,6 @@ export const liveChanges: Readonly<Record<string, Change>> = {
   },
 };
 
-/** Restores the allocations on the current host of a server that did not migrate. */
 export async function claimWhereItIs(
   core: ComputeCore,
   transaction: Tx,
@@ -108,7 +107,7 @@ async function copy(core: ComputeCore, step: ChangeStep): Promise<void> {
 }
 
 /** Rolls forward after the point of no return, even if the destination's guest is lost. */
-async function finishThere(
+async function rollForward(
   core: ComputeCore,
   server: ServerRow,
   { from, write }: Pick<ChangeStep, 'write'> & { readonly from: string },

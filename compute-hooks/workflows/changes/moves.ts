@@ -60,7 +60,7 @@ export const moveChanges: Readonly<Record<string, Change>> = {
     },
     failed: async (core, transaction, { serverId, input }) => {
       const before = input.before as Before;
-      await returnTo(core, transaction, serverId, before);
+      await restoreClaims(core, transaction, serverId, before);
     },
     // The root disk is not reverted, because the guest may already have written to it.
     undo: async (core, step) => {
@@ -108,13 +108,12 @@ export const moveChanges: Readonly<Record<string, Change>> = {
           power: before.power === 'stopped' ? 'stopped' : 'running',
         },
         commit: async (transaction) => {
-          await returnTo(core, transaction, server.id, before);
+          await restoreClaims(core, transaction, server.id, before);
           await settleMove(core, transaction, server.id, 'reverted');
         },
       };
     },
   },
-  /** Moves a stopped server, and removes the remains of its guest from the source. */
   relocate: {
     run: async (core, { server, input }) => {
       await removeGuest(core, { ...server, host: String(input.from) });
@@ -160,8 +159,7 @@ async function moveBack(
   return { ...server, ...row, mode: 'normal' };
 }
 
-/** Restores the previous allocations and quota usage. */
-async function returnTo(
+async function restoreClaims(
   core: ComputeCore,
   transaction: Tx,
   serverId: string,

@@ -57,7 +57,6 @@ export const powerChanges: Readonly<Record<string, Change>> = {
       return { row: { power: 'running' } };
     },
   },
-  /** Stops the server and hides it until it is restored or reclaimed. */
   'soft-delete': {
     run: async (core, { server }) => {
       const { hypervisor } = core.host(server.host);

@@ -18,8 +18,7 @@ const sourceIn = ({ sourceId, imageId }: ChangeStep['input']) => ({
   image_id: typeof imageId === 'string' ? imageId : null,
 });
 
-/** Applies the rebuild's other changes, and starts the guest unless it was stopped. */
-async function begun(core: ComputeCore, step: ChangeStep) {
+async function finishRebuild(core: ComputeCore, step: ChangeStep) {
   const { server, signal, input } = step;
   const power = input.rests === true ? ('stopped' as const) : ('running' as const);
   const row = { ...(input.row as object), power };
@@ -66,7 +65,7 @@ async function swapRoot(transaction: Tx, from: DiskRow, to: RootSource): Promise
 }
 
 /** A paused controller may resume after its rebuild has ended, and must then replace nothing. */
-async function checkAtWork(transaction: Tx, { server, operation }: ChangeStep): Promise<void> {
+async function checkRunning(transaction: Tx, { server, operation }: ChangeStep): Promise<void> {
   if ((await findServer(transaction, server.id))?.operation_id !== operation.id)
     throw superseded(server.id);
 }
@@ -89,10 +88,10 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
       await removeGuest(core, server);
       const image = input.image as BootImage | undefined;
       if (image === undefined || operation.memory.isReimaged === true)
-        return await begun(core, step);
+        return await finishRebuild(core, step);
       await core.volumes?.reimage(String(input.volumeId), image, {
         signal,
-        check: (transaction) => checkAtWork(tablesOf(transaction), step),
+        check: (transaction) => checkRunning(tablesOf(transaction), step),
       });
       // Recorded before the guest starts, so that a repeat does not overwrite what it writes.
       return { again: true, remember: { isReimaged: true } };
@@ -113,12 +112,12 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
       await removeGuest(core, server);
       if (!isSwapped)
         await core.change(async (transaction) => {
-          await checkAtWork(transaction, step);
+          await checkRunning(transaction, step);
           if (!(await swapRoot(transaction, old, after))) throw superseded(server.id);
           const before_json = JSON.stringify(beforeRebuild(step, old));
           await change(core, transaction, server.id, step.operation, { before_json });
         });
-      const { row } = await begun(core, step);
+      const { row } = await finishRebuild(core, step);
       return { row: { ...row, before_json: '{}' } };
     },
     undo: async (core, { server, input, operation }) => {

@@ -1,6 +1,7 @@
 /**
- * A retired server is soft-deleted and keeps only its own disks. It gives up its host, ports, quota and other volumes, so that it blocks neither its
- * replacement nor the deletion of its networks. It is restored like a shelved server, without ports.
+ * A retired server is soft-deleted and keeps only its own disks. It gives up its host, ports, quota
+ * and other volumes, so that it blocks neither its replacement nor the deletion of its networks. It
+ * is restored like a shelved server, without ports.
  */
 import type { ComputeCore, Tx } from '../../core.ts';
 import { disksOf } from '../../rows.ts';
@@ -10,7 +11,6 @@ import type { DiskRow } from '../../tables.ts';
 import type { Change } from '../change-server.ts';
 import { closeDisks, dropDisk, makeDisk, releasePorts, removeGuest, startGuest } from '../parts.ts';
 
-/** A volume that outlives the server. */
 export const isBorrowed = (disk: DiskRow): boolean =>
   disk.kind === 'volume' && disk.delete_on_termination === 0;
 

@@ -1,7 +1,4 @@
-/**
- * Shelving releases a server's host. Its disks are already volumes, so unlike in Nova neither
- * shelving nor unshelving copies them.
- */
+/** Shelving releases a server's host. Unlike in Nova it copies no disks: they are volumes. */
 
 import type { ComputeCore } from '../../core.ts';
 import { unplugPorts } from '../../guests/guest-spec.ts';

@@ -25,7 +25,7 @@ interface Swap {
 export const swapChanges: Readonly<Record<string, Change>> = {
   'swap-volume': {
     run: async (core, step) => {
-      const swap = await theSwap(core, step);
+      const swap = await findSwap(core, step);
       if (swap === undefined) return undefined;
       const isNew = swap.disk.volume_id === step.input.volumeId;
       const copied = isNew ? swap : await copy(core, step, swap);
@@ -33,7 +33,7 @@ export const swapChanges: Readonly<Record<string, Change>> = {
       return undefined;
     },
     undo: async (core, step) => {
-      const swap = await theSwap(core, step);
+      const swap = await findSwap(core, step);
       if (swap === undefined) return;
       const { server, disk } = swap;
       // Does not wait for an unreachable host, which would block evacuation. The host is fenced.
@@ -50,7 +50,7 @@ export const swapChanges: Readonly<Record<string, Change>> = {
 };
 
 /** Undefined if the swap has already ended. */
-async function theSwap(
+async function findSwap(
   core: ComputeCore,
   { server, input }: Pick<ChangeStep, 'server' | 'input'>,
 ): Promise<Swap | undefined> {
@@ -59,8 +59,7 @@ async function theSwap(
   return { server, disk };
 }
 
-/** The disk with its two volumes exchanged. */
-const turned = (disk: DiskRow): DiskRow => ({
+const exchanged = (disk: DiskRow): DiskRow => ({
   ...disk,
   volume_id: disk.other_volume_id ?? disk.volume_id,
   attachment_id: disk.other_attachment_id,
@@ -71,7 +70,7 @@ const turned = (disk: DiskRow): DiskRow => ({
 async function copy(core: ComputeCore, step: ChangeStep, swap: Swap): Promise<Swap> {
   const { server } = swap;
   const host = core.host(server.host);
-  const disk = turned(swap.disk);
+  const disk = exchanged(swap.disk);
   await core.volumes?.reserve({
     attachmentId: attachmentOf(disk),
     volumeId: disk.volume_id,

@@ -21,7 +21,6 @@ const routers = [
   'network:router_interface_distributed',
 ];
 
-/** Without requested addresses, allocates from the network's subnets. */
 export async function takeAddresses(
   core: NetworkCore,
   tx: Tx,
@@ -152,7 +151,6 @@ function within(subnet: Subnet, address: string): boolean {
   return ip !== undefined && contains(cidrOf(subnet.cidr), ip);
 }
 
-/** Keeps unchanged addresses, allocates new ones and releases the rest. */
 export async function changeAddresses(
   core: NetworkCore,
   tx: Tx,

@@ -13,7 +13,6 @@ export interface NewPort {
   readonly mac_address?: string | undefined;
   readonly device_id?: string;
   readonly device_owner?: string;
-  /** The remaining attributes, already validated. */
   readonly rest?: Partial<Port>;
 }
 

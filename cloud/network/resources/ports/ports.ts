@@ -64,7 +64,7 @@ export function ports(core: NetworkCore): Resource<'port'> {
 
 const holds = (list: unknown, value: string) => Array.isArray(list) && list.includes(value);
 
-/** `fixed_ips=ip_address=…`, `subnet_id=…`, `ip_address_substr=…`: one value per key must match. */
+/** For each key (`ip_address`, `subnet_id`, `ip_address_substr`), one value must match. */
 function byFixedIp(view: View, values: readonly string[]): boolean {
   const fixed = (Array.isArray(view.fixed_ips) ? view.fixed_ips : []) as Record<string, string>[];
   const kinds = Map.groupBy(values, (value) => value.split('=', 1)[0] ?? '');
@@ -94,7 +94,6 @@ async function createPort(core: NetworkCore, tx: Tx, values: Input, change: Chan
   await checkQos(core, tx, input.qos_policy_id ?? null, change.asker);
   await checkDevice(core, tx, input, change);
   const { mac_address, fixed_ips, device_id, device_owner, network_id, ...rest } = input;
-  void network_id;
   const created = await makePort(core, tx, network, {
     project_id: projectId,
     mac_address,

@@ -9,7 +9,6 @@ import { fail } from '../../failures.ts';
 import type { Network, Port, Subnet } from '../../model/documents.ts';
 import type { Db } from '../../model/store.ts';
 
-/** The fields to store in the port. */
 type Approval = Pick<Port, 'approvedByAdmin'>;
 
 interface Placement {
@@ -41,7 +40,6 @@ const isInPool = ({ allocation_pools: pools }: Subnet, address: string): boolean
 
 const isAdvertised = (subnet: Subnet): boolean => subnet.ipv6_ra_mode !== null;
 
-/** Why the project may not give a router this port; undefined if it may. */
 async function findObjection(
   core: NetworkCore,
   db: Db,
@@ -95,7 +93,6 @@ export async function approvePort(
 
 export interface ForeignInterface {
   readonly portId: string;
-  /** Includes the remedy. */
   readonly problem: string;
 }
 

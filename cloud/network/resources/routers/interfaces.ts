@@ -1,6 +1,7 @@
 /** Router interfaces, added and removed by subnet (which takes the gateway IP) or by port. */
 
 import { cidrOf, contains, overlaps, parseIp } from '../../addresses/ip.ts';
+import { interfaceOwner } from '../../balancing/topology.ts';
 import type { Asker } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { badRequest, fail } from '../../failures.ts';
@@ -14,7 +15,6 @@ import { visibleNetwork } from '../subnets.ts';
 import { refuseRemoteRange, refuseUsedByVpn } from '../vpn/gateways.ts';
 import { approvePort, approveSubnet } from './foreign-subnets.ts';
 
-export const interfaceOwner = 'network:router_interface';
 
 export interface InterfaceAnswer {
   readonly port: Port;
@@ -96,7 +96,6 @@ async function addByPort(
   return { port: taken, subnetIds: subnets.map(({ id }) => id) };
 }
 
-/** The subnets of a router's interfaces must not overlap. */
 export async function checkOverlap(
   core: NetworkCore,
   tx: Tx,

@@ -31,7 +31,6 @@ const usageTypes: Partial<Record<Kind, string>> = {
   remote_user: 'remote-user',
 };
 
-/** `values` have been validated against the resource's attributes. */
 export async function insert<K extends keyof VpnKinds>(
   core: NetworkCore,
   tx: Tx,
@@ -61,7 +60,6 @@ export async function getOwn<K extends Kind>(
   return document;
 }
 
-/** `ids` is one ID, several or none. */
 export async function checkSubnets(
   core: NetworkCore,
   tx: Tx,
