@@ -6,10 +6,10 @@ import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import { open } from '../model/attributes.ts';
 import { insertCounted } from '../model/counted.ts';
-import { enforceChange, getVisible } from '../model/policing.ts';
+import { enforceChange } from '../model/policing.ts';
 import { flag, listOf, uuid } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
-import { announce, param } from '../model/routes.ts';
+import { announce, getInPath } from '../model/routes.ts';
 import { plainView } from '../model/views.ts';
 import { checkComplexity } from './complexity.ts';
 import type { FirewallPolicy } from './documents.ts';
@@ -78,13 +78,7 @@ export function firewallPolicyActions(core: NetworkCore): Route<Caller>[] {
       handle: async (request) => {
         const actor = askerOf(request);
         const changed = await core.change(async (tx) => {
-          const { document, target } = await getVisible(
-            core,
-            tx,
-            resource,
-            param(request, 'id'),
-            actor,
-          );
+          const { document, target } = await getInPath(core, tx, resource, request);
           enforceChange(resource, 'update', target, new Set(), actor);
           const ids = [request.body.firewall_rule_id];
           await checkReferences(core, tx, {

@@ -30,6 +30,10 @@ export async function targetsOf<K extends Kind>(
   return views.map((view, at) => ({ ...view, ...more[at] }));
 }
 
+export function enforce(actor: Asker, rule: string, target: View): void {
+  if (!actor.may(rule, target)) throw refused([rule]);
+}
+
 export function enforceChange(
   resource: Resource,
   verb: 'create' | 'update',
@@ -38,7 +42,7 @@ export function enforceChange(
   actor: Asker,
 ): void {
   const main = `${verb}_${resource.rule}`;
-  if (!actor.may(main, target)) throw refused([main]);
+  enforce(actor, main, target);
   for (const attribute of explicit) {
     const value = target[attribute];
     const declared = resource.attributes[attribute];

@@ -9,15 +9,22 @@ import { type Input, readBody } from './attributes.ts';
 import type { Kind, Kinds } from './documents.ts';
 import { listResources, withFields } from './listing.ts';
 import { notFound } from './not-found.ts';
-import { enforceChange, getVisible, readable, targetsOf } from './policing.ts';
+import { enforce, enforceChange, getVisible, readable, targetsOf } from './policing.ts';
 import type { Resource, View } from './resource.ts';
-import type { Tx } from './store.ts';
+import type { Db, Tx } from './store.ts';
 
 export const AnyBody = Type.Object({});
 
 export function param(request: Request, name: string): string {
   return request.params[name] ?? '';
 }
+
+export const getInPath = <K extends Kind>(
+  core: NetworkCore,
+  db: Db,
+  resource: Resource<K>,
+  request: Request,
+) => getVisible(core, db, resource, param(request, 'id'), askerOf(request));
 
 export function resourceRoutes<K extends Kind>(
   core: NetworkCore,
@@ -42,13 +49,7 @@ export function resourceRoutes<K extends Kind>(
       policy: 'any-token',
       handle: async (request) => {
         const actor = askerOf(request);
-        const { document, view, target } = await getVisible(
-          core,
-          core.db,
-          resource,
-          param(request, 'id'),
-          actor,
-        );
+        const { document, view, target } = await getInPath(core, core.db, resource, request);
         checkParent(resource, request, document);
         const shown = readable(resource, view, target, actor);
         return { body: { [member]: withFields(shown, request.query) } };
@@ -189,7 +190,6 @@ async function updateResource<K extends Kind>(
   request: Request,
 ): Promise<ApiReply> {
   const actor = askerOf(request);
-  const id = param(request, 'id');
   const input = request.body as Input;
   const { memberAlias: alias = resource.member } = resource;
   const member = input[alias] === undefined ? resource.member : alias;
@@ -198,7 +198,7 @@ async function updateResource<K extends Kind>(
   const { values, explicit } = readBody(resource.attributes, body, 'put');
   const after = await core.change(
     async (tx) => {
-      const { document, target } = await getVisible(core, tx, resource, id, actor);
+      const { document, target } = await getInPath(core, tx, resource, request);
       checkParent(resource, request, document);
       unlessForeign(resource, { document, target }, actor, () =>
         enforceChange(resource, 'update', { ...target, ...values }, explicit, actor),
@@ -223,13 +223,10 @@ async function removeResource<K extends Kind>(
 ): Promise<ApiReply> {
   const actor = askerOf(request);
   await core.change(async (tx) => {
-    const { document, target } = await getVisible(core, tx, resource, param(request, 'id'), actor);
+    const { document, target } = await getInPath(core, tx, resource, request);
     checkParent(resource, request, document);
     const rule = `delete_${resource.rule}`;
-    unlessForeign(resource, { document, target }, actor, () => {
-      if (!actor.may(rule, target))
-        throw fail('policy-not-authorized', `rule:${rule} is disallowed by policy`);
-    });
+    unlessForeign(resource, { document, target }, actor, () => enforce(actor, rule, target));
     checkRevision(request, document);
     await resource.remove?.(tx, document, { asker: actor, explicit: new Set() });
     await announce(core, tx, resource, document, actor, 'delete');

@@ -5,9 +5,8 @@ import { askerOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { fail } from '../failures.ts';
 import type { Kind, Kinds } from './documents.ts';
-import { getVisible } from './policing.ts';
 import type { Resource } from './resource.ts';
-import { param } from './routes.ts';
+import { getInPath, param } from './routes.ts';
 
 const tagLengthMax = 60;
 const tagsMax = 50;
@@ -18,8 +17,7 @@ export function tagRoutes<K extends Kind>(
 ): Route<Caller>[] {
   const path = `${resource.path}/:id/tags`;
   const one = `${path}/:tag`;
-  const see = (request: Request) =>
-    getVisible(core, core.db, resource, param(request, 'id'), askerOf(request));
+  const see = (request: Request) => getInPath(core, core.db, resource, request);
   const set = (request: Request, next: (tags: readonly string[]) => readonly string[]) =>
     changeTags(core, resource, request, next);
   return [
@@ -92,7 +90,7 @@ async function changeTags<K extends Kind>(
 ): Promise<readonly string[]> {
   const actor = askerOf(request);
   return await core.change(async (tx) => {
-    const { document, target } = await getVisible(core, tx, resource, param(request, 'id'), actor);
+    const { document, target } = await getInPath(core, tx, resource, request);
     if (!actor.may(`update_${resource.rule}`, target))
       throw fail(
         'policy-not-authorized',

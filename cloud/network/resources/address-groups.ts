@@ -6,10 +6,9 @@ import type { NetworkCore } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import { atStart, type Input, type Reader, shown, standard, Wrong } from '../model/attributes.ts';
 import type { AddressGroup } from '../model/documents.ts';
-import { getVisible } from '../model/policing.ts';
 import { ipOrCidr, listOf, name } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
-import { AnyBody, param } from '../model/routes.ts';
+import { AnyBody, getInPath } from '../model/routes.ts';
 import { sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { unshare } from './rbac-grants.ts';
@@ -84,13 +83,7 @@ export function addressGroupActions(core: NetworkCore): Route<Caller>[] {
         const input = readAddresses(request);
         const actor = askerOf(request);
         const changed = await core.change(async (tx) => {
-          const { document, target } = await getVisible(
-            core,
-            tx,
-            resource,
-            param(request, 'id'),
-            actor,
-          );
+          const { document, target } = await getInPath(core, tx, resource, request);
           if (!actor.may('update_address_group', target))
             throw fail('policy-not-authorized', `rule:${verb} is disallowed by policy`);
           return await core.update(tx, 'address_group', document, {

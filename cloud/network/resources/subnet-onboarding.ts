@@ -6,8 +6,8 @@ import type { NetworkCore } from '../core.ts';
 import { fail, invalid } from '../failures.ts';
 import type { Input } from '../model/attributes.ts';
 import { notFound } from '../model/not-found.ts';
-import { getVisible } from '../model/policing.ts';
-import { AnyBody, param } from '../model/routes.ts';
+import { enforce } from '../model/policing.ts';
+import { AnyBody, getInPath } from '../model/routes.ts';
 import { checkPool, compact, subnetPools } from './subnet-pools.ts';
 import { visibleNetwork } from './subnets.ts';
 
@@ -22,15 +22,8 @@ export function onboardRoute(core: NetworkCore): Route<Caller> {
       const networkId = (request.body as Input).network_id;
       if (typeof networkId !== 'string') throw invalid('network_id must be specified.');
       const onboarded = await core.change(async (tx) => {
-        const { document: pool, target } = await getVisible(
-          core,
-          tx,
-          pools,
-          param(request, 'id'),
-          actor,
-        );
-        if (!actor.may(verb, target))
-          throw fail('policy-not-authorized', `rule:${verb} is disallowed by policy`);
+        const { document: pool, target } = await getInPath(core, tx, pools, request);
+        enforce(actor, verb, target);
         const network = await visibleNetwork(core, tx, networkId, actor);
         // Access to a shared network does not include changing its subnets.
         if (!actor.isAdmin && network.project_id !== actor.projectId)

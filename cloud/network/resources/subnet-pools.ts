@@ -7,7 +7,7 @@ import { badRequest, fail } from '../failures.ts';
 import { decided, type Input, open, required, shown, standard } from '../model/attributes.ts';
 import type { AddressScope, SubnetPool } from '../model/documents.ts';
 import { notFound } from '../model/not-found.ts';
-import { getVisible } from '../model/policing.ts';
+import { enforce } from '../model/policing.ts';
 import {
   cidr,
   flag,
@@ -21,7 +21,7 @@ import {
   whole,
 } from '../model/readers.ts';
 import type { Change, Resource } from '../model/resource.ts';
-import { AnyBody, param } from '../model/routes.ts';
+import { AnyBody, getInPath } from '../model/routes.ts';
 import { mayUse, sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { shareWith, unshare } from './rbac-grants.ts';
@@ -283,15 +283,8 @@ export function subnetPoolActions(core: NetworkCore): Route<Caller>[] {
         const actor = askerOf(request);
         const input = prefixes((request.body as Input).prefixes ?? null) as string[];
         const changed = await core.change(async (tx) => {
-          const { document, target } = await getVisible(
-            core,
-            tx,
-            resource,
-            param(request, 'id'),
-            actor,
-          );
-          if (!actor.may(verb, target))
-            throw fail('policy-not-authorized', `rule:${verb} is disallowed by policy`);
+          const { document, target } = await getInPath(core, tx, resource, request);
+          enforce(actor, verb, target);
           const taken = (await core.list(tx, 'subnet', { by: { subnetpool_id: document.id } })).map(
             (one) => cidrOf(one.cidr),
           );

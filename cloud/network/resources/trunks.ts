@@ -16,10 +16,10 @@ import {
 } from '../model/attributes.ts';
 import type { Port, SubPort, Trunk } from '../model/documents.ts';
 import { notFound } from '../model/not-found.ts';
-import { getVisible } from '../model/policing.ts';
+import { enforce } from '../model/policing.ts';
 import { flag, listOf, name, oneOf, record, toNumber, uuid, whole } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
-import { AnyBody, param } from '../model/routes.ts';
+import { AnyBody, getInPath } from '../model/routes.ts';
 import { plainView } from '../model/views.ts';
 import { statusOf } from './ports/views.ts';
 
@@ -195,15 +195,8 @@ export function trunkActions(core: NetworkCore): Route<Caller>[] {
       handle: async (request) => {
         const actor = askerOf(request);
         const after = await core.change(async (tx) => {
-          const { document, target } = await getVisible(
-            core,
-            tx,
-            resource,
-            param(request, 'id'),
-            actor,
-          );
-          if (!actor.may(verb, target))
-            throw fail('policy-not-authorized', `rule:${verb} is disallowed by policy`);
+          const { document, target } = await getInPath(core, tx, resource, request);
+          enforce(actor, verb, target);
           return await core.update(tx, 'trunk', document, {
             sub_ports: await run(tx, document, request),
           });
@@ -216,13 +209,7 @@ export function trunkActions(core: NetworkCore): Route<Caller>[] {
     route.get('/v2.0/trunks/:id/get_subports', {
       policy: 'any-token',
       handle: async (request) => {
-        const { document } = await getVisible(
-          core,
-          core.db,
-          resource,
-          param(request, 'id'),
-          askerOf(request),
-        );
+        const { document } = await getInPath(core, core.db, resource, request);
         return { body: { sub_ports: document.sub_ports } };
       },
     }),

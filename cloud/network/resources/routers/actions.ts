@@ -2,12 +2,12 @@
 import type { Caller, Route } from '#cloud/api';
 import { askerOf, type Request, route } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
-import { badRequest, fail } from '../../failures.ts';
+import { badRequest } from '../../failures.ts';
 import type { Input } from '../../model/attributes.ts';
 import { Wrong } from '../../model/attributes.ts';
 import type { HostRoute, Router } from '../../model/documents.ts';
-import { getVisible } from '../../model/policing.ts';
-import { AnyBody, announce, param } from '../../model/routes.ts';
+import { enforce } from '../../model/policing.ts';
+import { AnyBody, announce, getInPath, param } from '../../model/routes.ts';
 import { addInterface, type InterfaceAnswer, removeInterface } from './interfaces.ts';
 import { checkRoutes, routeReader, routers, routerView } from './routers.ts';
 
@@ -25,15 +25,8 @@ export function routerActions(core: NetworkCore): Route<Caller>[] {
         const actor = askerOf(request);
         const body = await core.change(
           async (tx) => {
-            const { document, target } = await getVisible(
-              core,
-              tx,
-              resource,
-              param(request, 'id'),
-              actor,
-            );
-            if (!actor.may(rule, target))
-              throw fail('policy-not-authorized', `rule:${rule} is disallowed by policy`);
+            const { document, target } = await getInPath(core, tx, resource, request);
+            enforce(actor, rule, target);
             const answer = await run(tx, document, request);
             await core.touch(tx, 'router', document.id);
             await announce(core, tx, resource, document, actor, name);
