@@ -5,6 +5,7 @@ import type { NetworkCore, Tx } from './core.ts';
 import type { HostNetwork } from './host/host-network.ts';
 import { readBody } from './model/attributes.ts';
 import type { Network, Port } from './model/documents.ts';
+import type { Change } from './model/resource.ts';
 import { unclaim } from './model/store.ts';
 import { addEgress } from './resources/default-group.ts';
 import { networks } from './resources/networks.ts';
@@ -143,7 +144,7 @@ const isProvisioning = ({ name, project_id }: typeof provisioning) =>
 async function ensureNetwork(core: NetworkCore, tx: Tx): Promise<Network> {
   const existing = (await core.list(tx, 'network', { projectId: '' })).find(isProvisioning);
   if (existing !== undefined) return existing;
-  const change = { asker: programFor(''), explicit: new Set<string>() };
+  const change: Change = { asker: programFor(''), explicit: new Set() };
   const [network, subnet] = [networks(core), subnets(core)];
   const created = await network.create?.(
     tx,

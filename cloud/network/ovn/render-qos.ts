@@ -38,8 +38,7 @@ export function renderQos(
       if (first === undefined) return [];
       const subject = { kind: 'qos_policy', id: first.policyId } as const;
       return (
-        desired.of(subject, () => renderRow(desired, { place: target, direction, subject }, own)) ??
-        []
+        desired.of(subject, () => renderRow(desired, { target, direction, subject }, own)) ?? []
       );
     });
   };
@@ -83,7 +82,7 @@ const directionOf = (rule: QosRule): Direction =>
   rule.type !== 'dscp_marking' && rule.direction === 'ingress' ? 'ingress' : 'egress';
 
 interface RowOf {
-  readonly place: QosTarget;
+  readonly target: QosTarget;
   readonly direction: Direction;
   readonly subject: Subject;
 }
@@ -91,7 +90,7 @@ interface RowOf {
 /** Mark and rate share a row, because newer OVN versions apply only the first match. */
 function renderRow(
   desired: Desired,
-  { place, direction, subject }: RowOf,
+  { target, direction, subject }: RowOf,
   rules: readonly QosRule[],
 ): string[] {
   const isEgress = direction === 'egress';
@@ -99,19 +98,21 @@ function renderRow(
   const limit = rules.find((rule) => rule.type !== 'dscp_marking' && (rule.max_kbps ?? 0) > 0);
   if (mark === undefined && limit === undefined) return [];
   const match = [
-    `${isEgress ? 'inport' : 'outport'} == "${place.port}"`,
-    ...(place.address === undefined ? [] : [`ip4.${isEgress ? 'src' : 'dst'} == ${place.address}`]),
-    ...(place.leg === undefined ? [] : [`is_chassis_resident("${place.leg}")`]),
+    `${isEgress ? 'inport' : 'outport'} == "${target.port}"`,
+    ...(target.address === undefined
+      ? []
+      : [`ip4.${isEgress ? 'src' : 'dst'} == ${target.address}`]),
+    ...(target.leg === undefined ? [] : [`is_chassis_resident("${target.leg}")`]),
     ...(mark === undefined ? [] : ['ip']),
   ].join(' && ');
   const columns = {
     direction: isEgress ? 'from-lport' : 'to-lport',
-    priority: place.priority,
+    priority: target.priority,
     match,
     action: { map: mark === undefined ? {} : { dscp: mark } },
     bandwidth: { map: limit === undefined ? {} : bandwidthOf(limit) },
   };
-  return [desired.add('QoS', `qos ${direction} ${place.key}`, columns, subject)];
+  return [desired.add('QoS', `qos ${direction} ${target.key}`, columns, subject)];
 }
 
 /** Neutron's default burst is 80% of the rate. */

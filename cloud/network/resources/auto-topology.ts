@@ -5,6 +5,7 @@ import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import { readBody } from '../model/attributes.ts';
 import type { Network, Router } from '../model/documents.ts';
+import type { Change } from '../model/resource.ts';
 import { param } from '../model/routes.ts';
 import { claim, claimant } from '../model/store.ts';
 import { networks } from './networks.ts';
@@ -67,7 +68,7 @@ async function requirements(core: NetworkCore, tx: Tx): Promise<Network> {
 async function makeTopology(core: NetworkCore, tx: Tx, project: string): Promise<string> {
   const external = await requirements(core, tx);
   const actor = programFor(project);
-  const change = { asker: actor, explicit: new Set<string>() };
+  const change: Change = { asker: actor, explicit: new Set() };
   const values = (attributes: Parameters<typeof readBody>[0], body: object) => ({
     ...readBody(attributes, body, 'post').values,
     project_id: project,
