@@ -1,8 +1,7 @@
 /** Re-encodes a tenant's keys and certificates, so that nothing else reaches HAProxy. */
-import { execFile } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { systemPath } from '#common/system/distribution';
+import { tryTool } from '#common/system/tools';
 
 const opensslMs = 5_000;
 const nobodyUid = 65_534;
@@ -53,34 +52,21 @@ export const decryptKey = (key: Buffer, passphrase: string): Promise<string> =>
   });
 
 /** In a process with a deadline, because the tenant chooses the cost of key derivation. */
-function openssl(
+async function openssl(
   args: readonly string[],
   input: Buffer,
   { passphrase, problem }: { passphrase: string; problem: string },
 ): Promise<string> {
-  const options = {
-    env: { PATH: systemPath, PASSPHRASE: passphrase },
+  const { stdout, failure } = await tryTool(['openssl', ...args, '-passin', 'env:PASSPHRASE'], {
+    env: { PASSPHRASE: passphrase },
     cwd: '/',
-    timeout: opensslMs,
-    ...(process.getuid?.() === 0 && { uid: nobodyUid, gid: nobodyUid }),
-  };
-  return new Promise((resolve, reject) => {
-    const child = execFile(
-      'openssl',
-      [...args, '-passin', 'env:PASSPHRASE'],
-      options,
-      (cause, output) => {
-        if (cause === null) resolve(output);
-        else
-          reject(
-            new Error(
-              cause.code === 'ENOENT' ? 'the controller lacks the package openssl' : problem,
-              { cause },
-            ),
-          );
-      },
-    );
-    // The process may exit before reading its input; the callback reports the cause.
-    child.stdin?.on('error', () => undefined).end(input);
+    input,
+    timeoutMs: opensslMs,
+    user: process.getuid?.() === 0 ? { uid: nobodyUid, gid: nobodyUid } : undefined,
+  });
+  if (failure === undefined) return stdout;
+  const isMissing = failure.facts.reason === 'ENOENT';
+  throw new Error(isMissing ? 'the controller lacks the package openssl' : problem, {
+    cause: failure,
   });
 }
