@@ -36,7 +36,7 @@ async function startCloud({ locks }: { readonly locks: boolean }): Promise<Child
     if (${locks}) (await import(module)).tryLockFolder(root);
     const server = (await import('node:http')).createServer((_request, reply) => reply.end());
     server.listen(root + '/run/control.sock', () => console.log('ready'));`;
-  const module = import.meta.resolve('#membership/folder-lock');
+  const module = import.meta.resolve('#membership/folder/folder-lock');
   const child = spawn(process.execPath, ['--input-type=module', '-e', script, module, folder.root]);
   cloud = child;
   await once(child.stdout, 'data');
