@@ -29,13 +29,11 @@ export function go(address: string): void {
   place.value = read();
 }
 
-/** Changes the address without adding a history entry. */
 export function replace(address: string): void {
   history.replaceState(null, '', address);
   place.value = read();
 }
 
-/** Follows internal links without a page load. */
 export function followLinks(): void {
   addEventListener('popstate', () => {
     place.value = read();

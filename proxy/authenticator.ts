@@ -34,7 +34,6 @@ export interface Identity {
 
 export type OwnerQuery = { readonly id: string };
 
-/** A project, as access control lists name it. */
 export interface Owner {
   readonly id: string;
   readonly displayName: string;
@@ -75,7 +74,6 @@ export interface Authenticator {
   onRevoked(listener: () => void): () => void;
 }
 
-/** The account that holds a project's containers. */
 export function accountOf(projectId: string): string {
   return `AUTH_${projectId}`;
 }

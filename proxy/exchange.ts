@@ -2,7 +2,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { BodySource } from '#objects';
 
-/** A request body, read from the socket on demand. */
 export interface ExchangeBody extends BodySource {
   /** `Content-Length`; undefined for a chunked body. */
   readonly length: number | undefined;
@@ -37,7 +36,6 @@ export interface Exchange {
   account?: string;
   /** The account and container, set once the path is parsed. */
   addressed?: { readonly account: string; readonly container?: string };
-  /** For the log. */
   failure?: unknown;
 }
 
@@ -54,5 +52,4 @@ export interface Reply {
 /** A dialect or a part of the pipeline. It never throws once the failure stage wraps it. */
 export type Handler = (exchange: Exchange) => Promise<Reply>;
 
-/** A step of the pipeline, which responds or calls `next`. */
 export type Stage = (exchange: Exchange, next: Handler) => Promise<Reply>;

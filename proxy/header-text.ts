@@ -15,7 +15,6 @@ export function trimBlanks(value: string): string {
   return value.slice(start, end);
 }
 
-/** ASCII whitespace. */
 function isBlank(byte: number): boolean {
   return byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 }

@@ -182,7 +182,6 @@ export abstract class HeldBody implements ExchangeBody {
     this.took();
   }
 
-  /** Returns how many bytes went into the chunk that is being filled. */
   private pour(bytes: Buffer): number {
     if (this.filler === undefined || this.failure !== undefined) return 0;
     try {

@@ -42,7 +42,6 @@ export interface HttpServerOptions {
   readonly proxies?: TrustedProxies | undefined;
   /** Renders the response to malformed HTTP. The default is a bare status. */
   readonly refuse?: (status: number, reason: string) => Promise<Reply>;
-  /** Set if other workers listen on the same address. */
   readonly balance?: ConnectionBalance | undefined;
   /** Disables the fast path, so that Node's parser reads all requests. */
   readonly isNodeOnly?: boolean;
@@ -156,7 +155,6 @@ export async function listenHttp(
   };
 }
 
-/** Requests whose sender waits for `100 Continue`. */
 const expecting = new WeakSet<http.IncomingMessage>();
 
 type Answer = (incoming: Asked, channel: Way) => Promise<void>;
@@ -205,7 +203,6 @@ function behindProxies(answer: Answer, proxies: TrustedProxies): Answer {
   };
 }
 
-/** For requests that Node's parser read. */
 function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
   return async (
     request: http.IncomingMessage,
@@ -361,7 +358,6 @@ function hasUnknownCoding(current: http.ServerResponse | undefined): boolean {
   return coding !== undefined && coding.toLowerCase() !== 'chunked';
 }
 
-/** A serialized response that closes the connection. */
 function plainAnswer(status: number, { headers, body }: Reply): string {
   const content = typeof body === 'string' ? body : '';
   const lines = Object.entries({

@@ -14,7 +14,6 @@ export interface PipelineOptions {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly settings: ProxySettings;
-  /** Renders a stage's refusal in the dialect's error format. */
   readonly refuse: (status: number, reason: string) => ReturnType<Handler>;
 }
 

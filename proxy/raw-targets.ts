@@ -15,7 +15,6 @@ import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 
-/** The fields of an error from Node's parser. */
 export interface ParserFailure {
   readonly code?: string | undefined;
   readonly bytesParsed?: number | undefined;
@@ -36,7 +35,6 @@ export function brokenLine({ code, bytesParsed, rawPacket }: ParserFailure): Buf
   return rawPacket.subarray(start);
 }
 
-/** Percent-encodes the non-ASCII bytes of the first line. */
 export function encodeLine(bytes: Buffer): Buffer {
   const end = bytes.indexOf(lineEnd);
   const line = bytes.toString('latin1', 0, end < 0 ? undefined : end);
@@ -54,7 +52,6 @@ function percent(byte: string): string {
 export class ReencodedSocket extends Duplex {
   private readonly socket: Socket;
   private readonly lineBytesMax: number;
-  /** The request line, while it is incomplete. */
   private line: Buffer | undefined;
   private isReleased = false;
 

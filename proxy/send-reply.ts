@@ -82,10 +82,7 @@ function isBodiless(status: number): boolean {
   return status === 204 || status === 304 || status < 200;
 }
 
-/**
- * Responds while the client is still sending. Closing immediately would reset the connection and
- * lose the response, so further input is briefly drained first.
- */
+/** Drains a client that is still sending, since a reset on close would lose the response. */
 async function linger(options: SendOptions, content: string | Buffer): Promise<void> {
   const { response, clock, body } = options;
   if (content.length > 0) response.write(content);

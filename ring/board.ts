@@ -24,7 +24,6 @@ export class Board {
   readonly rows: readonly Uint16Array[];
   readonly partitions: number;
   readonly random: Random;
-  /** Per partition: untouched, locked or moved. */
   readonly state: Uint8Array;
   /** By row and partition: 1 if this build placed the replica, so moving it again is free. */
   readonly floating: readonly Uint8Array[];
@@ -124,7 +123,6 @@ export class Board {
     return crowded;
   }
 
-  /** Whether the device holds two replicas of the selected partition. */
   doubled(device: number): boolean {
     return (this.here[this.leafOf(device)] as number) > 1;
   }

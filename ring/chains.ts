@@ -30,7 +30,6 @@ export function settleByChains(board: Board, paidMax: number): void {
   }
 }
 
-/** Moves the replica in one slot to the leaf `to`. */
 interface ChainStep {
   readonly row: number;
   readonly partition: number;
@@ -57,7 +56,6 @@ class Round {
     this.next = this.slots.start.slice();
   }
 
-  /** Returns the number of chains applied. */
   run(): number {
     const nearest = this.measure();
     if (nearest < 0) return 0;

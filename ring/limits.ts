@@ -15,5 +15,4 @@ export const metaMax = 4096;
 export const overloadMax = 100;
 export const weightMax = 1e12;
 export const minPartHoursMax = 255;
-/** The JSON header of a ring file. */
 export const headerBytesMax = 64 * 2 ** 20;

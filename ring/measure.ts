@@ -41,10 +41,7 @@ function deviation(device: RingDevice, held: number, perWeight: number): number 
   return (100 * held) / (device.weight * perWeight) - 100;
 }
 
-/**
- * Replicas beyond what each domain would hold in an even spread; a partition counts once, at the
- * depth (regions, zones, nodes or devices) where it is worst.
- */
+/** Replicas in excess of an even split, counting each partition at its worst tier. */
 function countAtRisk(ring: Ring, devices: readonly RingDevice[]): number {
   const tree = buildTree(devices);
   // Every step down rounds up; domains without weighted devices may hold nothing.

@@ -6,7 +6,6 @@ import type { Ring } from './placement.ts';
 export interface DeviceMoves {
   readonly id: number;
   readonly device: RingDevice;
-  /** Replicas that arrive at and leave this device. */
   readonly arriving: number;
   readonly leaving: number;
   /** The device's share of all replicas, from 0 to 1. */

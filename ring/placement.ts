@@ -49,7 +49,6 @@ export class Ring {
     return last === undefined ? 0 : this.rows.length - 1 + last.length / this.partitionCount;
   }
 
-  /** Devices that hold at least one partition. */
   get assignedDeviceCount(): number {
     return this.spread.devices;
   }

@@ -14,7 +14,6 @@ const epsilon = 1e-6;
 
 export interface QuotaInput {
   readonly tree: Tree;
-  /** Average replicas per domain. */
   readonly targets: Float64Array;
   readonly partitions: number;
   /** By domain: the most replicas of one partition under an even split. */
@@ -63,7 +62,6 @@ export function planQuotas(input: QuotaInput): Int32Array {
   return best;
 }
 
-/** Whether the quotas meet the bounds of a plan. */
 function isPlan(input: QuotaInput, quotas: Int32Array, tolerated: number): boolean {
   const { tree, targets, partitions, slots } = input;
   if (quotas[0] !== slots) return false;

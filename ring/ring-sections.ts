@@ -9,7 +9,6 @@ import { asRecord } from './device.ts';
 const lengthBytes = 8;
 const digests = ['md5', 'sha1', 'sha256', 'sha512'];
 
-/** Returns a lookup of sections by name. */
 export function readSections(raw: Buffer): (name: string) => Buffer {
   const offset = lengthAt(raw, raw.length - 2 * lengthBytes);
   const index = asRecord(parseJson(dataAt(raw, offset)), 'index');

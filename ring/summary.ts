@@ -28,7 +28,6 @@ export interface DeviceSummary {
   readonly weight: number;
   readonly meta: string;
   readonly parts: number;
-  /** The deviation from the weighted share, in percent. */
   readonly balance: number;
 }
 

@@ -19,7 +19,6 @@ export interface Tree {
   readonly deviceAt: Int32Array;
   /** pathOf[id * depthMax + k] is the k-th domain on the path to device `id`, or -1. */
   readonly pathOf: Int32Array;
-  /** The total weight of each domain. */
   readonly weight: Float64Array;
   /** The number of devices of positive weight in each domain. */
   readonly weighted: Int32Array;

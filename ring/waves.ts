@@ -111,7 +111,6 @@ function countReplacingWaves(pending: ReadonlyMap<number, number[]>, size: numbe
   return waves;
 }
 
-/** Moves one replica of each selected partition to another device. */
 function replaced(current: Ring, target: Ring, size: number): Uint16Array[] | undefined {
   const pending = highestFirst(pendingMoves(current, target)).flatMap(([, some]) => some);
   if (pending.length === 0) return undefined;

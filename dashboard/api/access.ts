@@ -80,7 +80,6 @@ interface CatalogEntry {
   readonly endpoints: readonly { readonly interface: string; readonly url: string }[];
 }
 
-/** The public endpoint of a service in the catalog. */
 export async function addressOf(type: string): Promise<string> {
   if (type === 's3' && who.value) return who.value.s3.endpoint;
   const { catalog } = await call<{ catalog: readonly CatalogEntry[] }>(

@@ -145,7 +145,6 @@ export interface Ring {
 export const isMoving = (change: Ring | undefined): boolean =>
   ['running', 'paused', 'undoing'].includes(change?.state ?? '');
 
-/** New weights, or devices to remove. */
 export interface RingRequest {
   readonly weights?: Readonly<Record<string, number>>;
   readonly remove?: readonly string[];
@@ -186,7 +185,6 @@ export async function applyRingChange(request: RingRequest): Promise<void> {
   health.touch();
 }
 
-/** Controls the running ring change. */
 export async function steer(how: 'pause' | 'resume' | 'undo'): Promise<void> {
   await call(`${cloudPath}/ring/${how}`, { method: 'POST' });
   health.touch();

@@ -179,7 +179,6 @@ export async function settleDeletedServer(id: string, shouldRestore: boolean): P
   deletedServers.touch();
 }
 
-/** Runs a server action. */
 export async function act<T = undefined>(id: string, action: string, input: unknown): Promise<T> {
   const answer = await ask<T>('POST', `/servers/${id}/action`, { [action]: input });
   servers.touch();

@@ -31,7 +31,6 @@ export const serverPorts = new Collection<ServerPort>(async () => {
 const wayOf = ({ id, external_gateway_info: way }: Router): readonly Connection[] =>
   way === null ? [] : [{ kind: 'gateway', of: id, network: way.network_id }];
 
-/** The current connections, without duplicates. */
 export function wires(): readonly Connection[] {
   const all: readonly Connection[] = [
     ...(routers.items.value ?? []).flatMap(wayOf),

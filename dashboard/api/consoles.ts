@@ -1,14 +1,12 @@
 /** Single-use console addresses. */
 import { ask } from './compute.ts';
 
-/** The URL of the noVNC page. */
 export async function consoleOf(id: string): Promise<string> {
   const body = { remote_console: { protocol: 'vnc', type: 'novnc' } };
   const path = `/servers/${id}/remote-consoles`;
   return (await ask<{ remote_console: { url: string } }>('POST', path, body)).remote_console.url;
 }
 
-/** The console's websocket, through the dashboard's listener. */
 export async function consoleSocketOf(id: string): Promise<string> {
   // `…/vnc_auto.html?path=%3Ftoken%3D…`
   const query = new URL(await consoleOf(id)).searchParams.get('path') ?? '';

@@ -13,7 +13,6 @@ export interface Move {
 
 const pathOf = (host: string) => `/api/control/v1/cloud/hosts/${encodeURIComponent(host)}/empty`;
 
-/** The planned destination of each server. */
 export const movesFrom = async (host: string): Promise<readonly Move[]> =>
   (await call<{ servers: readonly Move[] }>(pathOf(host))).servers;
 

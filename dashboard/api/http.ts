@@ -33,7 +33,6 @@ export async function unless<T>(status: number, request: Promise<T>): Promise<T 
   }
 }
 
-/** Set when the session has expired. */
 export const isLocked = signal(false);
 
 const workMs = 60_000;
@@ -64,7 +63,6 @@ export interface Call {
 
 const inFlight = new Set<Promise<unknown>>();
 
-/** Resolves when all requests in flight have settled. */
 export const answered = (): Promise<unknown> => Promise.allSettled([...inFlight]);
 
 export async function call<T>(path: string, options: Call = {}): Promise<T> {

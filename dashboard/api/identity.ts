@@ -14,7 +14,6 @@ export interface User extends Named {
   readonly enabled: boolean;
 }
 
-/** A user's role in a project. */
 export interface Membership {
   readonly id: string;
   readonly user: Named;

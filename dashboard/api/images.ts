@@ -76,7 +76,6 @@ export async function deleteImage(id: string, keepalive = false): Promise<void> 
   await images.refresh();
 }
 
-/** Whether every project may start servers from it. */
 export async function setImagePublic(id: string, isPublic: boolean): Promise<void> {
   const value = isPublic ? 'public' : 'private';
   const body = [{ op: 'replace', path: '/visibility', value }];

@@ -92,7 +92,6 @@ export const addGroupRule = (group: string, rule: Partial<Rule>): Promise<unknow
     body: { security_group_rule: { ...rule, security_group_id: group } },
   });
 
-/** Allows a TCP port from anywhere. */
 export async function openPort(group: string, port: number): Promise<void> {
   for (const ethertype of ['IPv4', 'IPv6'])
     await addGroupRule(group, {

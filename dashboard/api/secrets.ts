@@ -9,7 +9,6 @@ const headers = { 'OpenStack-API-Version': 'key-manager 1.1' };
 export interface Secret extends Named {
   readonly type: string;
   readonly created: string;
-  /** The expiry time. */
   readonly ends: string | null;
   /** Consumers, such as an encrypted volume. */
   readonly users: readonly { readonly kind: string; readonly id: string }[];

@@ -108,7 +108,6 @@ export interface SignOn {
   readonly title: string;
 }
 
-/** The single sign-on providers. */
 export const signOns = (): Promise<readonly SignOn[]> => call('/sign-on');
 
 export async function changeProject(project_id: string): Promise<void> {

@@ -6,7 +6,6 @@ export interface Parameter {
   /** `true` for secrets. */
   readonly NoEcho: string;
   readonly Default?: unknown;
-  /** The value from an environment. */
   readonly Value?: unknown;
   readonly AllowedValues?: readonly unknown[];
   /** For example `nova.flavor`. */
@@ -16,11 +15,9 @@ export interface Parameter {
 
 export type Parameters = Readonly<Record<string, Parameter>>;
 
-/** The body of a create, update or preview request. */
 export interface StackInput {
   /** Absent to keep the current template. */
   readonly template?: string;
-  /** The files that the template refers to, by name. */
   readonly files?: Readonly<Record<string, string>>;
   readonly environment_files?: readonly string[];
   readonly parameters: Readonly<Record<string, string>>;

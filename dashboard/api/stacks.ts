@@ -87,7 +87,6 @@ export interface Resource {
   readonly physicalId: string;
   /** The names of its dependencies. */
   readonly needs: readonly string[];
-  /** Set for a nested stack. */
   readonly within: StackRef | undefined;
 }
 

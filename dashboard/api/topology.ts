@@ -19,7 +19,6 @@ export interface Router extends Named {
   readonly external_gateway_info: { readonly network_id: string } | null;
 }
 
-/** A router's port in a network. */
 export interface RouterInterface {
   readonly id: string;
   readonly device_id: string;

@@ -14,7 +14,6 @@ export interface Volume extends Named {
   readonly bootable: string;
   readonly created_at: string;
   readonly attachments: readonly { readonly server_id: string }[];
-  /** The volume's source. */
   readonly snapshot_id: string | null;
   readonly source_volid: string | null;
 }

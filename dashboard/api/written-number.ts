@@ -8,7 +8,6 @@ export class WrittenNumber {
   }
 }
 
-/** A reviver for `JSON.parse`. */
 export const keepingNumbers = (
   _: string,
   value: unknown,

@@ -4,10 +4,8 @@ import { captureRequest } from '../api/http.ts';
 import { w } from '../i18n/index.ts';
 import { CodeBlock } from './copy.tsx';
 
-/** The unquoted arguments of one command. */
 export type Line = readonly string[];
 
-/** Quotes one argument for a shell. */
 export const quote = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
@@ -15,7 +13,6 @@ const textOf = (lines: readonly Line[]): string =>
   lines.map((line) => line.map(quote).join(' ')).join('\n');
 
 interface SentProps {
-  /** The form's submit action. */
   readonly send?: (() => Promise<unknown>) | undefined;
 }
 
@@ -34,7 +31,6 @@ function Request({ send }: SentProps) {
   );
 }
 
-/** Collapsed by default. */
 export const Commands = ({ lines, send }: SentProps & { readonly lines: readonly Line[] }) => (
   <details>
     <summary>{w.commandLine}</summary>

@@ -11,7 +11,6 @@ import { nameColumn, Table } from './table.tsx';
 interface DeletedProps {
   readonly of: Collection<Named>;
   readonly icon: IconName;
-  /** Restores the resource, or else deletes it permanently. */
   readonly settle: (id: string, restore: boolean) => Promise<void>;
 }
 

@@ -1,7 +1,6 @@
 /** Geometry of diagrams whose nodes are arranged in columns. */
 export const columnPx = 216;
 export const heightPx = 34;
-/** The vertical distance between nodes. */
 export const step = 44;
 
 export interface Placed {
@@ -23,7 +22,6 @@ export function apart(
     });
 }
 
-/** The geometry for a given distance between columns. */
 export const drawingWith = (betweenPx: number) => {
   const leftOf = (column: number): number => column * (columnPx + betweenPx);
   return {

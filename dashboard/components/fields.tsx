@@ -93,9 +93,7 @@ interface FieldProps extends Labelled {
   readonly min?: number | string;
   readonly max?: number;
   readonly step?: 'any';
-  /** Makes it a text area. */
   readonly rows?: number;
-  /** Turns off line wrapping. */
   readonly isCode?: boolean;
 }
 

@@ -16,7 +16,6 @@ import { notify, textOf } from './toasts.tsx';
 interface FormProps {
   readonly button: string;
   readonly submit: () => Promise<unknown>;
-  /** Field name → the server messages that are about that field. */
   readonly errors?: Readonly<Record<string, RegExp>>;
   /** A toast that confirms success, where the page would not show it. */
   readonly success?: string;
@@ -100,7 +99,6 @@ function FormProblem({ error }: { readonly error: unknown }) {
 type FormDialogProps = Omit<FormProps, 'button'> &
   Omit<DialogProps, 'close'> & { readonly button?: string };
 
-/** A form in a panel that closes on success. */
 export function FormDialog({ title, kind, button = title, submit, ...form }: FormDialogProps) {
   const close = useContext(CloseDialog);
   return (
@@ -160,7 +158,6 @@ function NamePrompt({ title, initial, submit }: NamePromptProps) {
   );
 }
 
-/** An action that first asks for a name. */
 export const namingAction = (
   label: string,
   icon: IconName,

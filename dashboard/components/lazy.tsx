@@ -9,10 +9,7 @@ import { Button } from './button.tsx';
 const reloaded = 'reloaded';
 const reloadAgainMs = 60_000;
 
-/**
- * Browsers cache a failed import, so the page reloads once the cloud responds. If a recent reload
- * did not help, the user decides.
- */
+/** Browsers cache a failed import, so reload once the cloud responds, but not repeatedly. */
 async function reload(): Promise<boolean> {
   const lastMs = Number(sessionStorage.getItem(reloaded) ?? 0);
   if (Date.now() - lastMs < reloadAgainMs) return false;

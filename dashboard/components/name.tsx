@@ -14,7 +14,6 @@ interface ResourceNameProps {
   readonly href?: string;
 }
 
-/** The first cell of a table row. */
 export function ResourceName({ of, icon, href }: ResourceNameProps) {
   const content = (
     <>

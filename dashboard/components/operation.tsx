@@ -18,7 +18,6 @@ interface ResourcePage {
 
 const named = ({ name }: Named) => new URLSearchParams({ name });
 
-/** By the operation's resource type. */
 const pages: Readonly<Record<string, ResourcePage>> = {
   server: { all: servers, page: ({ id }) => `/servers/${id}` },
   volume: { all: volumes, page: ({ id }) => `/volumes/${id}` },

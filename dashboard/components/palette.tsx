@@ -8,13 +8,11 @@ import { Dialog } from './dialog.tsx';
 export interface Entry {
   readonly id: string;
   readonly name: string;
-  /** The resource type. */
   readonly kind: string;
   readonly href: string;
 }
 
 interface PaletteProps {
-  /** A hook that returns the matches for the text. */
   readonly useFind: (text: string) => readonly Entry[];
   readonly close: () => void;
 }

@@ -75,7 +75,6 @@ interface KnownProps {
 /** Undefined for a transitional status. */
 export const kindOf = (state: string): StateKind | undefined => kinds[state];
 
-/** An API status, translated. */
 export const KnownState = ({ of, words }: KnownProps) => (
   <State word={words[of] ?? of} kind={kinds[of] ?? 'working'} />
 );

@@ -24,7 +24,6 @@ export interface Column<T> {
   readonly cell: (row: T) => ComponentChildren;
   /** Sorts in the browser, which is offered only when all rows are loaded. */
   readonly sort?: (row: T) => string | number;
-  /** Sorts on the server. */
   readonly sortKey?: string;
   readonly kind?: 'number' | 'time' | 'long';
 }
@@ -41,9 +40,7 @@ interface TableProps<T> {
   readonly columns: readonly (Column<T> | false)[];
   readonly empty?: readonly [IconName, string];
   readonly actions?: (row: T) => ActionList;
-  /** Makes rows selectable. */
   readonly bulk?: (rows: readonly T[]) => ActionList;
-  /** Adds a field that filters the loaded rows by name. */
   readonly hasFilter?: boolean;
   /** The caller has filtered the rows, so no rows means no matches. */
   readonly isFiltered?: boolean;
@@ -113,7 +110,6 @@ export const statusColumn = <T extends { readonly status: string }>(
   cell: (row) => <KnownState of={row.status} words={words} />,
 });
 
-/** The `bulk` of a table whose selected rows can only be deleted. */
 export const bulkDelete =
   <T extends Named>(remove: (id: string) => Promise<unknown>) =>
   (rows: readonly T[]): ActionList => [

@@ -44,7 +44,6 @@ export const textOf = (error: unknown): string =>
       ? error.message.replace(exceptionName, '')
       : String(error);
 
-/** Shows an action's error with its request ID. */
 export function report(error: unknown): void {
   const id = error instanceof Problem ? error.requestId : undefined;
   const detail = id === undefined ? {} : { detail: w.requestId(id) };
@@ -101,7 +100,6 @@ export function later(
 export const dialogs = signal<readonly string[]>([]);
 
 interface NotesProps {
-  /** The enclosing dialog. */
   readonly within?: string;
 }
 

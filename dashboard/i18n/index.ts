@@ -17,7 +17,6 @@ export const brief = (name: string): string =>
 const tenths = new Intl.NumberFormat(language, { maximumFractionDigits: 1 });
 
 const bytesPerGib = 1024;
-/** Converts MiB to GiB, with at most one decimal. */
 export const gib = (mib: number): string => tenths.format(mib / bytesPerGib);
 
 /** Keeps a number and its unit in order within right-to-left text. */

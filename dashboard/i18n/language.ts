@@ -16,7 +16,6 @@ export const isRightToLeft = language === 'ar';
 document.documentElement.lang = language;
 document.documentElement.dir = isRightToLeft ? 'rtl' : 'ltr';
 
-/** Loads a translation, and falls back to English if that fails. */
 export const translated = async <T>(
   english: T,
   others: Readonly<Record<Exclude<Language, 'en'>, () => Promise<{ words: T }>>>,

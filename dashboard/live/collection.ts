@@ -30,7 +30,6 @@ export class Collection<T extends { readonly id: string }> {
     collections.add(this);
   }
 
-  /** Marks the collection as stale. */
   touch(): void {
     this.isStale = true;
     if (this.watchers === 0 || this.timer !== undefined) return;
@@ -74,7 +73,6 @@ export class Collection<T extends { readonly id: string }> {
     };
   }
 
-  /** Stops tracking changes. */
   end(): void {
     clearTimeout(this.timer);
     collections.delete(this);
@@ -93,7 +91,6 @@ export class Collection<T extends { readonly id: string }> {
   }
 }
 
-/** What a component needs to report a failed load. */
 export interface Loading extends Pick<Collection<Named>, 'problem' | 'refresh'> {
   readonly items: { readonly value: unknown };
 }
@@ -106,12 +103,10 @@ export async function refreshWatched(): Promise<void> {
   await Promise.all([...collections].filter((one) => one.isWatched).map((one) => one.refresh()));
 }
 
-/** Marks every collection as stale. */
 export function touchAll(): void {
   for (const collection of collections) collection.touch();
 }
 
-/** The items, kept current while the component is mounted. */
 export function useCollection<T extends { readonly id: string }>(
   collection: Collection<T>,
 ): readonly T[] | undefined {

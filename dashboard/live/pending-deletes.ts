@@ -14,7 +14,6 @@ interface Leaving {
   readonly isReused?: boolean;
 }
 
-/** Deletes a resource after the undo delay. */
 export function deleteLater(
   { id, name, isReused = false }: Leaving,
   remove: (isClosing: boolean) => Promise<unknown>,

@@ -12,7 +12,6 @@ export const isLive = signal(true);
 const reconnectBackoff = { firstMs: 1_000, maxMs: 15_000 };
 const shouldConnect = computed(() => who.value != null && !isLocked.value);
 
-/** Stays connected while the user is logged in. */
 export function listen(): void {
   let socket: WebSocket | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;

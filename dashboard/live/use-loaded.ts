@@ -31,7 +31,6 @@ export interface PageRequest<T> {
 }
 
 export interface Paging {
-  /** Changes with the filter and the order. */
   readonly listing: string;
   readonly offset: number;
   readonly isLoading: boolean;
@@ -77,7 +76,6 @@ export function usePaged<T extends { readonly id: string }>(
   };
 }
 
-/** `limit`, `marker` and sorting, as the OpenStack APIs name them. */
 export function pageQuery({
   after,
   limit,

@@ -1,7 +1,6 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Collection } from './collection.ts';
 
-/** A collection that lives as long as its component. */
 export function useOwn<T extends { readonly id: string }>(
   make: () => Collection<T>,
   of: string,

@@ -13,7 +13,6 @@ export const openPalette = (): void => {
   isOpen.value = true;
 };
 
-/** Ctrl K, or ⌘ K, opens it from everywhere. */
 function onKey(event: KeyboardEvent): void {
   if (event.key.toLowerCase() !== 'k' || !(event.ctrlKey || event.metaKey)) return;
   event.preventDefault();

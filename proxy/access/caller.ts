@@ -13,7 +13,6 @@ export interface Grant {
   readonly prefix?: string;
 }
 
-/** The request attributes that policy conditions can test. */
 export interface Origin {
   readonly exchange: Pick<Exchange, 'headers' | 'peer' | 'secure'>;
   readonly query: ReadonlyMap<string, string>;
@@ -89,7 +88,6 @@ export function hasRole(identity: Identity | undefined, roles: ReadonlySet<strin
   return identity?.roles.some((role) => roles.has(role.toLowerCase())) ?? false;
 }
 
-/** An administrator of the whole cloud. */
 export function isReseller(caller: Caller): boolean {
   const { identity, grant } = caller;
   if (identity === undefined || grant !== undefined) return false;
@@ -103,7 +101,6 @@ export function ownPrefix(caller: Caller, account: string): string | undefined {
   return rulesOf(caller).prefixes.find((prefix) => account === prefix + projectId);
 }
 
-/** The project ID in the account's name. */
 export function projectOf(caller: Caller, account: string): string | undefined {
   const prefix = rulesOf(caller).prefixes.find((each) => account.startsWith(each));
   return prefix === undefined ? undefined : account.slice(prefix.length);

@@ -1,7 +1,4 @@
-/**
- * Authorization by roles and Swift ACLs, for both APIs. A project's operators own its accounts, its
- * readers can read them, and reseller admins can access all. Other callers need an ACL entry.
- */
+/** Authorization by project roles, reseller admin rights and Swift ACLs, for both APIs. */
 import type { Container } from '#objects';
 import { type Caller, hasRole, isOwner, ownPrefix, rulesOf } from './caller.ts';
 import { isPublicEntry, isReferrerAllowed, namesCaller } from './entries.ts';

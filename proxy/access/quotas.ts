@@ -19,7 +19,6 @@ export function quotasOf({ metadata, system }: Account): readonly Quota[] {
   });
 }
 
-/** Whether one more object of `bytes` bytes with the policy still fits. */
 export function fits(
   { kind, policy, limit }: Quota,
   usage: AccountUsage,

@@ -22,7 +22,6 @@ const objectTable = 'object';
 const loadedAtOnce = 256;
 const none = Buffer.alloc(0);
 
-/** Some devices of one cluster, on disk or in memory. */
 export interface Store {
   readonly salt: Buffer;
   readonly devices: readonly DeviceService[];

@@ -33,7 +33,6 @@ export interface Way {
   readonly socket: Socket;
   /** `isLast` closes the connection afterwards. */
   send(reply: Reply, isLast: boolean): Promise<unknown> | undefined;
-  /** Aborts the connection. */
   cut(): void;
 }
 
@@ -128,7 +127,6 @@ export class PlainConnection implements Way {
     this.goPast(bytes, own);
   }
 
-  /** Handles the bytes after the current request. */
   private goPast(bytes: Buffer, used: number): void {
     const { body, socket } = this;
     if (body?.isMalformed === true) {

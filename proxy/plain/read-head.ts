@@ -20,7 +20,6 @@ export interface PlainHead {
   /** The body's length; undefined for a chunked body. */
   readonly length: number | undefined;
   readonly expectsContinue: boolean;
-  /** The head's length. */
   readonly bytes: number;
 }
 

@@ -9,7 +9,6 @@ import { lowerName } from './header-names.ts';
 
 export interface ReplyFrame {
   readonly method: string;
-  /** The connection headers, with their line ends. */
   readonly connection: string;
   readonly date: string;
 }

@@ -1,7 +1,4 @@
-/**
- * Server access logging. Lines are buffered and written to the target bucket every minute or when
- * the buffer is full. As at Amazon, delivery is best effort: a crash loses the buffer.
- */
+/** Server access logs, flushed every minute or when full. As at Amazon, a crash loses lines. */
 import {
   type Clock,
   isFailure,

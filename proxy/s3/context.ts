@@ -23,7 +23,6 @@ export interface S3Services {
   readonly foreignStores?: ForeignStores | undefined;
   /** Undefined if IAM is disabled. */
   readonly accounts: Accounts | undefined;
-  /** The project of a canonical id. */
   readonly findOwner: (query: OwnerQuery) => Promise<Owner | undefined>;
 }
 

@@ -24,7 +24,6 @@ export interface Wanted {
   readonly bucket: string;
   readonly key: string;
   readonly versionId: string | undefined;
-  /** The SSE-C key. */
   readonly customerKey?: Buffer;
   /** The policy action, and its variant for requests with a version ID. */
   readonly action: Action;
@@ -55,7 +54,6 @@ export async function openObject(
   return { container, object: await assembled(object, container, { request, services }) };
 }
 
-/** Returns only the metadata. */
 export async function describeObject(
   lookup: Wanted,
   request: S3Request,

@@ -181,7 +181,6 @@ function note(log: AccessLog, exchange: Exchange, { progress, reply, clock }: No
 
 interface Progress {
   readonly trace: RequestTrace;
-  /** Set after authentication. */
   request?: S3Request;
   /** The addressed bucket, for the headers that every response gets. */
   bucket?: string;
@@ -191,7 +190,6 @@ interface Progress {
 
 interface Serving {
   readonly baseDomains: readonly string[];
-  /** The domains of website endpoints. */
   readonly websites: readonly string[];
   readonly health: HealthProbe;
   readonly proving: AuthenticateOptions;

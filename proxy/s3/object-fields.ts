@@ -66,7 +66,6 @@ function parseMetadata(head: RequestHead): Fields {
   return metadata;
 }
 
-/** The headers that describe an object in a response, without its length. */
 export function renderFields(info: ObjectInfo): Record<string, string> {
   const headers: Record<string, string> = {
     etag: `"${info.etag}"`,

@@ -1,7 +1,4 @@
-/**
- * The route table of all S3 operations. One without `run` returns 501 NotImplemented. The first
- * match wins, so routes with a query or header come first.
- */
+/** The routes of all S3 operations. The first match wins; one without `run` returns 501. */
 
 import { deleteDocument, getDocument, putDocument } from './config/bucket-document.ts';
 import { corsDocument } from './config/cors.ts';
@@ -95,7 +92,6 @@ export interface Route {
   readonly on: Level;
   /** Required query parameters, joined by `&`; `name=value` also requires the value. */
   readonly query?: string;
-  /** A required header. */
   readonly header?: string;
   readonly run?: Operation;
 }

@@ -84,7 +84,6 @@ function servicesOf(options: SwiftHandlerOptions): SwiftServices {
   };
 }
 
-/** Starts the background work that the settings enable. */
 export function startSwiftWorkers(
   options: SwiftHandlerOptions,
   random: Random,

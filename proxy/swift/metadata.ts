@@ -28,7 +28,6 @@ export function readMetadata(exchange: Exchange, owner: MetadataOwner): Metadata
   return readMetadataFrom(exchange.rawHeaders, owner);
 }
 
-/** `lines`: name, value, name, value … */
 export function readMetadataFrom(lines: readonly string[], owner: MetadataOwner): MetadataChange {
   const prefix = `x-${owner}-meta-`;
   const removePrefix = `x-remove-${owner}-meta-`;
@@ -88,7 +87,6 @@ function checkTotals(items: ReadonlyMap<string, string>): void {
     throw refusal('bad-request', `Total metadata too large; max ${metadataMax.overallSize}`);
 }
 
-/** Applies the change, and checks the limits on the total. */
 export function applyChange(present: Fields, change: MetadataChange): Fields {
   if (change.set.size === 0 && change.removed.size === 0) return present;
   const next = new Map(Object.entries(present));

@@ -3,7 +3,6 @@ import { Failure, isFailure } from '#common';
 import type { ClusterFailureCode, ObjectFailureCode } from '#objects';
 import type { Reply, ReplyHeaders } from '../exchange.ts';
 
-/** The errors that the Swift API itself raises. */
 export type SwiftCode =
   | 'bad-request'
   | 'unauthorized'
@@ -122,7 +121,6 @@ const reasons: Readonly<Record<number, readonly [string, string]>> = {
   ],
 };
 
-/** The reason phrase of a status. */
 export function reasonOf(status: number): string {
   return (reasons[status] ?? [statusLine(status)]).join('\n');
 }
@@ -132,7 +130,6 @@ export function refusal(code: SwiftCode, text = '', headers: ReplyHeaders = {}):
   return new SwiftRefusal(code, text, headers);
 }
 
-/** A failure with the body and headers of its response. */
 export class SwiftRefusal extends Failure {
   readonly text: string;
   readonly headers: ReplyHeaders;
@@ -144,7 +141,6 @@ export class SwiftRefusal extends Failure {
   }
 }
 
-/** A failure with a rendered response. */
 export class RenderedFailure extends Failure {
   readonly reply: Reply;
 

@@ -14,7 +14,6 @@ export interface SubRequest {
   /** Lowercase names. No header is inherited. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Buffer | AsyncIterable<Buffer>;
-  /** The length of a streamed body, if known. */
   readonly length?: number;
   readonly caller?: Caller;
   readonly internal?: InternalRights;
@@ -47,7 +46,6 @@ export function subRequest(request: SwiftRequest, sub: SubRequest): SwiftRequest
   };
 }
 
-/** The headers of a request in one value each. */
 export function headersOf({ headers }: Exchange): Record<string, string> {
   const own: Record<string, string> = {};
   for (const [name, value] of Object.entries(headers))

@@ -22,7 +22,6 @@ export interface SwiftServices {
   readonly swift: SwiftSettings;
   readonly rules: AccessRules;
   readonly policies: StoragePolicies;
-  /** Names of the stages in the pipeline. */
   readonly offers: ReadonlySet<string>;
 }
 
@@ -59,10 +58,8 @@ export type Operation<R extends SwiftRequest> = (
   services: SwiftServices,
 ) => Promise<Reply>;
 
-/** The rest of the pipeline after a stage. */
 export type SwiftHandler = (request: SwiftRequest) => Promise<Reply>;
 
-/** A Swift middleware, which responds or calls `next`. */
 export type SwiftStage = (request: SwiftRequest, next: SwiftHandler) => Promise<Reply>;
 
 export function isObjectRequest(request: SwiftRequest): request is ObjectRequest {

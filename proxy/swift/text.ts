@@ -114,7 +114,6 @@ export function isTrue(value: string | undefined): boolean {
 // Needs no escape: JSON is sent in ASCII, as Swift does.
 const plainJson = /^[ !#-[\]-~]*$/;
 
-/** A JSON string in ASCII. */
 export function jsonText(text: string): string {
   if (plainJson.test(text)) return `"${text}"`;
   return JSON.stringify(text).replace(

@@ -5,7 +5,6 @@ import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 /** Bytes to send, or a condition on all that was received, to wait for. */
 export type Step = string | Buffer | ((received: string) => boolean);
 
-/** Waits for this many response heads. */
 export const responses =
   (count: number): Step =>
   (received) =>

@@ -43,7 +43,6 @@ function identityOf(user: TestUser): Identity {
   };
 }
 
-/** Tokens are `token-NAME`. */
 export function createTestAuthenticator(): Authenticator {
   return {
     authenticatePassword: async (projectUser, key) => {

@@ -3,7 +3,6 @@
 import { fileURLToPath } from 'node:url';
 import { runToolSync } from '#common/system/tools';
 
-/** The input of one build, for both builders. */
 export interface Step {
   readonly part_power: number;
   readonly replicas: number;

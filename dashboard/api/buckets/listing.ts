@@ -9,7 +9,6 @@ export interface Bucket extends Named {
   readonly bytes: number;
 }
 
-/** An object, or a folder: a common prefix of keys. */
 export interface ObjectEntry {
   /** `BUCKET/KEY` */
   readonly id: string;

@@ -36,7 +36,6 @@ export function xml(name: string, ...content: readonly (Element | string | false
 export const xmlString = (element: Element): string =>
   new XMLSerializer().serializeToString(element);
 
-/** Descendants by CSS selector. */
 export const xmlAll = (parent: Element | undefined, selector: string): readonly Element[] => [
   ...(parent?.querySelectorAll(selector) ?? []),
 ];

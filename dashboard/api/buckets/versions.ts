@@ -48,10 +48,7 @@ export async function listVersions(
 
 const copyBytesMax = 5 * 1024 ** 3;
 
-/**
- * Copies a noncurrent version to a new current one, or removes the delete marker that hides an
- * object.
- */
+/** Makes a noncurrent version current by copying it, or removes a delete marker. */
 export async function restoreVersion(bucket: string, version: Version): Promise<void> {
   const { key, versionId, bytes } = version;
   if (version.isDeleteMarker) return deleteKeys(bucket, [version]);

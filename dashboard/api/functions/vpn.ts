@@ -67,7 +67,6 @@ const description = 'Created by the dashboard for one site connection';
 interface NewSite {
   readonly name: string;
   readonly router: Named;
-  /** The router's gateway, if it has one. */
   readonly serviceId: string | undefined;
   readonly subnetIds: readonly string[];
   readonly peerCidrs: readonly string[];

@@ -47,7 +47,6 @@ async function listAlarms(query: string): Promise<readonly Alarm[]> {
 
 export const alarms = new Collection<Alarm>(() => listAlarms(''));
 
-/** Of all projects. */
 export const firingAlarms = new Collection<Alarm>(async () =>
   (await listAlarms('?q.field=all_projects&q.value=true&q.field=state&q.value=alarm')).filter(
     isFiring,

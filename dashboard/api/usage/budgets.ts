@@ -38,6 +38,5 @@ export async function deleteBudget(id: string, isClosing = false): Promise<void>
   budgets.touch();
 }
 
-/** The fraction of the budget that is spent. */
 export const shareOf = ({ spent, amount }: Pick<Budget, 'spent' | 'amount'>): number =>
   Number(spent) / Number(amount);

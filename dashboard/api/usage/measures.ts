@@ -33,13 +33,11 @@ type Measured = Readonly<Record<string, Readonly<Record<string, Readonly<Record<
 
 interface StackInput {
   readonly type: string;
-  /** Which attribute names the server. */
   readonly by: string;
   readonly metrics: readonly string[];
   readonly method: 'mean' | 'rate:mean' | 'sum';
 }
 
-/** The error when none of the resources has the metric. */
 const noMetrics = 'Metrics not found';
 
 async function measured(id: string, span: SpanName, input: StackInput): Promise<Measured> {

@@ -5,7 +5,6 @@ export interface PriceBook {
   readonly id: string;
   readonly currency: string;
   readonly valid_from: string;
-  /** The operator's YAML source. */
   readonly text: string;
 }
 

@@ -7,11 +7,9 @@ const pagesMax = 20;
 export interface Spans {
   readonly id: 'spans';
   readonly all: readonly Span[];
-  /** Whether the result was truncated. */
   readonly isCut: boolean;
 }
 
-/** Of the current project, or of all projects. */
 export async function spansIn({ start, end }: Period, everywhere: boolean): Promise<Spans> {
   const all: Span[] = [];
   let marker: string | null = null;

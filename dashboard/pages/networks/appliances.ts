@@ -17,7 +17,6 @@ export interface Appliance extends Named {
   readonly attachedTo: readonly string[];
 }
 
-/** Polled while the topology is shown. */
 export const applianceSources: readonly Collection<Appliance>[] = [
   securityAppliances,
   balancerAppliances,

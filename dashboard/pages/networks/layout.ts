@@ -17,7 +17,6 @@ export function layoutOf({ things, wires, appliances = [] }: Drawn): ReadonlyMap
     const known = ids.flatMap((id) => placed.get(id)?.y ?? []);
     return known.length === 0 ? otherwise : known.reduce((sum, y) => sum + y, 0) / known.length;
   };
-  /** Sorted by preferred height, at least one step apart. */
   const place = (
     column: number,
     preferred: readonly (readonly [id: string, y: number])[],

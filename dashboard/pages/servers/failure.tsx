@@ -7,7 +7,6 @@ const noRoom = /^No valid host/;
 
 const isTooLarge = ({ fault }: Server) => noRoom.test(fault?.message ?? '');
 
-/** Follows the server's name. */
 export const whyFailed = (server: Server): string =>
   isTooLarge(server)
     ? w.home.noCapacity(brief(server.flavor.original_name))

@@ -210,7 +210,6 @@ export function NewServer() {
 const among = (all: readonly Named[] | undefined, id: string): string =>
   (all?.find((one) => one.id === id) ?? all?.[0])?.id ?? '';
 
-/** The usage attributes of a running server. */
 const priced = ({ name: flavor, vcpus, ram, disk }: Flavor): Priced => ({
   kind: 'server',
   facts: { flavor, vcpus, memory_mib: ram, disk_gib: disk, ephemeral_gib: 0, state: 'running' },

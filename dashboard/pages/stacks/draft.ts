@@ -4,7 +4,6 @@ import type { Parameters, StackInput } from '../../api/stack-input.ts';
 export interface Draft {
   readonly template: string;
   readonly files: Readonly<Record<string, string>>;
-  /** Those of the files that are environments. */
   readonly environments: readonly string[];
   /** Only edited values. The others use the template's defaults. */
   readonly values: Readonly<Record<string, string>>;
@@ -24,7 +23,6 @@ export const inputOf = ({
   parameters: values,
 });
 
-/** The required parameters that have no value yet. */
 export const missingIn = (parameters: Parameters, values: Draft['values']): readonly string[] =>
   Object.entries(parameters)
     .filter(([name, one]) => one.Default === undefined && one.Value === undefined && !values[name])

@@ -11,7 +11,6 @@ import { stackKindOf, stackWordOf } from './stack-state.tsx';
 
 const { leftOf, curve, sizeOf } = drawingWith(48);
 
-/** `OS::Nova::Server`, in short. */
 const shortOf = (type: string): string => type.split('::').at(-1) ?? type;
 
 export function Graph({ resources }: { readonly resources: readonly Resource[] }) {

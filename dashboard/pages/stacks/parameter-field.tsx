@@ -18,7 +18,6 @@ interface FieldProps {
   readonly set: (value: string) => void;
 }
 
-/** By custom constraint. */
 const lists: Readonly<Record<string, Collection<Named>>> = {
   'nova.flavor': flavors,
   'nova.keypair': keyPairs,
@@ -33,7 +32,6 @@ interface ParameterProps {
   readonly of: Parameter;
   /** Undefined until the user edits it. */
   readonly given: string | undefined;
-  /** The value in the existing stack. */
   readonly present: string | undefined;
   readonly set: (value: string) => void;
 }

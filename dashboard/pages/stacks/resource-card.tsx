@@ -7,7 +7,6 @@ import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { StackState } from './stack-state.tsx';
 
-/** The page of each resource type. */
 const pages: readonly (readonly [type: RegExp, page: (id: string) => string])[] = [
   [/^OS::Nova::Server$/, (id) => `/servers/${id}`],
   [/^OS::Cinder::Volume$/, (id) => `/volumes/${id}`],

@@ -13,7 +13,6 @@ import { ParameterField } from './parameter-field.tsx';
 interface TemplateProps {
   readonly draft: Signal<Draft>;
   readonly parameters: Parameters | undefined;
-  /** The template's validation error. */
   readonly refusal: unknown;
   readonly present?: Readonly<Record<string, string>>;
 }

@@ -30,7 +30,6 @@ function inline(value: unknown): string {
   return `{${entries.join(', ')}}`;
 }
 
-/** A literal block (`|`), if that preserves the text. */
 function blockOf(text: string, deep: string): string | undefined {
   const isSafe = /^\S[\t\n\x20-\x7e\xa0-\ud7ff]*$/.test(text) && text.includes('\n');
   if (!isSafe || text.endsWith('\n\n')) return undefined;
@@ -44,7 +43,6 @@ const hasLines = (value: unknown): boolean =>
     ? value.includes('\n')
     : typeof value === 'object' && value !== null && Object.values(value).some(hasLines);
 
-/** The text after a key or a list dash, on the same line or below it. */
 function below(value: unknown, deep: string): string {
   const short = inline(value);
   const isShort = short.length <= inlineMax && !hasLines(value);

@@ -15,7 +15,6 @@ const hourMs = 3_600_000;
 const mibPerGib = 1024;
 const bytesPerGib = 1024 ** 3;
 
-/** The hours within the period, up to now. */
 export function hoursOf({ from, to }: Span, { start, end }: Period, nowMs: number): number {
   const begun = Math.max(Date.parse(from), start.getTime());
   const ended = Math.min(to === null ? nowMs : Date.parse(to), end.getTime(), nowMs);

@@ -26,9 +26,7 @@ import { brief, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 
-/**
- * In the list, a snapshot, backup or clone gets a default name. The detail page prompts for one.
- */
+/** New snapshots, backups and clones get a default name in the list, and a prompt on the page. */
 export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): ActionList {
   const { id, status } = volume;
   const name = displayName(volume);

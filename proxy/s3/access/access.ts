@@ -135,10 +135,7 @@ function isPlainMember(caller: Caller | undefined, container: Container, action:
   );
 }
 
-/**
- * Whether an uploader may tag the new object. A bucket policy only must not deny that, but an IAM
- * identity needs an Allow in its own policies.
- */
+/** Tagging an upload needs no Allow in the bucket policy, but an IAM identity needs its own. */
 export function mayTagNew(request: S3Request, container: Container, key: string): boolean {
   const action: Action = 's3:PutObjectTagging';
   if (mayDo(request, container, action, { key })) return true;
@@ -331,7 +328,6 @@ export function mayInProject(request: S3Request, caller: Caller, action: Action)
   );
 }
 
-/** Rejects an anonymous request. */
 export function signedCaller(request: S3Request): Caller {
   if (request.caller === undefined) throw new S3Failure('AccessDenied');
   return request.caller;

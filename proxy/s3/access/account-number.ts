@@ -28,7 +28,6 @@ export function shownArn(arn: string): string {
   return project === '' || project === 'aws' ? arn : service + accountNumber(project) + rest;
 }
 
-/** The project ID or account number in an IAM ARN. */
 export function accountOfArn(arn: string): string | undefined {
   return arnForm.exec(arn)?.[2];
 }

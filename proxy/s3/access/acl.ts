@@ -11,7 +11,6 @@ export const groupUris: Readonly<Record<GroupName, string>> = {
   LogDelivery: 'http://acs.amazonaws.com/groups/s3/LogDelivery',
 };
 
-/** A canonical id (a project's), or a group. */
 export type Grantee =
   | { readonly id: string; readonly group?: never }
   | { readonly group: GroupName; readonly id?: never };

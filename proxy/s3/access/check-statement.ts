@@ -1,7 +1,4 @@
-/**
- * Rejects new policy statements with names or values that would not work as intended. Stored
- * policies are exempt, so that they still load.
- */
+/** Rejects new policy statements that would not work as intended. Stored ones must still load. */
 import { S3Failure } from '../reply/s3-failure.ts';
 import { standingOfKey } from './condition-keys.ts';
 import { expectedValue } from './condition-operators.ts';

@@ -64,7 +64,6 @@ export function standingOfKey(key: string): KeyStanding {
   return isKnown ? 'known' : 'unknown';
 }
 
-/** Further request headers that `request-context.ts` supplies. */
 function isHeaderKey(name: string): boolean {
   return /^s3:x-amz-(meta-.+|checksum-.+|object-lock-.+|tagging(-directive)?|copy-source-.+|server-side-encryption-(context|bucket-key-enabled))$/.test(
     name,

@@ -121,7 +121,6 @@ const valueTypes: readonly (readonly [RegExp, string, (value: string) => boolean
   [/^Arn/, 'an ARN', (value) => /^(arn:|\*)/.test(value)],
 ];
 
-/** Describes the expected value if `value` is invalid for the operator. */
 export function expectedValue(operator: string, value: string): string | undefined {
   const name = form.exec(operator)?.[2] ?? '';
   const [, expected, accepts] = valueTypes.find(([names]) => names.test(name)) ?? [];

@@ -4,9 +4,7 @@ import { holds, takesPatterns } from './condition-operators.ts';
 import { coversPrefix, Effort, literally, matchesGlob, overlapsPrefix } from './glob.ts';
 import type { PrincipalSet, Statement } from './policy-document.ts';
 
-/** The names by which policies can refer to the caller. */
 export interface PrincipalNames {
-  /** The project. */
   readonly accountId: string;
   readonly canonicalId: string;
   /** `arn:aws:iam::PROJECT:user/NAME`, and for a session the role's as well. */
@@ -70,7 +68,6 @@ function applies(statement: Statement, question: Evaluation): boolean {
   });
 }
 
-/** Keys whose values are accounts, or ARNs with one. */
 const accountKeys = /^(aws:principal(arn|account)|(aws|s3):resourceaccount)$/;
 
 function inOwnTerms(values: readonly string[], question: PolicyQuestion): readonly string[] {
@@ -96,7 +93,6 @@ function isNamed(set: PrincipalSet, who: PrincipalNames | undefined): boolean {
   );
 }
 
-/** Whether a principal's ARN means this caller, not just its account. */
 export function isItself(arn: string, who: PrincipalNames): boolean {
   return who.arns.includes(withProjectId(arn, [who.accountId]));
 }

@@ -31,10 +31,7 @@ const stepsPerDecision = 50_000;
 
 const efforts = new WeakMap<object, Effort>();
 
-/**
- * The budget for a request's next decision. Each key of a bulk request adds what an ordinary policy
- * needs, so only an expensive policy runs out.
- */
+/** Each key of a bulk request adds an ordinary policy's cost, so only expensive ones run out. */
 export function effortOf(request: object): Effort {
   const effort = efforts.get(request) ?? new Effort();
   efforts.set(request, effort);
@@ -42,7 +39,6 @@ export function effortOf(request: object): Effort {
   return effort;
 }
 
-/** Escapes text so that it matches literally. */
 export function literally(text: string): string {
   return text.replace(/[*?]/g, (wildcard) => literal[wildcard] ?? wildcard);
 }
@@ -71,12 +67,10 @@ export function matchesGlob(pattern: string, text: string, effort = new Effort()
   return from === pattern.length;
 }
 
-/** Whether the pattern matches every text that starts with `prefix`. */
 export function coversPrefix(pattern: string, prefix: string, effort: Effort): boolean {
   return pattern.endsWith('*') && matchesGlob(pattern, prefix, effort);
 }
 
-/** Whether the pattern matches some text that starts with `prefix`. */
 export function overlapsPrefix(pattern: string, prefix: string, effort: Effort): boolean {
   const head = pattern.slice(0, prefix.length);
   const starAt = head.indexOf('*');

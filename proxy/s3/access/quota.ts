@@ -10,7 +10,6 @@ export class Quotas {
     this.objects = objects;
   }
 
-  /** Throws `QuotaExceeded` if one more object of this size does not fit. */
   async check(container: Container, bytes: number): Promise<void> {
     await this.checkContainer(container, bytes);
     const { account } = container;

@@ -32,7 +32,6 @@ export function isChecksumAlgorithm(word: string): word is ChecksumAlgorithm {
   return checksumAlgorithms.some((name) => name === word);
 }
 
-/** The algorithm for uploads without a checksum. */
 export function fallbackAlgorithm(setting: 'crc64nvme' | 'none'): ChecksumAlgorithm | undefined {
   return setting === 'none' ? undefined : setting;
 }
@@ -95,7 +94,6 @@ interface Held {
 
 interface Engine {
   readonly hasher: IHasher;
-  /** The checksum whose state is loaded in the hasher. */
   held: Held | undefined;
 }
 
@@ -109,10 +107,7 @@ function engineOf(name: EngineName): Promise<Engine> {
   return created;
 }
 
-/**
- * All bodies share one engine. Its state is swapped only when another body needs it, because a swap
- * costs as much as hashing 2 KiB.
- */
+/** Bodies share one engine. Its state is swapped lazily, since that costs as much as 2 KiB. */
 function runningShared(engine: Engine): RunningChecksum {
   const { hasher } = engine;
   const own: Held = { state: undefined };

@@ -15,7 +15,6 @@ export interface ChecksumPlan {
   readonly type: ChecksumType;
 }
 
-/** A part in a CompleteMultipartUpload request. */
 export interface CompletedPart {
   readonly number: number;
   readonly etag: string;
@@ -91,10 +90,7 @@ export function checkPartChecksum(
   });
 }
 
-/**
- * The checksum fields of the completed object. Declared part checksums must match the stored ones.
- * If a part has no checksum, neither has the object.
- */
+/** Verifies the declared part checksums. If a part has no checksum, neither has the object. */
 export function combineParts(
   plan: ChecksumPlan | undefined,
   stored: readonly UploadedPart[],

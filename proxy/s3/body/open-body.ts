@@ -30,7 +30,6 @@ export interface OpenedBody {
   readonly length: number | undefined;
   /** Hex, from Content-MD5. */
   readonly md5: string | undefined;
-  /** The algorithm of the checksum in the headers or trailers. */
   readonly algorithm: ChecksumAlgorithm | undefined;
   /** By algorithm, base64; only after the body's end. */
   checksums(): Readonly<Record<string, string>>;
@@ -77,7 +76,6 @@ function decodedBody(wire: BodySource, decoder: AwsChunkedDecoder): BodySource {
   return body;
 }
 
-/** Verifies the body at its end, however it is read. */
 function checkedBody(data: BodySource, length: number | undefined, checks: Checks): BodySource {
   const { nextChunk } = data;
   const body: BodySource = { [Symbol.asyncIterator]: () => checked(data, checks) };
@@ -204,7 +202,6 @@ function wholeNumber(name: string, text: string): number {
   return Number(text);
 }
 
-/** Converts base64 to hex. */
 function contentMd5(value: string | undefined): string | undefined {
   if (value === undefined) return undefined;
   const raw = Buffer.from(value, 'base64');

@@ -18,7 +18,6 @@ export interface Surroundings {
   readonly services: S3Services;
 }
 
-/** A header that is stored and returned with a document. */
 export interface DocumentHeader {
   readonly name: string;
   /** Its name among the container's system fields. */

@@ -86,7 +86,6 @@ export function hasLock(container: Container): boolean {
   return keepsLocks(container.system);
 }
 
-/** Throws unless the bucket has Object Lock enabled. */
 export function checkHasLock(container: Container): void {
   if (!hasLock(container))
     throw new S3Failure('InvalidRequest', {

@@ -62,11 +62,9 @@ export class Accounts implements AccountKeys {
     string,
     { readonly key: AccessKey | undefined; readonly untilMs: number; readonly change: number }
   >();
-  /** Accounts whose numbers are recorded. */
   private readonly numbered = new Set<string>();
   /** Invalidates cache entries that were loaded before a change. */
   private readonly changes: Int32Array;
-  /** Unsubscribes from revocations. */
   readonly close: () => void;
 
   constructor(options: AccountsOptions) {
@@ -78,7 +76,6 @@ export class Accounts implements AccountKeys {
     this.close = options.authenticator.onRevoked(() => this.forget());
   }
 
-  /** `AKIA…`, `AIDA…` and the like. */
   newId(prefix: string): string {
     const bytes = this.options.random.bytes(16);
     return prefix + [...bytes].map((byte) => idLetters[byte & 31]).join('');

@@ -33,7 +33,6 @@ function verdictsOf({ caller, context }: Query, action: string, resource: string
   };
 }
 
-/** Managing IAM requires owning the account, or a policy that allows it. */
 export async function checkMayManage(query: Query, action: string): Promise<void> {
   const { caller } = query;
   if (may(query, `iam:${action}`, await resourceOf(query, action))) return;
@@ -62,10 +61,7 @@ async function resourceOf({ accounts, caller, find }: Query, action: string): Pr
   return find('PolicyArn') ?? `${prefix}*`;
 }
 
-/**
- * If the trust policy names a project or `*`, an IAM user also needs an Allow of its own. If it
- * names the user, the absence of a Deny is enough.
- */
+/** An IAM user needs an Allow of its own, unless the trust policy names it. A Deny always wins. */
 export function mayAssume(query: Query, roleArn: string, isNamed: boolean): boolean {
   const { policies, sessionPolicy } = query.caller.identity;
   if (policies === undefined && sessionPolicy === undefined) return true;

@@ -14,7 +14,6 @@ export interface PageOptions {
 
 export interface EntityStoreOptions<S extends TSchema> {
   readonly records: Records;
-  /** The record kind. */
   readonly kind: string;
   /** The entity's name in error messages. */
   readonly word: string;

@@ -116,7 +116,6 @@ export function policyActions<T extends HasPolicies>(
   return guarded(actions);
 }
 
-/** Adds authorization to every action. */
 export function guarded(
   actions: Readonly<Record<string, Action>>,
 ): Readonly<Record<string, Action>> {

@@ -113,7 +113,6 @@ function queryOf(request: S3Request, accounts: Accounts, form: URLSearchParams):
   return { accounts, caller, nowMs, context, find, get };
 }
 
-/** Condition keys whose values are parameters of AssumeRole. */
 const sessionKeys = new Map([
   ['sts:externalid', 'ExternalId'],
   ['sts:rolesessionname', 'RoleSessionName'],

@@ -1,7 +1,4 @@
-/**
- * Encrypts session tokens and stored secret keys with AES-256-GCM. Each purpose has its own key,
- * derived from the cluster secret.
- */
+/** AES-256-GCM for session tokens and secret keys, with one derived key per purpose. */
 import { hkdfSync } from 'node:crypto';
 import { decryptGcm, encryptGcm, gcmNonceBytes, type Random } from '#common';
 

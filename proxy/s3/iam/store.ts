@@ -25,7 +25,6 @@ const UserDocument = Type.Object({
   keys: Type.Array(
     Type.Object({ id: Type.String(), createdMs: Type.Number(), active: Type.Boolean() }),
   ),
-  /** Group names. */
   groups: Type.Optional(Type.Array(Type.String())),
   tags: Type.Optional(Texts),
 });
@@ -113,7 +112,6 @@ export class IamStore {
     await this.records.update(accessKeyRecord(accessKey), () => key && JSON.stringify(key));
   }
 
-  /** Updates the key's owner after the user was renamed. */
   async renameKey(accessKey: string, user: string): Promise<void> {
     const key = await this.findKey(accessKey);
     if (key !== undefined) await this.putKey(accessKey, { ...key, user });

@@ -1,7 +1,4 @@
-/**
- * IAM users and their access keys. An omitted user name means the caller, who may also be a
- * Keystone user.
- */
+/** IAM users and access keys. Without a user name, the IAM or Keystone caller is meant. */
 
 import { shownArn } from '../access/account-number.ts';
 import { ownerId } from '../access/owner-id.ts';
@@ -57,7 +54,6 @@ const changeUser = (query: Query, name: string, change: (present: User) => User)
 const getUser = ({ accounts, caller }: Query, name: string) =>
   accounts.store.users.get(caller.account, name);
 
-/** Renders a Keystone caller as an IAM user. */
 function renderCaller({ caller }: Query): string {
   const { userId, userName } = caller.identity;
   return (

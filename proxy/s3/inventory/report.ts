@@ -1,7 +1,4 @@
-/**
- * Writes one inventory: a listing as compressed CSV objects, and a manifest that names them. It is
- * written file by file, and each file may be written again after a restart.
- */
+/** Writes an inventory report as compressed CSV files and a manifest. Each step is repeatable. */
 
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -20,7 +17,6 @@ export interface ReportContext {
   readonly random: Random;
 }
 
-/** An inventory that is being written. */
 export interface Report {
   /** The prefix of its file names. */
   readonly id: string;
@@ -153,7 +149,6 @@ function columnsOf({ allVersions, fields }: Inventory): readonly string[] {
   return ['Bucket', 'Key', ...versions, ...fields];
 }
 
-/** The text of the next file, and where the one after it begins. */
 async function readFile(
   context: ReportContext,
   { source, inventory, report }: Writing,

@@ -1,7 +1,4 @@
-/**
- * Lifecycle actions on one object or version. A listing only selects candidates: each action is
- * decided again, atomically, from the current object and rules.
- */
+/** Lifecycle actions. A listing may be stale, so each is decided again, atomically. */
 
 import { isFailure } from '#common';
 import {
@@ -68,10 +65,7 @@ export async function expire(
   }
 }
 
-/**
- * `classFor` returns the target class, if any. A transition needs space, so its failure must not
- * block later deletions.
- */
+/** A transition needs space, so its failure must not block later deletions. */
 export async function transition(
   context: LifecycleContext,
   { container, name, ...version }: Nominee,

@@ -46,7 +46,6 @@ export function dueMs(when: When, fromMs: number, dayMs: number): number {
   return dayMs === 86_400_000 ? Math.ceil(due / dayMs) * dayMs : due;
 }
 
-/** The common prefix of the rules, which limits the listing. */
 export function commonPrefix(rules: readonly LifecycleRule[]): { readonly prefix?: string } {
   const characters = [...(rules[0]?.filter.prefix ?? '')];
   while (!rules.every(({ filter }) => filter.prefix.startsWith(characters.join(''))))

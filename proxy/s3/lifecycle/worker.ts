@@ -87,7 +87,6 @@ async function step(
   return at;
 }
 
-/** Works on one bucket for at most a page, and returns the next position. */
 async function advance(
   context: LifecycleContext,
   at: Position,

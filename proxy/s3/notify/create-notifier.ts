@@ -1,7 +1,4 @@
-/**
- * Sends notifications from one bounded queue per target. Requests never wait for delivery; an
- * undeliverable notification is counted as lost.
- */
+/** Sends notifications in the background, from one bounded queue per target, and counts losses. */
 import { setMaxListeners } from 'node:events';
 import {
   backoffMs,

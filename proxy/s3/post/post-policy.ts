@@ -91,7 +91,6 @@ function parseCondition(value: unknown): readonly PostCondition[] {
   return [{ kind: word, field: field.slice(1).toLowerCase(), value: text }];
 }
 
-/** Fields that no condition has to name. */
 const free =
   /^(x-amz-signature|x-amz-security-token|signature|awsaccesskeyid|file|policy|x-ignore-.*)$/;
 
@@ -117,7 +116,6 @@ export function checkPostPolicy(
     if (!named.has(field) && !free.test(field)) throw refuse(`Extra input fields: ${field}`);
 }
 
-/** Streams the file, enforcing the policy's `content-length-range`. */
 export async function* withinLengths(
   file: AsyncIterable<Buffer>,
   lengths: PostPolicy['lengths'],

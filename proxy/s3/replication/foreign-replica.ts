@@ -1,7 +1,4 @@
-/**
- * Replicates a version to a foreign store by ordinary S3 requests. A multipart object is sent in
- * its original parts, and so keeps its ETag.
- */
+/** Replicates a version to an external S3 store. Keeping its parts preserves its ETag. */
 import { Failure, isFailure, messageOf, systemCodeOf } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import {

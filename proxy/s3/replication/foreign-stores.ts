@@ -17,7 +17,6 @@ export interface ForeignResponse {
   readonly body: Buffer;
 }
 
-/** Signs and sends one request, without retries. */
 export type ForeignStore = (request: ForeignRequest) => Promise<ForeignResponse>;
 
 export interface ForeignStores {

@@ -103,7 +103,6 @@ export function receiptFields(
   };
 }
 
-/** The value of `x-amz-replication-status`. */
 export function replicationStatus(
   container: Container,
   version: Omit<ListedVersion, 'order'>,

@@ -32,7 +32,6 @@ const listedAlgorithms = checksumAlgorithms.map((algorithm) => {
   return { algorithm, FULL_OBJECT: typed('FULL_OBJECT'), COMPOSITE: typed('COMPOSITE') };
 });
 
-/** `ChecksumAlgorithm` and `ChecksumType`, as listings show them. */
 export function listedChecksum(checksums: Fields | undefined): string {
   if (checksums === undefined) return '';
   for (const listed of listedAlgorithms)
@@ -40,7 +39,6 @@ export function listedChecksum(checksums: Fields | undefined): string {
   return '';
 }
 
-/** `ChecksumCRC32` and so on; with the type when `typed`. */
 export function checksumElements(checksums: Fields, typed: boolean): string {
   let inner = '';
   for (const algorithm of checksumAlgorithms) {

@@ -45,7 +45,6 @@ export function asksAcross({ headers }: Exchange): boolean {
   return headers.origin !== undefined;
 }
 
-/** The CORS headers of a response; none if no rule matches. */
 export async function crossOrigin(
   exchange: Exchange,
   bucket: string | undefined,

@@ -8,7 +8,6 @@ export function manifestEtag(etag: string): string {
   return `${etag}${ending}`;
 }
 
-/** Removes the suffix. */
 export function storedEtag(etag: string): string {
   return etag.endsWith(ending) ? etag.slice(0, -ending.length) : etag;
 }

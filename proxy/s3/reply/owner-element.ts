@@ -4,7 +4,6 @@ import { ownerId } from '../access/owner-id.ts';
 import type { S3Services } from '../context.ts';
 import { element, wrap } from '../xml/write.ts';
 
-/** `<ID>…</ID><DisplayName>…</DisplayName>` of a canonical id. */
 async function innerOf(id: string, { findOwner }: S3Services): Promise<string> {
   const owner = await findOwner({ id });
   return element('ID', id) + element('DisplayName', owner?.displayName ?? '');
@@ -25,7 +24,6 @@ export async function ownersOf(
   return ({ owner }) => (owner === undefined ? own : (known.get(owner) ?? own));
 }
 
-/** Like `ownersOf`, with the enclosing element. */
 export async function ownerElementsOf(
   entries: readonly { readonly owner?: string }[],
   account: string,

@@ -126,7 +126,6 @@ function codeOf(thrown: unknown): S3Code {
 }
 
 export interface ErrorPlace {
-  /** The request path. */
   readonly resource: string;
   readonly requestId: string;
   readonly hostId: string;

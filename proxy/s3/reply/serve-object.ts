@@ -91,7 +91,6 @@ export function writtenVersion(info: ObjectInfo): Record<string, string> {
   return info.versionId === 'null' ? {} : versionHeader(info);
 }
 
-/** The headers that are specific to S3. */
 function ownHeaders(
   request: S3Request,
   container: Container,

@@ -140,7 +140,6 @@ function redirect(location: string, status: number): S3Reply {
   return { status, headers: { location } };
 }
 
-/** Renders an error as HTML. */
 async function page(request: S3Request, error: unknown): Promise<S3Reply> {
   const { code, status, message } = renderedError(error);
   const headers = { 'content-type': 'text/html; charset=utf-8' };

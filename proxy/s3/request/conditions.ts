@@ -1,6 +1,4 @@
-/**
- * Conditional requests (RFC 9110 §13). The object service evaluates write conditions atomically.
- */
+/** Conditional requests (RFC 9110 §13). The object service checks those of writes atomically. */
 import { isFailure } from '#common';
 import type { ObjectInfo, WriteConditions } from '#objects';
 import { trimBlanks } from '../../header-text.ts';
@@ -26,7 +24,6 @@ export function readConditions(head: RequestHead, prefix = ''): ReadConditions {
   };
 }
 
-/** Evaluates the conditions of a read: proceed, 412 or 304. */
 export function judge(
   conditions: ReadConditions,
   info: Pick<ObjectInfo, 'etag' | 'modifiedUs'>,
@@ -54,7 +51,6 @@ export function rangeApplies(
   return !/^\s*W\//.test(header) && bareEtag(header) === info.etag;
 }
 
-/** 412, naming the condition that an object did not meet. */
 export function failedReadCondition(
   head: RequestHead,
   info: Pick<ObjectInfo, 'etag' | 'modifiedUs'>,

@@ -14,7 +14,6 @@ interface Candidate {
   readonly asked: readonly QueryCondition[];
 }
 
-/** By level, then method. */
 const candidates: Readonly<Record<Level, Map<string, Candidate[]>>> = {
   service: new Map(),
   bucket: new Map(),
@@ -38,7 +37,6 @@ export function isSubject(name: string): boolean {
   return subjects.has(name);
 }
 
-/** The methods of a level, for `Allow`. */
 export function methodsOf(level: Level): string {
   return [...new Set(routes.filter(({ on }) => on === level).map(({ method }) => method))].join(
     ', ',

@@ -4,7 +4,6 @@ import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import type { Level } from '../routes.ts';
 import type { RequestHead } from './request-head.ts';
 
-/** 405 with `Allow`. */
 export function methodNotAllowed(method: string, resource: string, allow: string): S3Failure {
   return new S3Failure('MethodNotAllowed', {
     details: { Method: method, ResourceType: resource.toUpperCase() },

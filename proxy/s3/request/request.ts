@@ -5,11 +5,9 @@ import type { Identity } from '../../authenticator.ts';
 import type { PayloadPlan } from '../body/payload.ts';
 import type { RequestHead } from './request-head.ts';
 
-/** Who signed the request. */
 export interface Caller {
   readonly accessKey: string;
   readonly identity: Identity;
-  /** The account that the key's project owns. */
   readonly account: string;
 }
 
@@ -34,7 +32,6 @@ export interface S3Request {
   /** The path prefix if one address serves several APIs; otherwise empty. */
   readonly prefix: string;
   readonly requestId: string;
-  /** For the access log and CORS headers. */
   readonly trace: RequestTrace;
   /** How long a day of lifecycle rules lasts. */
   readonly dayMs: number;
@@ -44,7 +41,6 @@ export interface S3Request {
 
 export interface RequestTrace {
   operation: string;
-  /** The bucket that was addressed, once it was found. */
   container?: Container;
 }
 

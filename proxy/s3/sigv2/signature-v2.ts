@@ -24,7 +24,6 @@ export function parseV2Claim(query: ReadonlyMap<string, string>): V2Claim | unde
   return right ? { accessKey, expiresS: Number(expires), signature } : undefined;
 }
 
-/** The query parameters that are part of the signed resource. */
 export const subresources: ReadonlySet<string> = new Set([
   ...[
     'abac',
@@ -75,7 +74,6 @@ function withOtherEnding(path: string): string {
   return path.endsWith('/') ? path.slice(0, -1) : `${path}/`;
 }
 
-/** Whether the path names a bucket, where a trailing slash is optional. */
 export function isBucketPath(path: string, virtualBucket: string | undefined): boolean {
   return virtualBucket === undefined ? /^\/[^/]+\/?$/.test(path) : path === '/';
 }

@@ -35,7 +35,6 @@ export interface AuthenticateOptions extends KeySources {
   readonly clockSkewMaxS: number;
   /** Empty accepts every region. */
   readonly region: string;
-  /** See `addressOf`. */
   readonly baseDomains: readonly string[];
 }
 
@@ -165,7 +164,6 @@ async function authenticatePresigned(
   };
 }
 
-/** `x-amz-date`, or else `date`. */
 function headerTime(head: RequestHead): { readonly ms: number; readonly amzDate: string } {
   const amzDate = head.headers.get('x-amz-date');
   if (amzDate !== undefined) {

@@ -6,7 +6,6 @@ import { canonicalizePath, canonicalizeQueryWord } from './uri-encode.ts';
 export interface CanonicalOptions {
   /** In the client's order. */
   readonly signedHeaders: readonly string[];
-  /** The same, joined by `;`. */
   readonly signedText?: string;
   readonly payloadHash: string;
   /** The query parameter to omit: the signature of a presigned request. */

@@ -3,7 +3,6 @@ import { type AccessKey, type Authenticator, accountOf } from '../../authenticat
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { Caller } from '../request/request.ts';
 
-/** The keys of IAM and STS. */
 export interface AccountKeys {
   findUserKey(accessKey: string): Promise<AccessKey | undefined>;
   /** Fails `InvalidToken` or `ExpiredToken`. */
@@ -24,7 +23,6 @@ export interface FoundKey {
 /** Cached for as long as the authenticator caches the key. */
 const derived = new WeakMap<AccessKey, FoundKey>();
 
-/** Returns the key's secret and owner, synchronously if they are cached. */
 export function findKey(
   accessKey: string,
   token: string | undefined,

@@ -23,7 +23,6 @@ export function canonicalizeQueryWord(rawComponent: string): string {
     : recode(rawComponent, { slash: '%2F', plus: '%20' });
 }
 
-/** Encodes a string's UTF-8 bytes; with `keepSlash`, `/` stays. */
 export function uriEncode(text: string, keepSlash: boolean): string {
   const raw = Buffer.from(text, 'utf8').toString('latin1');
   let out = '';

@@ -13,7 +13,6 @@ export interface Ran {
   readonly err: string;
 }
 
-/** Every distinct program of this name on the search path. */
 export function programs(name: string): string[] {
   const folders = (process.env.PATH ?? '').split(':');
   const found = folders
@@ -76,7 +75,6 @@ export async function run(
   return { code: status ?? 255, out: stdout, err: stderr };
 }
 
-/** The files under a folder with their contents, for comparing trees. */
 export function tree(folder: string): Record<string, string> {
   const files: Record<string, string> = {};
   for (const entry of fs.readdirSync(folder, { recursive: true, withFileTypes: true })) {

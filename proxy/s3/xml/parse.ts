@@ -1,7 +1,4 @@
-/**
- * The XML parser. Input is bounded (no DTD, only predefined entities, limited depth) and validated
- * against its schema, so that no element can be silently ignored.
- */
+/** A bounded XML parser without DTDs or custom entities. Schemas reject unknown elements. */
 import { XMLParser, XMLValidator } from 'fast-xml-parser';
 import { decodeText, messageOf } from '#common';
 import { checkSchema, malformedXml, shortened, type XmlElement, type XmlSchema } from './schema.ts';

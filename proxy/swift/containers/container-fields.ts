@@ -89,7 +89,6 @@ export function applyFields(exchange: Exchange, present: Fields, services: Swift
   return services.offers.has('etag-quoter') ? applyQuoting(exchange, 'Container', fields) : fields;
 }
 
-/** The headers of a container for its owner. */
 export function writeFields(headers: Record<string, string | number>, { system }: Container): void {
   for (const { shown, field } of rules) {
     const value = system[field];

@@ -61,7 +61,6 @@ async function containerHeaders(
   return headers;
 }
 
-/** Removes the privileged headers from a response to a non-owner. */
 export function dropOwners(headers: Record<string, string | number>): void {
   for (const name of Object.keys(headers))
     if (ownersHeaders.has(name.toLowerCase())) delete headers[name];
@@ -152,7 +151,6 @@ async function checkContainerLimit(
   throw refusal('forbidden', `Reached container limit of ${max}`, { 'Content-Type': htmlType });
 }
 
-/** The metadata of the request, without what only owners may set. */
 function readOwn({ exchange, path, caller }: ContainerRequest, kind: 'container'): MetadataChange {
   const change = readMetadata(exchange, kind);
   if (isOwner(caller, path.account)) return change;

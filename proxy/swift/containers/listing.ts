@@ -75,7 +75,6 @@ const offered: readonly ListingFormat[] = [
   'text/xml',
 ];
 
-/** `format=` decides, or else the best of `Accept`. */
 export function readFormat(exchange: Exchange, query: Query): ListingFormat {
   const format = query.get('format');
   if (format !== undefined) return formats[format.toLowerCase()] ?? 'text/plain';

@@ -4,10 +4,7 @@ import { isOwnAccount, isOwner } from '../../access/caller.ts';
 import { denial } from '../access/access.ts';
 import type { SwiftRequest, SwiftServices } from '../swift-request.ts';
 
-/**
- * A caller without access to the account must not learn whether the container exists. The request's
- * own container is looked up only once.
- */
+/** Hides whether the container exists from callers without access. Cached per request. */
 export async function openContainer(
   request: Pick<SwiftRequest, 'caller' | 'found' | 'path'>,
   services: SwiftServices,

@@ -7,7 +7,6 @@ type SyncSettings = Pick<SwiftSettings, 'syncRealms' | 'syncCluster'>;
 
 export interface SyncRealms {
   key(realm: string): string | undefined;
-  /** The URL of a cluster, without a slash at its end. */
   endpoint(realm: string, cluster: string): string | undefined;
 }
 
@@ -53,7 +52,6 @@ export function parseSyncTo(value: string, settings: SyncSettings): SyncTarget |
   };
 }
 
-/** Returns the stored form. Rejects unknown realms and clusters. */
 export function checkSyncTo(value: string, settings: SyncSettings): string {
   if (value === '') return '';
   const target = parseSyncTo(value, settings);

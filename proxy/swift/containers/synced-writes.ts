@@ -24,7 +24,6 @@ export function writtenUs({ exchange, internal }: SwiftRequest): number | undefi
   return Number(match[1]) * 1_000_000 + Number((match[2] ?? '').padEnd(6, '0'));
 }
 
-/** `writtenUs` as a field of a put. */
 export function writtenAt(request: SwiftRequest): { readonly modifiedUs?: number } {
   const modifiedUs = writtenUs(request);
   return modifiedUs === undefined ? {} : { modifiedUs };

@@ -10,7 +10,6 @@ export interface ListingAbout {
 }
 
 export interface ListingPage extends ListingAbout {
-  /** As a JSON listing has them. */
   readonly entries: readonly Readonly<Record<string, unknown>>[];
   /** Appended to every link: empty, or starting with `?`. */
   readonly query: string;

@@ -87,7 +87,6 @@ function reencode(name: string): string {
 }
 
 export interface Target {
-  /** As the report names it. */
   readonly name: string;
   /** `container[/object]`; undefined when it cannot be decoded. */
   readonly path: string | undefined;

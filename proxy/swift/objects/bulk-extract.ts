@@ -191,7 +191,6 @@ class Extraction {
     return this.render(format, 400, 'Invalid Tar File: No Valid Files');
   }
 
-  /** Reports a failure of the whole request. */
   stopped(format: ReportFormat, error: Error): Reply {
     const reply = renderFailure(error);
     if (reply.status === 500) throw error;

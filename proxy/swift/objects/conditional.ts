@@ -8,7 +8,6 @@ export interface ObjectState {
   readonly modifiedUs: number;
 }
 
-/** Strips quotes and `W/`. */
 export function parseEtags(header: string): string[] {
   return header.split(',').map((tag) => stripQuotes(tag.trim().replace(/^W\//, '')));
 }
@@ -50,7 +49,6 @@ export function evaluateConditions(exchange: Exchange, state: ObjectState): 304 
   return undefined;
 }
 
-/** Whether an `If-Range` header leaves the Range in force. */
 export function rangeApplies(exchange: Exchange, state: ObjectState): boolean {
   const header = headerOf(exchange, 'if-range');
   if (header === undefined) return true;

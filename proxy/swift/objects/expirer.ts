@@ -36,7 +36,6 @@ interface Round {
   firstHour: number;
   hour: number;
   after: string;
-  /** The stored position. */
   saved: string;
   notesRead: number;
   readonly notesTotal: number;

@@ -68,10 +68,7 @@ function writeLink(headers: HeaderMap, { system }: ObjectInfo): void {
   }
 }
 
-/**
- * An S3 multipart object appears as a static large object, as with Swift's s3api, so that clients
- * do not take its ETag for the MD5 of its data.
- */
+/** Shown as a static large object, as in s3api, so that clients do not take its ETag for an MD5. */
 function isMultipart(info: ObjectInfo): boolean {
   return info.kind === 'multipart';
 }
@@ -129,7 +126,6 @@ async function answer(
   });
 }
 
-/** The object's own data. */
 function own(headers: HeaderMap, stored: StoredObject): SendOptions {
   return { headers, object: stored.info, source: stored, inline: stored.inline };
 }
@@ -153,7 +149,6 @@ export async function assembleFor(
   );
 }
 
-/** Sends the manifest instead of the assembled object. */
 async function sendManifest(
   { exchange, query }: ObjectRequest,
   headers: HeaderMap,

@@ -107,7 +107,6 @@ function readContentType(exchange: Exchange, name: string): string {
   return type;
 }
 
-/** The system field of a dynamic large object. */
 export function readManifest(exchange: Exchange): Fields | undefined {
   const manifest = headerOf(exchange, 'x-object-manifest');
   return manifest ? { 'x-object-manifest': checkDynamic(manifest) } : undefined;

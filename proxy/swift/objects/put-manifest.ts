@@ -94,7 +94,6 @@ async function storeManifest(
   return created(info, `"${etag}"`);
 }
 
-/** Renders the result as the end of a heartbeat response. */
 async function outcomeOf(store: () => Promise<Reply>, format: ReportFormat): Promise<string> {
   try {
     const { headers, status } = await store();
@@ -113,7 +112,6 @@ async function outcomeOf(store: () => Promise<Reply>, format: ReportFormat): Pro
   }
 }
 
-/** The segments do not match the manifest. */
 class ManifestProblems extends SwiftRefusal {
   readonly problems: ReportErrors;
 

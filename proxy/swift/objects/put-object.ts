@@ -95,7 +95,6 @@ async function restore(
   return created(info, info.etag);
 }
 
-/** Metadata and the expected ETag from the trailers of a chunked body. */
 function readTrailers({ exchange }: ObjectRequest, md5: string): ObjectFields | undefined {
   const trailers = exchange.body.trailers ?? [];
   const { set } = readMetadataFrom(trailers, 'object');

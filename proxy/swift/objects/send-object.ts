@@ -67,7 +67,6 @@ export async function sendRange(
   return { status: 206, headers, body: await primed(source.read(range.first, length)) };
 }
 
-/** Several ranges, as `multipart/byteranges`. */
 async function sendRanges(
   headers: HeaderMap,
   size: number,

@@ -8,7 +8,6 @@ import { textOfBody } from '../text-of-body.ts';
 
 export const segmentsMax = 1_000;
 
-/** A checked entry: another object, or inline data. */
 export type WantedSegment =
   | {
       /** `container/object`. */
@@ -138,7 +137,6 @@ export function resolveRange(
   return from >= size || to < from ? undefined : { first: from, last: to };
 }
 
-/** The stored manifest in the form it was put in. */
 export function rawManifest(segments: readonly ManifestSegment[]): string {
   return JSON.stringify(
     segments.map((segment) =>

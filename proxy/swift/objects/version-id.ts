@@ -40,7 +40,6 @@ export function refuseVersion({ query, exchange }: ObjectRequest): void {
     throw refusal('bad-request', `${exchange.method} to a specific version is not allowed`, html);
 }
 
-/** Adds the version headers of a container that is or was versioned. */
 export function writeVersion(
   headers: HeaderMap,
   { path, query }: ObjectRequest,

@@ -1,7 +1,4 @@
-/**
- * The container sync middleware. It authenticates incoming writes by the realm's and the
- * container's keys, and records synced containers and their deletions for `sync-worker.ts`.
- */
+/** Container sync: authenticates incoming writes, and records work for `sync-worker.ts`. */
 
 import { isFailure } from '#common';
 import type { Container } from '#objects';
@@ -81,7 +78,6 @@ function createAdmit(services: SwiftServices) {
   };
 }
 
-/** Updates the set of synced containers from the container's own fields. */
 async function noteContainer(
   request: SwiftRequest & { readonly path: { readonly container: string } },
   next: SwiftHandler,

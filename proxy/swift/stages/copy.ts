@@ -1,7 +1,4 @@
-/**
- * COPY, and PUT with `X-Copy-From`: a GET subrequest feeds a PUT subrequest, so that quotas,
- * versioning and manifests apply to copies too.
- */
+/** COPY and `X-Copy-From`, as GET and PUT subrequests so that quotas and versioning apply. */
 import { Buffer } from 'node:buffer';
 import type { Reply } from '../../exchange.ts';
 import { learnRight } from '../access/account-acl.ts';
@@ -104,7 +101,6 @@ async function copy(context: CopyContext, source: CopyPath, target: CopyPath): P
   return { ...stored, headers: { ...stored.headers, ...copiedFrom } };
 }
 
-/** Sends heartbeats, and reports the result at the end of the body. */
 function withBlanks(
   { exchange }: ObjectRequest,
   { clock }: SwiftServices,
@@ -202,7 +198,6 @@ function sinkHeaders(
   return headers;
 }
 
-/** The `X-Copied-From` headers, and the copy's metadata. */
 function copiedFromHeaders(
   source: CopyPath,
   sourceReply: Reply,

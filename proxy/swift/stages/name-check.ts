@@ -26,7 +26,6 @@ export function createNameCheck({ swift }: SwiftServices): SwiftStage {
   };
 }
 
-/** The request path, including the API version. */
 function pathOf({ exchange }: SwiftRequest): string {
   const path = exchange.url.split('?', 1)[0] ?? '';
   return decodePercent(path) ?? path;

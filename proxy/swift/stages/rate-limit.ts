@@ -64,7 +64,6 @@ export function createRateLimit(services: SwiftServices): SwiftStage | undefined
       return undefined;
     }
   };
-  /** The request's rate limit key, and its rate per second. */
   const limitOf = async (request: SwiftRequest): Promise<readonly [string, number | undefined]> => {
     const { method } = request.exchange;
     const { account, container } = request.path;

@@ -1,7 +1,4 @@
-/**
- * Swift's staticweb: index objects, error pages and listings, configured by container metadata. It
- * serves anonymous requests, prefix-based temporary URLs, and requests with `X-Web-Mode`.
- */
+/** Swift's staticweb: index objects, error pages and listings, set by container metadata. */
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import type { Fields } from '#objects';
@@ -139,7 +136,6 @@ async function serveObject(
   return redirect(request, services);
 }
 
-/** Whether the object is a directory marker. */
 function isFolderMark({ headers }: Reply, { folderType }: Site): boolean {
   return headers['Content-Type'] === folderType && Number(headers['Content-Length'] ?? 0) <= 1;
 }
@@ -183,7 +179,6 @@ async function getObject({ request, next }: Context, object: string): Promise<Re
   return await settled(() => next(inner));
 }
 
-/** The site's error page for the status, or else the original response. */
 async function errorReply(context: Context, reply: Reply): Promise<Reply> {
   const { site, request, next } = context;
   const { grant } = request.caller;
@@ -241,7 +236,6 @@ async function listing(context: Context, prefix: string): Promise<Reply> {
   });
 }
 
-/** The signature parameters to append to a page's links. */
 function signedQuery({ query }: SwiftRequest): string {
   const pairs = [...query].filter(([name]) => name.startsWith('temp_url_') || name === 'inline');
   return `?${pairs.map(([name, value]) => `${name}=${encodePercent(value)}`).join('&')}`;

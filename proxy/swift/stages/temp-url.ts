@@ -105,7 +105,6 @@ function readExpiry(text: string): number | undefined {
   return Number.isNaN(ms) ? undefined : ms / 1000;
 }
 
-/** Whether the client's address is in the range that the URL is for. */
 function isFrom(address: string | undefined, range: string | undefined): boolean {
   if (range === undefined) return true;
   const [network = '', bits] = range.split('/');
@@ -196,7 +195,6 @@ function clean(reply: Reply, drops: (name: string) => boolean): Reply {
   return { ...reply, headers: Object.fromEntries(headers) };
 }
 
-/** Adds `Content-Disposition` and `Expires`. */
 function dressed({ exchange, path, query }: TempUrlRequest, signed: Signed, reply: Reply): Reply {
   if ((exchange.method !== 'GET' && exchange.method !== 'HEAD') || !isSuccess(reply)) return reply;
   const { [folderPageHeader]: folderPage, ...own } = reply.headers;

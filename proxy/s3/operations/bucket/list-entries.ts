@@ -93,7 +93,6 @@ export interface ListingStyle {
   readonly owner: OwnerOf;
 }
 
-/** Renders `elements`, the objects, and then the common prefixes. */
 export function renderPage(
   elements: string,
   entries: readonly ObjectListEntry[],

@@ -74,7 +74,6 @@ export const postObject: Operation = async (sent, services) => {
   return answer(request, fields, info);
 };
 
-/** The form's fields as the headers that a PUT would have. */
 function headersOf(form: UploadForm, { head }: S3Request): ReadonlyMap<string, string> {
   const headers = new Map<string, string>();
   const host = head.headers.get('host');

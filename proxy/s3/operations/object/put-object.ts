@@ -62,7 +62,6 @@ export const putObject: Operation = async (request, services) => {
   });
 };
 
-/** For notifications. */
 export function versionOf({ versionId }: { readonly versionId?: string }): {
   readonly versionId?: string;
 } {

@@ -9,7 +9,6 @@ import { element, s3Document } from '../../xml/write.ts';
 
 interface Absent {
   readonly actions: { readonly get: Action; readonly put: Action };
-  /** The root element of the listing. */
   readonly root: string;
 }
 

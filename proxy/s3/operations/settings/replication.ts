@@ -41,10 +41,7 @@ function checkVersioned(container: Container): void {
     );
 }
 
-/**
- * Replication runs with the rights of the bucket's project. The caller needs them too, or a rule
- * would let it read and write what it may not.
- */
+/** Replication runs with the project's rights, so the caller must have those rights too. */
 async function checkRule(
   rule: ReplicationRule,
   source: Container,

@@ -53,7 +53,6 @@ function nextMarkers(last: UploadListEntry, encode: NameEncoder): string {
     : element('NextKeyMarker', encode(last.prefix)) + element('NextUploadIdMarker', '');
 }
 
-/** The object's future owner, if it is not the bucket's. */
 function whoseOf(entry: UploadListEntry): { readonly owner?: string } {
   const owner = entry.prefix === undefined ? entry.fields.system[ownerField] : undefined;
   return owner === undefined ? {} : { owner };
