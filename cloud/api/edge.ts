@@ -139,7 +139,10 @@ export class Edge<C extends Caller> {
       return this.refuse(otherMethods.allowedAt(request.method, path), request, reply);
     });
     acceptJson(scope, this.service.dialect);
-    const byMethodAndPath = Map.groupBy(this.service.routes, ({ method, path }) => `${method} ${path}`);
+    const byMethodAndPath = Map.groupBy(
+      this.service.routes,
+      ({ method, path }) => `${method} ${path}`,
+    );
     const grouped = [...byMethodAndPath.values()];
     for (const routes of grouped) if (!streams(routes)) this.addRoutes(scope, routes);
     for (const { path, methods, allowed } of otherMethods.mistakable())
@@ -290,13 +293,17 @@ export class Edge<C extends Caller> {
     const { mediaTypes } = route;
     const mediaType = request.headers['content-type']?.split(';', 1)[0]?.trim().toLowerCase();
     if (mediaTypes === undefined) {
-      if (route.schema === undefined || mediaType === undefined || mediaType === 'application/json') return;
+      if (route.schema === undefined || mediaType === undefined || mediaType === 'application/json')
+        return;
       throw failureOf(this.service.dialect.failures, 'body-invalid', {
         detail: 'expected application/json',
       });
     }
     if (mediaType !== undefined && mediaTypes.includes(mediaType)) return;
-    throw commonFailure('media-type-unsupported', { found: mediaType, expected: mediaTypes.join(', ') });
+    throw commonFailure('media-type-unsupported', {
+      found: mediaType,
+      expected: mediaTypes.join(', '),
+    });
   }
 
   private async enforce(route: Route<C>, api: ApiRequest<C, unknown>): Promise<void> {

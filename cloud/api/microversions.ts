@@ -47,7 +47,10 @@ export function negotiate(versions: Microversions, headers: IncomingHttpHeaders)
   throw commonFailure('version-unacceptable', { version: requested, min, max });
 }
 
-function requestedVersion(versions: Microversions, headers: IncomingHttpHeaders): string | undefined {
+function requestedVersion(
+  versions: Microversions,
+  headers: IncomingHttpHeaders,
+): string | undefined {
   const value = headers[versionHeader.toLowerCase()];
   // One header may address several services: `compute 2.53, volume 3.59`.
   for (const part of typeof value === 'string' ? value.split(',') : []) {

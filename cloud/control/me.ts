@@ -46,7 +46,10 @@ async function meOf({ ask, policies }: MeParts, request: ApiRequest<Caller, unkn
     roles: ((roles ?? []) as Json[]).map(({ name }) => name),
     expires_at,
     may: Object.fromEntries(
-      selected.map(([service, policy]) => [service, policy.held(credentials, ownResourceTarget(credentials))]),
+      selected.map(([service, policy]) => [
+        service,
+        policy.held(credentials, ownResourceTarget(credentials)),
+      ]),
     ),
   };
 }

@@ -48,14 +48,19 @@ function newest(path: string): number {
   return Math.max(...times);
 }
 
-/** Makes every lazy chunk import the entry point, which keeps esbuild from splitting that into many shared chunks. Translations are exempt, because the entry point awaits them. */
+/**
+ * Makes every lazy chunk import the entry point, so that esbuild does not split that into many
+ * shared chunks. Translations are exempt, because the entry point awaits them.
+ */
 const together: Plugin = {
   name: 'together',
   setup: (build) => {
     build.onResolve({ filter: /./ }, async ({ kind, path, resolveDir }) => {
       if (kind !== 'dynamic-import') return undefined;
       const resolved = await build.resolve(path, { kind: 'import-statement', resolveDir });
-      return resolved.path.startsWith(join(folder, 'i18n')) ? resolved : { ...resolved, namespace: 'later' };
+      return resolved.path.startsWith(join(folder, 'i18n'))
+        ? resolved
+        : { ...resolved, namespace: 'later' };
     });
     build.onLoad({ filter: /./, namespace: 'later' }, ({ path }) => ({
       contents: `import ${JSON.stringify(join(folder, 'main.tsx'))};\nexport * from ${JSON.stringify(path)};`,

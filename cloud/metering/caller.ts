@@ -1,4 +1,4 @@
-/** The caller of the metering service, and how its routes are declared. */
+/** The caller type and route builder of the metering service. */
 import {
   type ApiRequest,
   type Caller,
@@ -15,7 +15,7 @@ export type MeteringCaller = Caller;
 
 export type Request<B = unknown> = ApiRequest<MeteringCaller, B>;
 
-/** What reading needs of a request, or of whoever asks within the process. */
+/** The part of a request that reads need; in-process callers supply it too. */
 export type Asking = Pick<Request, 'caller' | 'params' | 'query' | 'may'> &
   Partial<Pick<Request, 'hasLeft'>>;
 
@@ -23,7 +23,7 @@ export const route = routesFor<MeteringCaller>();
 
 export const json = ['application/json'] as const;
 
-/** Measures come by the thousand. */
+/** A request may carry thousands of measures. */
 export const measuresBytesMax = 4 * 2 ** 20;
 
 export interface Creator {
@@ -37,18 +37,18 @@ export function creatorOf(request: Pick<Request, 'caller'>): Creator {
   return { userId, projectId };
 }
 
-/** Of what is made: it belongs to a project. */
+/** Fails unless the token has a project, which every new resource needs. */
 export const projectCreatorOf = (request: Pick<Request, 'caller'>): Creator => ({
   userId: callerOf(request).userId,
   projectId: projectOf(request),
 });
 
-/** Both in one text, as policies and clients know them. */
+/** Gnocchi's `creator`: `USER:PROJECT`. */
 export const creatorText = ({ userId, projectId }: Creator): string => `${userId}:${projectId}`;
 
 const uuid = /^[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}$/i;
 
-/** In its usual form; undefined when it is none. */
+/** Normalizes a UUID; undefined if the text is not one. */
 export function uuidOf(text: string): string | undefined {
   if (!uuid.test(text)) return undefined;
   const digits = text.replaceAll('-', '').toLowerCase();

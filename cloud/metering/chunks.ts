@@ -1,4 +1,4 @@
-/** Long lists in pieces: a statement of the database takes a limited number of parameters. */
+/** Splits long lists to stay within the parameter limit of a SQL statement. */
 
 export const keysAtOnce = 500;
 

@@ -1,4 +1,4 @@
-/** What every part of the metering service shares. */
+/** The core of the metering service: its tables, measure store and quotas. */
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Quotas } from '#cloud/quotas';
@@ -33,7 +33,7 @@ export class MeteringCore extends ServiceCore<MeteringTables> {
   readonly pool: TaskPool;
   readonly buffers = new Buffers();
   readonly settings: MeteringSettings;
-  /** The time by which ended resources are deleted. */
+  /** The clock for deleting ended resources, which does not follow jumps of the wall clock. */
   readonly steadyUs: () => number;
   readonly holdsDeletions: () => Promise<boolean>;
 

@@ -1,4 +1,4 @@
-/** Failures as Gnocchi's clients read them. */
+/** Error bodies in Gnocchi's format. */
 import { type Dialect, pointerParts } from '#cloud/api';
 import type { Facts } from '#common';
 import { type Explanation, inputProblem, meteringFailures } from './failures.ts';
@@ -27,7 +27,7 @@ const typeNames: Readonly<Record<string, string>> = {
   number: 'Real',
 };
 
-/** What a schema found, in the words that Gnocchi has for it. */
+/** Translates a schema error into Gnocchi's wording. */
 function bodyProblem({ detail, at = '', keyword, wanted }: Facts): Explanation {
   const messages: Readonly<Record<string, string>> = {
     required: 'required key not provided',

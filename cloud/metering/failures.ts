@@ -1,4 +1,4 @@
-/** Every failure the metering service can answer with, in Gnocchi's words and status codes. */
+/** Error responses of the metering service, with Gnocchi's messages and status codes. */
 import { type FailureTable, failing, statedFailures, usualFailures } from '#cloud/api/failures';
 import { Failure } from '#common';
 
@@ -40,7 +40,7 @@ export const meteringFailures = {
 
 export const meteringFailure = failing(meteringFailures);
 
-/** What is wrong, why, and with what, apart from each other: programs such as Ceilometer look at the cause and take what it is about. */
+/** Gnocchi's structured error. Clients such as Ceilometer act on its cause and detail. */
 export interface Explanation {
   readonly cause: string;
   readonly reason?: string;
@@ -54,21 +54,23 @@ export function explained(kind: 'invalid' | 'missing', explanation: Explanation)
   return new Failure(kind, kind, why, { facts: { why, cause, reason, detail }, worded: true });
 }
 
-/** Of a body, at a place in it. */
+/** For a request body; `at` is the path of the invalid value. */
 export const invalidInput = (why: string, ...at: readonly string[]): Failure =>
   explained('invalid', inputProblem(why, at));
 
-/** Of the query. */
+/** For a query parameter. */
 export const invalidArgument = (name: string, reason: string): Failure =>
   explained('invalid', { cause: 'Argument value error', reason, detail: name });
 
-/** `references` are metrics with their methods. */
+/** `references` are metrics with their aggregation methods. */
 export const notAggregable = (reason: string, references: unknown): Failure =>
   explained('invalid', { cause: "Metrics can't being aggregated", reason, detail: references });
 
 export function inputProblem(why: string, at: readonly string[]): Explanation {
-  const location = at.map((part) => (/^\d+$/.test(part) ? `[${part}]` : `['${part.slice(0, 64)}']`));
-  // Keys themselves are wrong in themselves, values are those of a key.
+  const location = at.map((part) =>
+    /^\d+$/.test(part) ? `[${part}]` : `['${part.slice(0, 64)}']`,
+  );
+  // As in Gnocchi, only errors about values get this suffix, not those about keys.
   const of = /^(extra keys|required key)/.test(why) ? '' : ' for dictionary value';
   const reason = at.length === 0 ? why : `${why}${of} @ data${location.join('')}`;
   return { cause: 'Invalid input', reason, detail: at };

@@ -1,4 +1,6 @@
-/** Deletes the measures of metrics that are gone. What is to go is noted in the transaction that deletes them, so a crash forgets nothing. */
+/**
+ * Purges the measures of deleted metrics. The deleting transaction queues them, for crash safety.
+ */
 
 import { deleteRows } from '#cloud/state';
 import { type RunningWorker, startWorker } from '#common';
@@ -16,7 +18,7 @@ export function startForgetting(core: MeteringCore): RunningWorker {
   );
 }
 
-/** False when there was nothing to do. */
+/** Returns false if the queue is empty. */
 export async function forgetOne(core: MeteringCore): Promise<boolean> {
   if (await core.holdsDeletions()) return false;
   const next = await core.db
@@ -25,7 +27,7 @@ export async function forgetOne(core: MeteringCore): Promise<boolean> {
     .limit(1)
     .executeTakeFirst();
   if (next === undefined) return false;
-  // Earlier versions gave a resource that came back the group that it had before.
+  // Earlier versions reused the series group of a recreated resource.
   const user = await core.db
     .selectFrom('metering_metric')
     .select('id')

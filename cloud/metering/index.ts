@@ -1,4 +1,4 @@
-/** Measures over Gnocchi's API. */
+/** The metering service: time series behind the Gnocchi and Prometheus APIs. */
 export { createMetering, type Metering, type MeteringOptions } from './metering.ts';
 export { meteringMigrations } from './migrations/index.ts';
 export type { Meter, Monitor, Sample } from './monitors/monitor.ts';

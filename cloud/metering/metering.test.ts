@@ -33,7 +33,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
   const post = async (path: string, measures: unknown, token = 'member') =>
     (await cloud.call(token, 'POST', path, measures)).status;
 
-  it('has the archive policies that programs expect, and keeps more', async () => {
+  it("has Gnocchi's default archive policies, and stores new ones", async () => {
     const all = await cloud.get('reader', '/archive_policy');
     const names = all.map(({ name }: { name: string }) => name);
     expect(names).toEqual(expect.arrayContaining(['low', 'medium', 'high', 'ceilometer-low-rate']));
@@ -64,7 +64,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     );
   });
 
-  it('chooses a policy by the longest pattern that fits', async () => {
+  it('chooses an archive policy by the longest matching rule', async () => {
     for (const [name, metric_pattern] of [
       ['all', 'disk.*'],
       ['io', 'disk.io.*'],
@@ -85,7 +85,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect(used).toMatchObject({ status: 400 });
   });
 
-  it('takes measures late, in any order and twice, and makes one series of them', async () => {
+  it('merges late, unordered and duplicate measures into one series', async () => {
     const path = `/metric/${await newMetric()}/measures`;
     expect(await post(path, [{ timestamp: '2015-03-06T14:34:12', value: 12 }])).toBe(202);
     expect(await post(path, [{ timestamp: 1425652437.0, value: '43.1' }])).toBe(202);
@@ -122,7 +122,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect((await cloud.call('member', 'GET', `${path}?resample=60`)).status).toBe(400);
   });
 
-  it('shows as many points as the policy has, counted back from the newest', async () => {
+  it('returns as many points as the archive policy has, counted back from the newest', async () => {
     const name = `few-${engine}`;
     const policy = {
       name,
@@ -144,7 +144,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect(await values('count')).toEqual([2, 2, 2]);
   });
 
-  it('shows a measure from the future, which hides and deletes no other', async () => {
+  it('returns a future measure without hiding or deleting others', async () => {
     const path = `/metric/${await newMetric('minutes')}/measures`;
     const now = Math.floor(Date.now() / 1_000);
     for (const [value, timestamp] of [now - 7_200, now + 365 * 86_400, now - 60].entries())
@@ -152,7 +152,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect((await cloud.get('reader', path)).map((row: unknown[]) => row[2])).toEqual([0, 2, 1]);
   });
 
-  it('refuses what it would misread, and names it', async () => {
+  it('rejects ambiguous input, and names it', async () => {
     const measures = `/metric/${await newMetric()}/measures`;
     const attributes = { size: { type: 'number', max_length: 5 } };
     for (const [method, path, body, why] of [
@@ -178,7 +178,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     await search({ '=': { any: 'a' } }, 'later');
   });
 
-  it('keeps resources with the attributes of their type, and what they were', async () => {
+  it('stores resources with the attributes of their type, and their history', async () => {
     const instance = {
       id: server.toUpperCase(),
       project_id: projects.one,
@@ -217,7 +217,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect(Object.keys((await cloud.get('member', '/resource/generic'))[0])).not.toContain('host');
   });
 
-  it('finds resources by their attributes, as programs and people ask', async () => {
+  it('searches resources by attribute, with JSON filters and filter expressions', async () => {
     for (const [at, id] of ['a', 'b', 'c'].entries())
       await created('member', '/resource/volume', {
         id,
@@ -269,7 +269,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect((await cloud.call('member', 'DELETE', '/resource/volume')).status).toBe(400);
   });
 
-  it('computes over many metrics', async () => {
+  it('aggregates across metrics', async () => {
     const [one, two] = [await newMetric('minutes'), await newMetric('minutes')];
     const at = (second: number, value: number) => ({ timestamp: 1_425_652_440 + second, value });
     const batch = { [one]: [at(0, 1), at(60, 2), at(120, 3)], [two]: [at(0, 10), at(60, 20)] };
@@ -304,7 +304,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect(values(await cloud.get('member', `${longer}&needed_overlap=50`))).toEqual([5.5, 11, 3]);
   });
 
-  it('groups resources, whose metrics have names', async () => {
+  it('groups resources and aggregates their metrics by name', async () => {
     for (const [id, host] of [
       ['s1', 'left'],
       ['s2', 'left'],
@@ -336,7 +336,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect(await post('/batch/resources/metrics/measures', more)).toBe(400);
     const creating = '/batch/resources/metrics/measures?create_metrics=true';
     expect(await post(creating, more)).toBe(202);
-    // Ceilometer makes those that are named here, and sends its measures again.
+    // Ceilometer creates the resources that the error lists, and resends its measures.
     const elsewhere = await cloud.call('member', 'POST', creating, { [missing]: { x: measures } });
     expect(elsewhere.body.description).toEqual({
       cause: 'Unknown resources',
@@ -344,7 +344,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     });
   });
 
-  it('shows nobody what is not his, and lets readers change nothing', async () => {
+  it("hides other projects' data, and lets readers change nothing", async () => {
     const id = await newMetric();
     const path = `/metric/${id}`;
     const measures = [{ timestamp: 1, value: 1 }];
@@ -370,7 +370,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect((await cloud.get('colleague', '/metric')).length).toBeGreaterThan(0);
   });
 
-  it('forgets the measures of what is deleted', async () => {
+  it('purges the measures of deleted metrics', async () => {
     const id = await newMetric();
     await post(`/metric/${id}/measures`, [{ timestamp: 1, value: 1 }]);
     expect(cloud.cluster.rows.get(`measure/${id}`)?.size).toBe(1);
@@ -380,7 +380,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect(cloud.cluster.rows.get(`measure/${id}`)?.size).toBe(0);
   });
 
-  it('changes types of resources together with what is of them', async () => {
+  it('updates existing resources when their resource type changes', async () => {
     const attributes = {
       'a-colour': { type: 'string', required: false },
       size: { type: 'number' },

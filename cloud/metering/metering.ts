@@ -16,7 +16,7 @@ export interface MeteringOptions extends MeteringCoreOptions {
 export interface Metering {
   readonly service: MountableService;
   readonly readings: Readings;
-  /** Begins to measure; once, when all that is looked at is there. */
+  /** Starts polling. Call it once, after the monitored services have started. */
   monitor(monitors: readonly Monitor[]): void;
   close(): Promise<void>;
 }

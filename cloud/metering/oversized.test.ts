@@ -1,4 +1,4 @@
-/** Requests that ask for too much are refused by a limit that the message names. Only counts decide here, never a clock. */
+/** Oversized requests are rejected by a named limit. These tests depend on counts, not on time. */
 // @slow
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -53,7 +53,7 @@ test.each(Object.entries(oversizedMeasures))('%s', async (_, { before, request, 
 });
 
 test.each(seedsOf({ usual: 15, all: 300 }))(
-  'a random query is answered or refused: PILEUS_TEST_SEEDS=%i',
+  'a random query is answered or rejected by a limit: PILEUS_TEST_SEEDS=%i',
   async (seed) => {
     const { status, text } = await cloud.send('reader', randomQuery(seed));
     expect([status, JSON.parse(text).errorType]).toEqual(
@@ -80,7 +80,7 @@ test.each(Object.entries(ordinaryQueries))(
   },
 );
 
-describe('a thread', () => {
+describe('a worker thread', () => {
   const minutes = () => gauges('minutes', { count: 5, points: 3_000, apart: 0 });
 
   test.each([
@@ -88,7 +88,7 @@ describe('a thread', () => {
     ['a refusal', rangeQuery('requests + on (job) requests')],
     ['aggregates', aggregatesOf('minutes', '(* 2 (metric m* mean))')],
     ['a remote write', counters('again', 10, 1_000)[0] as MeteringRequest],
-  ])('gives the same answer to %s', async (_, request) => {
+  ])('gives the same result for %s', async (_, request) => {
     await prepare(minutes);
     const here = await cloud.send('member', request);
     [pool, pooled.length] = [threadPool, 0];
@@ -131,7 +131,7 @@ test('a metric may be called __proto__', async () => {
   expect('mean' in {}).toBe(false);
 });
 
-test('unread answers take a share of memory, which is returned when they are sent', async () => {
+test('unread responses count against a memory share until they are sent', async () => {
   const caller = callerOf('member');
   const request = { caller, params: {}, query: new URLSearchParams(), may: () => false };
   const large = rangeQuery('requests{job=~"job-[01]"}');

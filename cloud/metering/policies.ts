@@ -1,4 +1,4 @@
-/** Who may do what: upstream's rules, but that changes need the role `member`. `creator` is user and project in one. */
+/** Gnocchi's policy rules, except that writes need the role `member`. */
 import type { PolicyRules } from '#cloud/api';
 
 const mayRead = 'rule:admin_or_service or rule:creator or rule:resource_owner';

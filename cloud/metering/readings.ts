@@ -1,4 +1,4 @@
-/** Measures for another service of this process that watches them for a project: what the project may read, without HTTP around it. */
+/** In-process reads of measures for the alarm service, with a project's permissions. */
 import { LRUCache } from 'lru-cache';
 import type { Policy } from '#cloud/api';
 import { isFailure } from '#common';
@@ -16,7 +16,7 @@ import { RequestWork } from './work/request-work.ts';
 import { tasks } from './work/tasks.ts';
 
 export interface Reading {
-  /** When its period begins, in µs since 1970. */
+  /** The start of its period, in µs since 1970. */
   readonly atUs: number;
   readonly value: number;
 }
@@ -26,14 +26,14 @@ export interface WantedSpan {
   readonly granularitySeconds: number;
   readonly fromUs: number;
   readonly toUs: number;
-  /** How values of several metrics become one, where that is not their own method. */
+  /** The reaggregation across metrics, if it differs from their own method. */
   readonly together?: 'sum' | 'count';
 }
 
-/** Where metrics are found by their names. */
+/** A resource search, whose results supply metrics by name. */
 export interface Search {
   readonly resourceType: string;
-  /** As clients write it. */
+  /** In the syntax of the API. */
   readonly query: unknown;
 }
 
@@ -47,7 +47,7 @@ export interface MetricOfResource {
 
 type ResolvedMetric = Pick<ReadOptions, 'place' | 'wanted'>;
 
-/** Where a metric is stored, and that the project may read it, is looked up again after so long. */
+/** How long a metric's location and the project's access to it are cached. */
 const knownMs = 300_000;
 const knownMax = 100_000;
 
@@ -62,17 +62,20 @@ export class Readings {
     this.policy = policy;
   }
 
-  /** Fails `invalid` for a search that the resource type cannot answer. A type that is not there may be created later. */
+  /** Fails `invalid` for a bad query. An unknown resource type passes, as it may come later. */
   async checkSearch({ resourceType, query }: Search): Promise<void> {
     const type = await resourceTypeOf(this.core.db, resourceType).catch((error: unknown) => {
       if (!isFailure(error, 'missing')) throw error;
     });
     if (type === undefined) return;
-    const request = this.requestFor('', { method: '', granularitySeconds: 0, fromUs: 0, toUs: 0 }, {});
+    const request = this.requestFor(
+      '',
+      { method: '', granularitySeconds: 0, fromUs: 0, toUs: 0 },
+      {},
+    );
     searched(this.core, request, { type, rule: 'search resource', history: false, filter: query });
   }
 
-  /** Of one metric of a resource. */
   async ofResource(
     projectId: string,
     resource: MetricOfResource,
@@ -112,7 +115,7 @@ export class Readings {
     return entry;
   }
 
-  /** One value for several metrics together: named by their ids, or by their name at each resource that a search finds. */
+  /** Aggregates across metrics, selected by ID or by name at the resources of a search. */
   async across(
     projectId: string,
     names: readonly string[],
@@ -122,7 +125,7 @@ export class Readings {
     const request = this.requestFor(projectId, span, {});
     request.query.set('needed_overlap', '0');
     const { method } = span;
-    // A rate is formed of each series; then all are put together by the method behind it.
+    // The rate is taken of each series, and the method after `rate:` then combines them.
     const usual = acrossMethods.has(method) ? method.replace(/^rate:/, '') : 'mean';
     const together = span.together ?? usual;
     const text = await aggregates(this.core, request, {

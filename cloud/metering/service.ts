@@ -1,4 +1,4 @@
-/** The metering service's HTTP API: every route, the policy, the dialect. */
+/** The metering service's HTTP API: routes, policy and error format. */
 import {
   type ApiService,
   apiService,

@@ -1,15 +1,15 @@
-/** The metering service's tables; measures themselves are stored in the cluster's rows. Times are microseconds since 1970. */
+/** The metering tables, without measures. Times are microseconds since 1970. */
 
 export type ArchivePolicyRow = {
   readonly name: string;
   readonly back_window: number;
-  /** `Period`s. */
+  /** A JSON array of `Period`. */
   readonly definition: string;
-  /** Names of methods, with their signs. */
+  /** The aggregation methods, with their `+` and `-` prefixes. */
   readonly methods: string;
 };
 
-/** Which policy a metric has that names none: that of the longest pattern that fits its name. */
+/** Selects a metric's default archive policy; the longest matching pattern wins. */
 export type ArchiveRuleRow = {
   readonly name: string;
   readonly archive_policy_name: string;
@@ -18,16 +18,16 @@ export type ArchiveRuleRow = {
 
 export type ResourceTypeRow = {
   readonly name: string;
-  /** Name → `Attribute`. */
+  /** JSON: an `Attribute` for each name. */
   readonly attributes: string;
 };
 
-/** A revision of a resource: 0 is the present one, the others count up from 1. */
+/** A revision of a resource: 0 is the current one, and earlier ones count up from 1. */
 export type ResourceRow = {
   readonly id: string;
   readonly revision: number;
   readonly type: string;
-  /** As it was named when it was made; ids that are no UUID become one. */
+  /** The ID that the client supplied, which need not be a UUID. */
   readonly original_id: string;
   readonly creator_user_id: string;
   readonly creator_project_id: string;
@@ -37,7 +37,7 @@ export type ResourceRow = {
   readonly ended_at_us: number | null;
   readonly revision_start_us: number;
   readonly revision_end_us: number | null;
-  /** Name → text or number; flags are 0 and 1, times microseconds. */
+  /** JSON values by name; flags are 0 and 1, times microseconds. */
   readonly attributes: string;
 };
 
@@ -49,13 +49,13 @@ export type MetricRow = {
   readonly name: string | null;
   readonly unit: string | null;
   readonly archive_policy_name: string;
-  /** Where its measures are stored: series that are written together share a group. */
+  /** Series that are written together share a group in the measure store. */
   readonly series_group: string;
   readonly series: number;
   readonly created_at_us: number;
 };
 
-/** Groups whose measures are still to be deleted. */
+/** Groups whose measures are queued for deletion. */
 export type ForgottenRow = {
   readonly series_group: string;
 };

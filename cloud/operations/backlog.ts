@@ -1,4 +1,4 @@
-/** Limits the unfinished operations of each pool, and each project's share of them. Counted once a second, so the limit is approximate. */
+/** Limits the unfinished operations per pool and project, by counts that may be a second old. */
 import type { Kysely } from 'kysely';
 import { type Clock, Failure, isWithinShare, reserveOf } from '#common';
 import { limitsOf, type PoolName } from './pools.ts';
@@ -32,7 +32,7 @@ export class Backlog {
     const { activeMax } = limitsOf(this.parts.settings, pool);
     const counts = this.countsOf(pool);
     const held = counts.get(row.project_id) ?? 0;
-    // Operations that others start are not refused, so a project can exceed its share. The excess must not use up the reserve.
+    // Nested operations are never rejected, and their excess must not use up the reserve.
     let inUse = 0;
     for (const count of counts.values()) inUse += Math.min(count, activeMax - reserveOf(activeMax));
     if (!isWithinShare({ placesMax: activeMax, inUse, held }))

@@ -1,4 +1,4 @@
-/** Operations that belong to another: their ids derive from their parent's, so that starting them twice starts them once. */
+/** Child operations. Their IDs derive from the parent's, so starting one is idempotent. */
 import { createHash } from 'node:crypto';
 import { Failure } from '#common';
 import { type Operation, type OperationRow, operationOf } from './record.ts';
@@ -41,7 +41,7 @@ export function childStarter(
         resource: child.resource,
       });
       await store.transaction(async (tx) => {
-        // Under the parent's lease: one that was lost must not have new children.
+        // Checks the parent's lease: an owner that has lost it must not start children.
         const held = await store.update(tx, leaseOf(parent), {
           lease_epoch: parent.lease_epoch,
         });

@@ -1,8 +1,8 @@
-/** How a service reports that its rows and the store disagree, and what can be done about it. */
+/** Differences between a service's rows and the store after a restore, with their remedies. */
 import { isFailure, messageOf } from '#common';
 
 export interface Adoption {
-  /** The new owner, instead of the project that the store names. */
+  /** Overrides the project that the store records. */
   readonly projectId?: string | undefined;
   /** Recorded as the creator. */
   readonly userId: string;
@@ -12,21 +12,24 @@ export interface Difference {
   readonly resource: string;
   readonly id: string;
   /**
-   * `missing`: the database has it and none of its data exists. `unknown`: only the store has it. `changed`: both have it and disagree.
-   * `pending`: it was to be deleted at the time of the backup. `unchecked`: it could not be compared.
+   * - `missing`: the database has the resource, but none of its data exists.
+   * - `unknown`: only the store has it.
+   * - `changed`: both have it, and they disagree.
+   * - `pending`: its deletion was pending at the time of the backup.
+   * - `unchecked`: it could not be compared.
    */
   readonly kind: 'missing' | 'unknown' | 'changed' | 'pending' | 'unchecked';
   readonly projectId?: string | undefined;
   readonly detail: string;
   /** Background work deletes it once the recovery is finished. */
   readonly atRisk?: boolean;
-  /** Corrects the database and deletes no data, so it runs without being asked for. Returns what it did. */
+  /** Corrects the database and deletes no data, so it runs automatically. Returns a summary. */
   readonly repair?: (() => Promise<string>) | undefined;
   readonly adopt?: ((adoption: Adoption) => Promise<string>) | undefined;
   readonly delete?: (() => Promise<string>) | undefined;
 }
 
-/** Lazy on purpose: a repair takes effect before the next difference is looked for. */
+/** Lazy, so that each repair takes effect before the next comparison. */
 export type Differences = AsyncIterable<Difference>;
 
 /** One resource that cannot be read must not hide the differences of the others. */
@@ -42,7 +45,6 @@ export async function* orUnchecked(
   }
 }
 
-/** Undefined instead of a `missing` failure. */
 export async function unlessMissing<T>(lookup: Promise<T>): Promise<T | undefined> {
   try {
     return await lookup;
@@ -54,7 +56,6 @@ export async function unlessMissing<T>(lookup: Promise<T>): Promise<T | undefine
 
 const pageRows = 500;
 
-/** All rows of a table, read in pages ordered by id. */
 export async function* inPages<Row extends { readonly id: string }>(
   page: (afterId: string, limit: number) => Promise<readonly Row[]>,
 ): AsyncIterable<Row> {

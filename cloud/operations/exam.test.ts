@@ -1,4 +1,4 @@
-/** The exam itself, and the sample workflow in it, with simulated deaths. `kill-nine.test.ts` kills real processes. */
+/** The crash test harness, with simulated crashes. `kill-nine.test.ts` kills real processes. */
 // @also postgresql
 import * as fs from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -7,11 +7,11 @@ import { operationMigrations } from './index.ts';
 import { examineWorkflow } from './testing/examine.ts';
 import { openSample } from './testing/sample.ts';
 
-describe.each(engines)('the exam of a workflow on %s', (engine) => {
+describe.each(engines)('simulated crashes of a workflow on %s', (engine) => {
   it.each([
     { fails: false, state: 'succeeded', made: ['child.made', 'first.made', 'third.made'] },
     { fails: true, state: 'failed', made: [] },
-  ])('is passed by the sample: $state', async ({ fails, state, made }) => {
+  ])('never stop the sample workflow from ending as $state', async ({ fails, state, made }) => {
     const { points } = await examineWorkflow(async () => {
       const database = new TestDatabase(engine);
       const { folder } = database;

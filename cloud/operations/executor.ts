@@ -1,4 +1,4 @@
-/** Finds operations that are due, works on a bounded number of them at once, and keeps their leases alive. */
+/** Claims due operations, runs a bounded number of them, and renews their leases. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import {
   type Clock,
@@ -14,21 +14,21 @@ import { Runner, type RunnerParts, type StopReason } from './runner.ts';
 import type { Workflow } from './workflow.ts';
 
 export interface ExecutorParts extends Omit<RunnerParts, 'childrenCancelled'> {
-  /** This process, the same at every start and of no other process that runs. */
+  /** The name of this process: stable across restarts, and unique among running processes. */
   readonly owner: string;
   readonly workflows: ReadonlyMap<string, Workflow>;
-  /** False while the database may be a restored one that nobody has noticed. */
+  /** False until the database has been checked for a restore. */
   mayWork(): boolean;
 }
 
 interface Slot extends Group {
   readonly id: string;
   readonly runner: Runner;
-  /** Operations whose end its step waits for. */
+  /** The number of operations that its step is waiting for. */
   awaited: number;
 }
 
-/** The place of the operation on whose behalf code runs, also in another service that its step calls. */
+/** The slot of the operation that the running code belongs to, also in called services. */
 const currentSlot = new AsyncLocalStorage<Slot>();
 
 const pruneEveryMs = 3_600_000;
@@ -47,7 +47,7 @@ export class Executor {
   /** Only projects with due operations are remembered. */
   private servedAt = new Map<string | null, number>();
   private served = 0;
-  /** Due operations were left without a place at the last look. */
+  /** Whether the last poll left due operations without a slot. */
   private hasBacklog = false;
   private readonly timers = new Set<Timer>();
   private looking: Promise<void> | undefined;
@@ -69,7 +69,7 @@ export class Executor {
     this.wake();
   }
 
-  /** Looks for due operations at once. */
+  /** Polls for due operations at once. */
   wake(): void {
     if (this.closed) return;
     if (this.looking !== undefined) {
@@ -84,7 +84,7 @@ export class Executor {
     });
   }
 
-  /** Tells the step that runs here, if it does. */
+  /** Aborts the operation's step, if it runs in this process. */
   stop(id: string, reason: StopReason): void {
     this.running.get(id)?.runner.stop(reason);
   }
@@ -99,12 +99,12 @@ export class Executor {
     return this.running.size;
   }
 
-  /** Whether the caller runs on behalf of an operation that this process works on. */
+  /** Whether the caller runs within an operation of this process. */
   get isInOperation(): boolean {
     return this.ownSlot() !== undefined;
   }
 
-  /** Runs `wait`. A step that calls this frees its place meanwhile, since what it waits for may need one. */
+  /** Frees the calling step's slot during `wait`, since the awaited work may need one. */
   async parked<T>(wait: () => Promise<T>): Promise<T> {
     const slot = this.ownSlot();
     if (slot === undefined) return await wait();
@@ -122,7 +122,7 @@ export class Executor {
     return slot !== undefined && this.running.get(slot.id) === slot ? slot : undefined;
   }
 
-  /** Ends what runs and gives the leases back, so that the next holder need not wait for them to run out. */
+  /** Stops running steps and releases their leases, so the next owner need not wait for expiry. */
   async close(): Promise<void> {
     this.closed = true;
     for (const timer of this.timers) timer.cancel();
@@ -140,7 +140,7 @@ export class Executor {
     this.timers.add(timer);
   }
 
-  /** The database may be out of reach for a while; looking again is all there is to do. */
+  /** The database may be temporarily unreachable; the next poll retries. */
   private async guard(work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -234,7 +234,7 @@ export class Executor {
     if (this.running.size === 0) return;
     const { store, owner, settings } = this.parts;
     const untilUs = this.clock.nowUs() + settings.leaseMs * 1000;
-    // The answer says nothing about an operation that begins meanwhile.
+    // The result does not cover operations that start during the renewal.
     const renewing = new Map(this.running);
     const held = await store.renew(owner, [...renewing.keys()], untilUs);
     const byId = new Map(held.map((row) => [row.id, row]));

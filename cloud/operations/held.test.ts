@@ -105,7 +105,7 @@ describe.each(engines)('after a restore on %s', (engine) => {
     expect([await outcome(await start('patient')), tries]).toEqual(['succeeded', 4]);
   });
 
-  it('only operations that are declared harmless, and new ones, run until the others are released', async () => {
+  it('only new and non-destructive operations run until the others are released', async () => {
     const [old, harmless] = [await start('delete'), await start('harmless')];
     expect(await operations.restore.holdsDeletions()).toBe(true);
     await restore();

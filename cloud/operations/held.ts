@@ -1,4 +1,4 @@
-/** The two ways out for an operation that was held after a restore. Both include its held descendants. */
+/** Releases or cancels an operation that was held after a restore, with its held descendants. */
 import type { Transaction } from 'kysely';
 import { Value } from 'typebox/value';
 import type { Observe } from './operations.ts';
@@ -6,7 +6,7 @@ import { holds, type OperationRow, operationOf } from './record.ts';
 import type { OperationStore, Tx } from './store.ts';
 import type { Workflow } from './workflow.ts';
 
-/** It continues where the database says it was. */
+/** It resumes at its recorded step. */
 export async function releaseHeld(tx: Tx, row: OperationRow, nowUs: number): Promise<OperationRow> {
   for (const child of await heldChildren(tx, row.id)) await releaseHeld(tx, child, nowUs);
   return await tx
@@ -26,7 +26,7 @@ export interface Dropping {
   readonly nowUs: number;
 }
 
-/** It ends as cancelled, and no undo step runs: what the operation made may be in use by now. */
+/** Cancels without running undo steps, since what the operation created may be in use. */
 export async function dropHeld(parts: Dropping, row: OperationRow): Promise<OperationRow> {
   const { store, tx, untyped, nowUs } = parts;
   for (const child of await heldChildren(tx, row.id)) await dropHeld(parts, child);

@@ -1,4 +1,4 @@
-/** Long changes that survive whoever makes them. */
+/** Long-running operations that resume or roll back after a crash. */
 export {
   type Adoption,
   type Difference,
@@ -16,7 +16,7 @@ export {
 } from './operations.ts';
 export type { Waker } from './redis-waker.ts';
 
-/** Redis's client is loaded only where a setting names one. */
+/** The Redis client is loaded only if Redis is configured. */
 export const loadWaker = () => import('./redis-waker.ts');
 
 export { hasEnded, type Operation, type OperationError, type OperationState } from './record.ts';

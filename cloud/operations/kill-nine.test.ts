@@ -1,4 +1,4 @@
-/** The process that works on an operation is killed at points where that could leave a difference. */
+/** Kills the process that runs an operation, at each crash point. */
 // @slow
 import { execFileSync, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { casesOf } from '#common/testing/cases';
 import { openSample } from './testing/sample.ts';
 
-// Joined with what it imports, it starts in a third of the time.
+// The bundled program, which starts in a third of the time.
 let joined: string;
 let script: string;
 beforeAll(() => {
@@ -22,8 +22,8 @@ beforeAll(() => {
 afterAll(() => fs.rmSync(joined, { recursive: true }));
 
 /**
- * `exam.test.ts` simulates a death at every point. Usually, real processes die around the step that
- * has a child, which has every kind of point; with `--thorough` around all steps.
+ * By default only the step with a child, which has every kind of crash point; `--thorough` covers
+ * all steps. `exam.test.ts` simulates a crash at every point.
  */
 const steps = ['second', 'first', 'third', 'fourth'].slice(0, casesOf({ usual: 1, all: 4 }));
 const forward = steps.flatMap((step) =>
@@ -35,7 +35,7 @@ const back = [
   ...steps.flatMap((step) => ['undone', 'undo-recorded'].map((at) => `${step}:${at}`)),
 ];
 
-/** Starts the workflow in a process that dies at `point`; what it said before. */
+/** Runs the workflow in a process that dies at `point`; returns its output. */
 function die(folder: string, point: string, fails: boolean): Promise<string[]> {
   return new Promise((resolve, reject) => {
     const args = [script, folder, point, String(fails)];
@@ -60,7 +60,7 @@ async function surviving(point: string, fails: boolean) {
   return { ended, state: operation.state, made: made.sort() };
 }
 
-/** Three at a time: each is a process. */
+/** Three at a time, since each is a process. */
 async function each<T>(points: readonly string[], work: (point: string) => Promise<T>) {
   const results = new Map<string, T>();
   const left = [...points];
@@ -73,13 +73,13 @@ async function each<T>(points: readonly string[], work: (point: string) => Promi
 }
 
 describe('killed with SIGKILL', () => {
-  it('an operation goes on to its end', async () => {
+  it('an operation resumes and succeeds', async () => {
     const results = await each([...forward, ...ofChild, 'ended'], (point) =>
       surviving(point, false),
     );
     const whole = ['child.made', 'first.made', 'third.made'];
     for (const [point, result] of results) {
-      // The child's own end comes first.
+      // The child ends first.
       expect([point, result]).toEqual([
         point,
         { ended: undefined, state: 'succeeded', made: whole },
@@ -87,7 +87,7 @@ describe('killed with SIGKILL', () => {
     }
   });
 
-  it('an operation that fails is undone to the last trace', async () => {
+  it('a failing operation is rolled back completely', async () => {
     const results = await each(['fourth:begun', ...back], (point) => surviving(point, true));
     for (const [point, result] of results)
       expect([point, result]).toEqual([point, { ended: undefined, state: 'failed', made: [] }]);

@@ -1,4 +1,4 @@
-/** Pages of operations by what a query string asks for. */
+/** Filtered, paged listings of operations. */
 import type { Kysely } from 'kysely';
 import { invalidPage, type ListingRules, type Page, parseListing, readPage } from '#cloud/api';
 import { holds, type Operation, type OperationTables, operationOf } from './record.ts';

@@ -1,4 +1,4 @@
-/** Operations as figures: how many are on their way, how steps end and how long they take. */
+/** Metrics of operations: unfinished ones, and the outcomes and durations of steps. */
 import { Counter, durationBuckets, Gauge, Histogram, type Metrics } from '#common';
 import type { OperationStore } from './store.ts';
 

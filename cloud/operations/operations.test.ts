@@ -44,11 +44,11 @@ const codeOf = (promise: Promise<unknown>) =>
     (error: unknown) => (isFailure(error) ? `${error.kind} ${error.code}` : String(error)),
   );
 const outcome = (room: SampleRoom, { id }: Operation) => room.operations.outcome(id);
-/** Waits until the signal is given, as a good step does. */
+/** Waits until it is aborted, like a well-behaved step. */
 const untilStopped = (signal: AbortSignal) =>
   new Promise<never>((_resolve, reject) => {
     const stop = () => reject(new Error('stopped'));
-    // It may have been given before the step began.
+    // The signal may have been aborted before the step began.
     if (signal.aborted) stop();
     else signal.addEventListener('abort', stop, { once: true });
   });
@@ -60,7 +60,7 @@ describe.each(engines)('operations on %s', (engine) => {
     rooms = [];
   });
 
-  it('run their steps in order, remember, and can be looked at', async () => {
+  it('run their steps in order, save state, and can be inspected', async () => {
     const room = await open();
     const input = { folder, fails: false };
     const started = await room.operations.start({
@@ -82,7 +82,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect((await room.operations.findLatest({ type: 'thing', id: 't' }))?.id).toBe(ended.id);
   });
 
-  it('begin with the transaction that makes their resource, or not at all', async () => {
+  it('start atomically with the transaction that creates their resource', async () => {
     const room = await open();
     const start = { workflow: 'sample.make', input: { folder, fails: false } };
     let id = '';
@@ -96,7 +96,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect((await outcome(room, made)).state).toBe('succeeded');
   });
 
-  it('look again at once when what they wait for came while they looked', async () => {
+  it('rerun a waiting step at once if it was woken while running', async () => {
     const asked: string[] = [];
     const child = workflow('child', [step('work', async () => undefined)]);
     const parent = workflow('parent', [
@@ -126,7 +126,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect((await outcome(room, { id } as Operation)).state).toBe('succeeded');
   });
 
-  it('try again what waiting may cure, and then give up and undo', async () => {
+  it('retry transient failures, and roll back when the retries are used up', async () => {
     let tries = 0;
     const undone: string[] = [];
     const flaky = workflow('flaky', [
@@ -149,7 +149,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect(ended.error).toMatchObject({ kind: 'busy', code: 'too-busy', step: 'b' });
   });
 
-  it('undo at once what waiting cannot cure, however often undoing fails', async () => {
+  it('roll back at once on a permanent failure, and retry the undo until it succeeds', async () => {
     let undos = 0;
     const bad = workflow('bad', [
       step('a', async () => undefined, {
@@ -168,7 +168,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect([ended.state, undos]).toEqual(['failed', 4]);
   });
 
-  it('end a step that takes too long', async () => {
+  it('abort a step that times out', async () => {
     const slow = workflow('slow', [
       step('a', ({ signal }) => untilStopped(signal), { timeoutMs: 30, retriesMax: 1 }),
     ]);
@@ -177,7 +177,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect(ended.state).toBe('failed');
   });
 
-  it('are cancelled while they run, while they wait, with their children, but not too late', async () => {
+  it('can be cancelled while running or waiting, with their children, until the point of no return', async () => {
     let undone = 0;
     let begun = 0;
     const undo = async () => {
@@ -222,7 +222,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect(await codeOf(room.operations.cancel('nowhere'))).toBe('missing no-such-operation');
   });
 
-  it('are cancelled in a step that does not hear of it and wants to wait', async () => {
+  it('are cancelled in a step that ignores the signal and schedules a rerun', async () => {
     const begun = Promise.withResolvers<void>();
     const cancelled = Promise.withResolvers<void>();
     const wait = async () => {
@@ -238,7 +238,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect((await outcome(room, started)).state).toBe('cancelled');
   });
 
-  it('are cancelled between two steps, of which the second wants to wait', async () => {
+  it('are cancelled between two steps when the second schedules a rerun', async () => {
     const cancels = async () => ({
       commit: async (tx: AnyTransaction) => {
         const asked = { cancel_asked: 1, due_at_us: 1 };
@@ -252,7 +252,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect((await outcome(room, started)).state).toBe('cancelled');
   });
 
-  it('go on being undone when they are cancelled once more', async () => {
+  it('keep rolling back when they are cancelled again', async () => {
     let tries = 0;
     const cancelledAgain = Promise.withResolvers<void>();
     const room = await open({
@@ -281,7 +281,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect(tries).toBe(1);
   });
 
-  it('commit what a step decided together with the step, and tell their end', async () => {
+  it("run a step's commit in the step's transaction, and report their end", async () => {
     const ended: string[] = [];
     const writes = workflow(
       'writes',
@@ -305,7 +305,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect(ended).toEqual(['succeeded']);
   });
 
-  it('pass to another controller when their owner is silent, and its late writes count for nothing', async () => {
+  it("pass to another controller when the lease expires, and fence the old owner's writes", async () => {
     let release: () => void = () => {};
     const held = new Promise<void>((resolve) => {
       release = resolve;
@@ -319,7 +319,7 @@ describe.each(engines)('operations on %s', (engine) => {
           return { remember: { by: name } };
         }),
       ]);
-    // It looks at nothing and renews nothing while this test lasts.
+    // It neither polls nor renews leases during this test.
     const still = { pollMs: 60_000 };
     const worked = Promise.withResolvers<void>();
     const silent = await open({
@@ -332,7 +332,7 @@ describe.each(engines)('operations on %s', (engine) => {
     });
     const started = await silent.operations.start({ workflow: 'shared', input: {} });
     await until(() => expect(owners).toEqual(['silent']));
-    // What a paused process looks like from outside: its lease runs out.
+    // Simulates a paused process: its lease expires.
     await silent.state.db
       .$extendTables<{ operation: { lease_until_us: number } }>()
       .updateTable('operation')
@@ -356,7 +356,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect((await other.operations.find(started.id))?.memory.by).toBe('other');
   });
 
-  it('give up a step in which their process has died five times', async () => {
+  it('fail a step that has crashed its process five times', async () => {
     let undone = 0;
     const undo = async () => {
       undone++;
@@ -367,7 +367,7 @@ describe.each(engines)('operations on %s', (engine) => {
     let id = '';
     for (let life = 0; life < 5; life++) {
       const died = Promise.withResolvers<void>();
-      // From the beginning of the step on it writes nothing, as if it had ended.
+      // It writes nothing once the step has begun, as if it had crashed.
       const reached = () => {
         died.resolve();
         throw new Failure('closed', 'lease-lost', 'The process has died');
@@ -382,14 +382,14 @@ describe.each(engines)('operations on %s', (engine) => {
     expect([ended.state, ended.error?.code, undone]).toEqual(['failed', 'step-crashes', 1]);
   });
 
-  it('are cancelled by another controller than the one that works on them', async () => {
+  it('can be cancelled through a controller that does not run them', async () => {
     const begun = Promise.withResolvers<void>();
     const run: Step<object>['run'] = ({ signal }) => {
       begun.resolve();
       return untilStopped(signal);
     };
     const long = workflow('long', [step('a', run)]);
-    // It hears of the cancellation when it renews its lease.
+    // The owner sees the cancellation when it renews its lease.
     const settings = { leaseMs: 300 };
     const works = await open({ workflows: [long], owner: 'works', settings });
     const asks = await open({ workflows: [], owner: 'asks', state: works.state });
@@ -399,7 +399,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect((await outcome(asks, started)).state).toBe('cancelled');
   });
 
-  it('are given back when a controller closes, and taken up by the next one', async () => {
+  it('are released when a controller closes, and resumed by the next one', async () => {
     let stops = 0;
     const long = (stays: boolean) =>
       workflow('long', [
@@ -423,7 +423,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect((await outcome(second, started)).state).toBe('succeeded');
   });
 
-  it('are shared by two controllers, each step done once', async () => {
+  it('are shared by two controllers, and each step runs once', async () => {
     const done: string[] = [];
     const counted = (owner: string) =>
       workflow('counted', [
@@ -445,7 +445,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect(done).toHaveLength(60);
   });
 
-  it('refuse a workflow that is not there and an input that does not fit', async () => {
+  it('reject an unknown workflow and invalid input', async () => {
     const room = await open();
     const start = (name: string, input: unknown) =>
       codeOf(room.operations.start({ workflow: name, input }));
@@ -453,7 +453,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect(await start('sample.make', { folder: 1 })).toBe('bug bad-operation');
   });
 
-  it('show how far they are', async () => {
+  it('report their progress', async () => {
     const far = workflow('far', [
       step('a', async ({ progress, signal }) => {
         progress(3, 10, 'bytes');

@@ -1,8 +1,17 @@
-/** Operations as the rest of the program sees them. */
+/** The interface of operations for other modules. */
 import { Value } from 'typebox/value';
 import type { Page } from '#cloud/api';
 import { type AnyTransaction, type State, tablesOf } from '#cloud/state';
-import { type Clock, Failure, type Logger, type Metrics, type Random, randomUuid } from '#common';
+import {
+  assert,
+  type Clock,
+  Failure,
+  type Logger,
+  type Metrics,
+  pollUntil,
+  type Random,
+  randomUuid,
+} from '#common';
 import { Backlog } from './backlog.ts';
 import { childStarter } from './children.ts';
 import { Executor } from './executor.ts';
@@ -26,19 +35,19 @@ import type { Workflow } from './workflow.ts';
 export interface OperationsOptions {
   readonly state: State;
   readonly settings: OperationSettings;
-  /** This process, the same at every start and of no other process that runs. */
+  /** The name of this process: stable across restarts, and unique among running processes. */
   readonly owner: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Tells other controllers that something is due. */
+  /** Notifies other controllers that an operation is due. */
   readonly announce?: () => void;
-  /** In the transaction of a beginning and of an end: for the feed of events. */
+  /** Called in the transactions that start and end an operation, for the event feed. */
   readonly observe?: Observe;
   /** No operation runs until `restore.markChecked` is called. */
   readonly needsCheck?: boolean;
-  /** Called at every point where a crash could leave a difference; for tests. */
+  /** For tests: called at every crash point. */
   readonly reached?: (point: string) => void;
 }
 
@@ -55,40 +64,37 @@ export interface NewOperation {
 
 export interface Operations {
   readonly restore: RestoreState;
-  /** Makes workflows known; every service does so before `open`. */
+  /** Each service registers its workflows before `open`. */
   add(workflows: readonly Workflow[]): void;
   workflowNames(): string[];
-  /** Withdraws the workflows of a service that failed to start, before `open`. Their operations stay stored and do not run. */
+  /** Before `open`, for a service that failed to start. Its operations stay stored but idle. */
   remove(names: readonly string[]): void;
-  /**
-   * Writes down what is to be done; it begins once the transaction has committed. Within `transaction` the operation and
-   * the resource it is about come into being together.
-   */
+  /** The operation starts when `transaction` commits, atomically with its resource. */
   start(operation: NewOperation, transaction?: AnyTransaction): Promise<Operation>;
   find(id: string): Promise<Operation | undefined>;
-  /** What has been done so far, step by step. */
+  /** The step history. */
   steps(id: string): Promise<OperationStepRow[]>;
   /** The newest operation on a resource. */
   findLatest(resource: {
     readonly type: string;
     readonly id: string;
   }): Promise<Operation | undefined>;
-  /** A page of them, newest first unless sorted otherwise. */
+  /** Newest first by default. */
   list(
     query: URLSearchParams,
     only: { readonly projectId: string | undefined; readonly held?: boolean },
   ): Promise<Page<Operation>>;
-  /** Asks for the undoing of what was done; fails `conflict` when it has ended or gone too far. A held one ends at once, and nothing is undone. */
+  /** Starts a rollback, or ends a held operation without one. Fails `conflict` if too late. */
   cancel(id: string): Promise<Operation>;
   /** Lets a held operation continue; fails `conflict` when it is not held. */
   release(id: string): Promise<Operation>;
-  /** An operation that waits looks again once `transaction` has committed: what it waits for may have come. */
+  /** Wakes a waiting operation when `transaction` commits. */
   hasten(id: string, transaction: AnyTransaction): Promise<void>;
-  /** Resolves when it has ended. A step that waits here holds no place meanwhile. */
+  /** Resolves when the operation has ended. A step that waits here holds no slot. */
   outcome(id: string, signal?: AbortSignal): Promise<Operation>;
-  /** Another controller says that something is due. */
+  /** Polls at once, after a notification from another controller. */
   wake(): void;
-  /** Begins to work on operations; until then they are only written down. */
+  /** Starts the executor; until then operations are only stored. */
   open(): Promise<void>;
   close(): Promise<void>;
 }
@@ -174,7 +180,7 @@ class StoredOperations implements Operations {
 
   private async write(transaction: AnyTransaction, row: OperationRow): Promise<void> {
     const tables = tablesOf<OperationTables>(transaction);
-    // An operation that was admitted must be able to start what it needs to end.
+    // An admitted operation must be able to start the operations that it depends on.
     if (!this.executor.isInOperation) await this.backlog.admit(tables, row);
     await tables.insertInto('operation').values(row).execute();
     await this.options.observe?.(transaction, operationOf(row));
@@ -324,20 +330,21 @@ class StoredOperations implements Operations {
   }
 
   private async pollOutcome(id: string, signal?: AbortSignal): Promise<Operation> {
-    for (;;) {
+    const { clock, settings } = this.options;
+    const polling = { clock, everyMs: settings.pollMs / 20, limitMs: Infinity, signal };
+    const ended = await pollUntil(polling, async () => {
       const operation = await this.find(id);
       if (operation === undefined)
         throw new Failure(
           'missing',
           'no-such-operation',
           'There is no such operation. Check the ID with pileus operation list',
-          {
-            facts: { id },
-          },
+          { facts: { id } },
         );
-      if (hasEnded(operation)) return operation;
-      await this.options.clock.sleep(this.options.settings.pollMs / 20, signal);
-    }
+      return hasEnded(operation) && operation;
+    });
+    assert(ended !== undefined, 'a poll without a limit has a result');
+    return ended;
   }
 
   wake(): void {

@@ -1,8 +1,8 @@
-/** Decides which due operations get the free places of this process. Pure: the executor supplies the counts. */
+/** Decides which due operations get the free slots of this process. */
 import { isWithinShare } from '#common';
 import type { OperationSettings } from './settings.ts';
 
-/** `calls` and `imports` wait for hosts outside the cloud, so they have places of their own. */
+/** `calls` and `imports` wait for external hosts, so they have their own slots. */
 export type PoolName = 'general' | 'calls' | 'imports';
 
 export function limitsOf(settings: OperationSettings, pool: PoolName) {
@@ -12,7 +12,7 @@ export function limitsOf(settings: OperationSettings, pool: PoolName) {
   return { placesMax, activeMax: settings.activeMax };
 }
 
-/** The operations of one workflow in one project. Those of the cloud itself have no project, and count as one tenant. */
+/** The operations of one workflow in one project. Those without a project are one tenant. */
 export interface Group {
   readonly projectId: string | null;
   readonly workflow: string;
@@ -23,7 +23,7 @@ export interface CountedGroup extends Group {
 }
 
 export interface Holder extends Group {
-  /** Its step waits for another operation, which may need this place. */
+  /** Its step is waiting for another operation, which may need this slot. */
   readonly isParked: boolean;
 }
 
@@ -32,7 +32,7 @@ export interface PoolState {
   readonly holders: readonly Holder[];
   /** Oldest first. */
   readonly due: readonly CountedGroup[];
-  /** For each project, a number that rises whenever it is given a place. */
+  /** For each project, a sequence number of when it last got a slot. */
   readonly servedAt: ReadonlyMap<string | null, number>;
 }
 
@@ -44,11 +44,11 @@ interface Candidate extends Group {
 }
 
 /**
- * How many operations of each group to start. Each place goes to the project that holds the fewest, then to the one served longest ago,
- * and within a project to the workflow that holds the fewest.
+ * How many operations of each group to start. A slot goes to the project that holds the fewest,
+ * then to the least recently served, and within it to the workflow that holds the fewest.
  *
- * A parked operation holds no place, but a group never has more than `placesMax` operations present. Otherwise the places that parked
- * operations free would all go to more operations of their kind.
+ * A parked operation holds no slot, but a group never exceeds `placesMax` operations in all.
+ * Otherwise the slots that parked operations free would all go to more of their kind.
  */
 export function planStarts({ placesMax, holders, due, servedAt }: PoolState): CountedGroup[] {
   const held = new Map<string | null, number>();

@@ -1,4 +1,4 @@
-/** How far a step is: reported as often as it likes, written once a second at most. */
+/** A step's progress, which is written at most once a second. */
 import { type Clock, type Logger, messageOf } from '#common';
 import type { Lease, OperationStore } from './store.ts';
 
@@ -44,7 +44,7 @@ export class Progress {
         updated_at_us: clock.nowUs(),
       });
     } catch (error) {
-      // Only what people see is late; a lost lease is noticed where it matters.
+      // Progress is only informational, and a lost lease is detected elsewhere.
       log.debug(
         { operation: this.lease.id },
         `failed to store operation progress: ${messageOf(error)}`,

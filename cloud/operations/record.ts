@@ -1,11 +1,8 @@
-/** Operations as they are kept, and as everybody else sees them. */
+/** The stored rows and the public view of operations. */
 import type { FailureKind } from '#common';
 import type { Memory } from './workflow.ts';
 
-/**
- * `waiting` (for its turn, a retry or a child) · `running` · `undoing` · then for good `succeeded`, `failed` (and undone), or
- * `cancelled` (and undone).
- */
+/** `succeeded`, `failed` and `cancelled` are final; the last two follow a rollback. */
 export type OperationState =
   | 'waiting'
   | 'running'
@@ -44,7 +41,7 @@ export interface Operation {
   readonly cancelAsked: boolean;
   /** It is from a restored database, and does nothing until it is released or cancelled. */
   readonly held: boolean;
-  /** Why it fails, retries or was undone. */
+  /** The cause of its failure, retry or rollback. */
   readonly error: OperationError | undefined;
   readonly nextTryAtUs: number;
   readonly memory: Memory;
@@ -57,7 +54,7 @@ export function hasEnded(operation: Pick<Operation, 'state'>): boolean {
   return (endStates as readonly OperationState[]).includes(operation.state);
 }
 
-/** `released`: it continues after a restore, and is held again if it fails, before its undo steps run. */
+/** A `released` operation that fails is held again before its undo steps run. */
 export const holds = { none: 0, held: 1, released: 2 } as const;
 export type Hold = (typeof holds)[keyof typeof holds];
 
@@ -76,9 +73,9 @@ export type OperationRow = {
   step: number;
   step_name: string;
   step_count: number;
-  /** Times the present step has failed. */
+  /** Failures of the current step. */
   attempts: number;
-  /** Times it was begun since it last failed or answered: more than one means that whoever worked on it was killed. */
+  /** Starts since the step last returned or failed; more than one means that its process died. */
   starts: number;
   progress_done: number | null;
   progress_total: number | null;
@@ -87,7 +84,7 @@ export type OperationRow = {
   lease_epoch: number;
   lease_until_us: number;
   cancel_asked: number;
-  /** 1 while what was done is being taken back. */
+  /** 1 during a rollback. */
   undoing: number;
   held: Hold;
   error: string | null;

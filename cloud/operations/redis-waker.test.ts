@@ -22,7 +22,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** The server's program is the one that checks its files, by another name: so no daemon has to be installed. */
+/** Redis's file checker is the server under another name, so no daemon package is needed. */
 function start(): void {
   const socket = join(folder, 'redis.sock');
   const args = ['--port', '0', '--unixsocket', socket, '--save', '', '--dir', folder];
@@ -47,14 +47,14 @@ function connect(cluster: string): Waker {
 }
 
 describe('controllers with Redis', () => {
-  it('wake each other, but not those of another cloud, and again after Redis was away', async () => {
+  it("wake each other, but not another cloud's, also after Redis restarts", async () => {
     start();
     const [one, two, other] = [connect('a'), connect('a'), connect('b')];
     let woken = 0;
     let strangers = 0;
     two.listen(() => woken++);
     other.listen(() => strangers++);
-    // Each subscription wakes once, for what was missed before it.
+    // Each subscription causes one wake-up, to cover missed notifications.
     await until(() => expect([woken, strangers]).toEqual([1, 1]));
     await until(async () =>
       expect(
@@ -79,7 +79,7 @@ describe('controllers with Redis', () => {
     );
   });
 
-  it('go on when there is no Redis at all', () => {
+  it('keep working without Redis', () => {
     const waker = connect('a');
     waker.listen(() => {
       throw new Error('nobody can have told');

@@ -1,21 +1,20 @@
 /**
- * Controllers wake each other through Redis, so that what one has written down another begins at once instead of at its next
- * look. An accelerator: without it, or while it is away, everything works, `pollMs` later.
+ * Optional wake-ups between controllers through Redis. Without them, work starts `pollMs` later.
  */
 import { Redis } from 'ioredis';
 import { type Logger, systemClock, systemTrust } from '#common';
 
 export interface Waker {
-  /** Tells the others; never waits and never fails. */
+  /** Never waits and never fails. */
   announce(): void;
-  /** Calls `wake` when another has told. */
+  /** Calls `wake` when another controller announces work. */
   listen(wake: () => void): void;
   close(): void;
 }
 
 export interface WakerOptions {
   readonly url: string;
-  /** Names the cloud: several may share one Redis. */
+  /** Several clouds may share one Redis. */
   readonly cluster: string;
   readonly log: Logger;
 }
@@ -26,7 +25,7 @@ const silenceMsMax = 5_000;
 export function connectWaker({ url, cluster, log }: WakerOptions): Waker {
   const channel = `pileus:${cluster}:operations`;
   const options = {
-    // What cannot be said now need not be said later: nothing queues while Redis is away.
+    // A late notification is useless, so nothing is queued while Redis is down.
     enableOfflineQueue: false,
     maxRetriesPerRequest: 0,
     ...(url.startsWith('rediss:') ? { tls: systemTrust() } : {}),
@@ -58,7 +57,7 @@ export function connectWaker({ url, cluster, log }: WakerOptions): Waker {
     },
     listen: (wake) => {
       subscriber.on('message', wake);
-      // Also after every reconnection, when something may have been missed.
+      // Also fires after each reconnection, when notifications may have been missed.
       subscriber.on('ready', () => {
         subscriber.subscribe(channel).then(wake, report);
       });

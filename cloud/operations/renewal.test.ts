@@ -6,7 +6,7 @@ import { declareWorkflow, operationMigrations } from './index.ts';
 import { OperationStore } from './store.ts';
 import { openSample } from './testing/sample.ts';
 
-test('an operation that begins during a renewal of leases keeps its own', async () => {
+test('an operation that starts during a lease renewal keeps its lease', async () => {
   const [answer, finish] = [Promise.withResolvers<void>(), Promise.withResolvers<undefined>()];
   const { renew } = OperationStore.prototype;
   const renewals = vi.spyOn(OperationStore.prototype, 'renew');

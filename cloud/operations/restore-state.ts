@@ -1,8 +1,8 @@
 /**
- * What the database knows about having been restored: its generation, and whether a recovery is open.
+ * The database's restore state: its generation, and whether a recovery is open.
  *
- * A restored database contains intentions that may have been carried out or withdrawn since. Opening a recovery therefore holds every
- * unfinished operation, and background work that deletes data asks `holdsDeletions` first. `server/control-plane/recovery/` detects the restore.
+ * A restored database may list work that has since been done or cancelled. A recovery therefore
+ * holds unfinished operations, and background deletions check `holdsDeletions` first.
  */
 import type { Kysely } from 'kysely';
 import { type Clock, Failure } from '#common';
@@ -10,7 +10,7 @@ import { type Hold, holds, type OperationTables, type RestoreRow } from './recor
 import type { OperationStore } from './store.ts';
 import type { Workflow } from './workflow.ts';
 
-/** `command`: `pileus restore` said so. `generation`: the store has seen a newer database. */
+/** `command`: `pileus restore` left a marker. `generation`: the store's generation is higher. */
 export type RestoreCause = 'command' | 'generation';
 
 export interface OpenRecovery {
@@ -47,7 +47,7 @@ export class RestoreState {
     this.parts.wake();
   }
 
-  /** Whether background work must leave data alone that the database does not know, or considers expired. */
+  /** Whether background work must not delete data that looks unknown or expired. */
   async holdsDeletions(): Promise<boolean> {
     return !this.checked || (await this.recovery()) !== undefined;
   }
@@ -71,7 +71,7 @@ export class RestoreState {
     return generation;
   }
 
-  /** Holds the unfinished operations and catches up with the store's generation, in one transaction. */
+  /** Holds unfinished operations and adopts the store's generation, in one transaction. */
   async begin(cause: RestoreCause, storedGeneration: number): Promise<void> {
     const { store, workflows, clock } = this.parts;
     const harmless = [...workflows.values()].filter((one) => !one.destroys).map((one) => one.name);
@@ -111,7 +111,7 @@ export class RestoreState {
     return countIn(this.parts.store.db, holds.held);
   }
 
-  /** The ids that unfinished operations mention. Data under such an id may be their temporary copy. */
+  /** The IDs that unfinished operations refer to, whose data may be temporary copies. */
   async idsInUse(): Promise<ReadonlySet<string>> {
     const rows = await this.parts.store.db
       .selectFrom('operation')

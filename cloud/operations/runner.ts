@@ -1,14 +1,13 @@
 /**
- * Works on one operation whose lease this process holds.
+ * Runs one operation whose lease this process holds. After a crash, the next owner resumes from the
+ * last committed point.
  *
- *  1. Before a step: its record says that it has begun (so that a step which kills its process is noticed).
- *  2. The step runs, with a deadline and a signal.
- *  3. Its result, its `commit`, and the move to the next step are one transaction, fenced by the lease's epoch.
- *  4. A failure that waiting can cure: the lease is given back and the operation is due later. Any other: undo, in reverse,
- *     from the step that failed; undoing does not give up.
- *  5. The end, and the workflow's `ended`, are one transaction.
- *
- * Killed at any point, the next holder finds the last committed line of this list and goes on from there.
+ *  1. The start of a step is recorded, so that a step which kills its process is detected.
+ *  2. The step runs, with a deadline and an abort signal.
+ *  3. Its result, its `commit` and the move to the next step are one fenced transaction.
+ *  4. After a transient failure, the lease is released until the retry. Any other failure undoes
+ *     the steps in reverse order, starting with the failed one; an undo is retried indefinitely.
+ *  5. The final state and the workflow's `ended` are one transaction.
  */
 import { Value } from 'typebox/value';
 import {
@@ -37,27 +36,27 @@ export interface RunnerParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly children: ChildStarter;
-  /** A test stops here to see what a crash at this very point does. */
+  /** For tests: called at every crash point. */
   readonly reached: (point: string) => void;
   readonly observe: Observe;
-  /** What runs here of this operation's children is to stop. */
+  /** Stops the operation's children that run in this process. */
   childrenCancelled(parentId: string): void;
   stepEnded(workflow: string, step: string, seconds: number, worked: boolean): void;
 }
 
-/** Not now: what to write with the lease's return. */
+/** A delay, and the columns to write when the lease is released. */
 interface Pause {
   readonly waitMs: number;
   readonly set?: { readonly attempts: number; readonly error?: string };
 }
 
-/** Why the signal of a step was given. */
+/** Why a step was aborted. */
 export type StopReason = 'cancelled' | 'timeout' | 'lease-lost' | 'closing';
 
-// A process that was killed in a step may begin it again so often before that counts as a failure of the step.
+// A step that has crashed its process this many times counts as failed.
 const startsMax = 5;
 const memoryCharactersMax = 65_536;
-/** A step that was told to stop gets so long to do so. */
+/** The time that an aborted step has to return. */
 const graceMs = 10_000;
 const serviceWaitMs = 10_000;
 
@@ -82,15 +81,15 @@ export class Runner {
     return leaseOf(this.row);
   }
 
-  /** Ends the step that runs, if it may be ended. */
+  /** Aborts the running step, if that is allowed. */
   stop(reason: StopReason): void {
-    // What is being undone is what cancelling asks for: it goes on.
+    // A rollback in progress already fulfills a cancellation.
     if (reason === 'cancelled' && (!this.mayUndo() || this.row.undoing === 1)) return;
     if (this.stopping !== 'lease-lost') this.stopping = reason;
     this.current?.abort(reason);
   }
 
-  /** Returns how long until it is due again; nothing when it has ended or belongs to another. */
+  /** Returns the delay until it is due again; undefined if it has ended or the lease is lost. */
   async run(): Promise<number | undefined> {
     for (;;) {
       if (this.stopping === 'lease-lost') return undefined;
@@ -114,12 +113,12 @@ export class Runner {
     return { name: `operation ${workflow}`, subject: id, remedy };
   }
 
-  /** Something went wrong outside any step: later, by whoever comes first. */
+  /** After an error outside a step, releases the lease so that any controller can retry. */
   giveBack(): Promise<number> {
     return this.release({ waitMs: this.parts.settings.retryMsMax });
   }
 
-  /** One step forward or back. */
+  /** Runs or undoes one step. */
   private async advance(): Promise<Pause | undefined> {
     if (this.row.undoing === 1) return this.undoNext();
     if (this.mustTurnBack()) return this.turnBack(undefined);
@@ -185,7 +184,7 @@ export class Runner {
       const row = await this.parts.store.update(tx, this.lease, {
         starts: this.row.starts + 1,
         step_name: step.name,
-        // Whoever asks for another look from now on may know something that this one does not see.
+        // Clears earlier wake-ups; a later one may concern a change that this run does not see.
         due_at_us: notAsked,
         updated_at_us: nowUs,
       });
@@ -212,7 +211,7 @@ export class Runner {
     };
   }
 
-  /** Runs `work` with the step's deadline; a step that does not stop when told is left behind, fenced. */
+  /** Enforces the step's deadline. A step that ignores the abort is abandoned and fenced. */
   private async within<T>(
     step: Step<unknown>,
     work: (context: StepContext<unknown>) => Promise<T>,
@@ -278,7 +277,7 @@ export class Runner {
     const memory = this.remembered(result);
     const next = this.workflow.steps[this.row.step + 1];
     this.row = await this.parts.store.transaction(async (tx, untyped) => {
-      // First the fence: a lost lease must not let `commit` happen.
+      // The fenced write comes first, so that `commit` never runs without the lease.
       const row = await this.parts.store.update(tx, this.lease, {
         memory,
         starts: 0,
@@ -320,7 +319,7 @@ export class Runner {
   private async failed(step: Step<unknown>, error: unknown): Promise<Pause | undefined> {
     const described = describe(step, error);
     const cancelled = this.stopping === 'cancelled' || this.row.cancel_asked === 1;
-    // The service stays down until the operator restarts the cloud, so waiting for it uses no retries.
+    // The service is down until a restart, so waiting for it uses no retries.
     if (!cancelled && isFailure(error) && error.code === 'service-not-running') {
       const set = { attempts: this.row.attempts, error: JSON.stringify(described) };
       return { waitMs: Math.min(serviceWaitMs, this.parts.settings.retryMsMax), set };
@@ -337,15 +336,15 @@ export class Runner {
     return { waitMs: Math.max(this.retryDelayMs(attempts), requestedDelayMs(error)), set };
   }
 
-  /** From here on everything is taken back, beginning with the step that may be half done. */
+  /** Starts the rollback, beginning with the step that may be half done. */
   private async turnBack(error: OperationError | undefined): Promise<undefined> {
     const { store, clock } = this.parts;
     const nowUs = clock.nowUs();
     const step = this.workflow.steps[this.row.step];
     this.row = await store.transaction(async (tx) => {
-      // A step that was never begun has nothing to take back.
+      // A step that never started has nothing to undo.
       const begun = await store.hasBegun(tx, this.row.id, this.row.step);
-      // The first run may have succeeded before the restore: undoing would then delete what is in use.
+      // The first run may have succeeded before the restore, and undoing would delete live data.
       if (this.row.held === holds.released && error !== undefined)
         await store.holdAgain(tx, this.row.id);
       const row = await store.update(tx, this.lease, {
@@ -369,7 +368,7 @@ export class Runner {
   }
 
   private async undoNext(): Promise<Pause | undefined> {
-    // What children made may stand on what is to be taken back here.
+    // Children end first, since their resources may depend on those that are undone here.
     if (await this.parts.store.hasActiveChildren(this.row.id))
       return { waitMs: this.parts.settings.pollMs };
     const step = this.workflow.steps[this.row.step];
@@ -433,7 +432,7 @@ export class Runner {
     return undefined;
   }
 
-  /** Gives the lease back, and says how long until it is due. */
+  /** Releases the lease, and returns the delay until the operation is due. */
   private async release({ waitMs, set }: Pause): Promise<number> {
     const nowUs = this.parts.clock.nowUs();
     const free = { owner: null, lease_until_us: 0, starts: 0, updated_at_us: nowUs };
@@ -460,7 +459,7 @@ function stopFailure(signal: AbortSignal): Failure {
   );
 }
 
-/** What waiting may cure: others are busy or out of reach. A library's plain error may be either, so it is tried again too. */
+/** A library's plain error may be transient too, so it is also retried. */
 function isCurable(error: unknown): boolean {
   if (!isFailure(error) || error.code === 'update-contended') return true;
   return ['busy', 'unreachable', 'closed'].includes(error.kind) || requestedDelayMs(error) > 0;

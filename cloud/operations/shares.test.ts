@@ -8,7 +8,7 @@ import { declareWorkflow, type OperationSettings, operationMigrations } from './
 import { type PoolName, planStarts } from './pools.ts';
 import { openSample, type SampleRoom } from './testing/sample.ts';
 
-describe('the plan of starts', () => {
+describe('slot allocation', () => {
   const due = (projectId: string, count: number, workflow = 'w') => ({
     projectId,
     workflow,
@@ -25,17 +25,17 @@ describe('the plan of starts', () => {
     ]);
   });
 
-  it('divides the places of a project among its workflows', () => {
+  it("divides a project's slots among its workflows", () => {
     const groups = [due('a', 100, 'stack'), due('a', 1, 'volume')];
     expect(planStarts({ ...idle, due: groups })).toEqual([due('a', 11, 'stack'), groups[1]]);
   });
 
-  it('gives a single place to the project that was served longest ago', () => {
+  it('gives a single slot to the least recently served project', () => {
     const state = { ...idle, placesMax: 1, servedAt: new Map([['a', 7]]) };
     expect(planStarts({ ...state, due: [due('a', 100), due('b', 1)] })).toEqual([due('b', 1)]);
   });
 
-  it('does not fill the places of parked operations with more of their kind', () => {
+  it('does not fill the slots of parked operations with more of their kind', () => {
     const holders = Array.from({ length: 16 }, () => ({ ...due('a', 1), isParked: true }));
     const awaited = due('a', 3, 'awaited');
     expect(planStarts({ ...idle, holders, due: [due('a', 100), awaited] })).toEqual([awaited]);
@@ -92,14 +92,14 @@ describe.each(engines)('shares of operations on %s', (engine) => {
     room = await openSample(database.folder, { state, workflows, settings });
   }
 
-  it('a project whose operations hang leaves places to another', async () => {
+  it('a project whose operations hang leaves slots for another', async () => {
     await open({ inFlightMax: 8 });
     for (let count = 0; count < 12; count++) await start('hang', 'a');
     await until(() => expect(hanging).toBe(6));
     expect([await run('quick', 'b'), hanging]).toEqual(['succeeded', 6]);
   });
 
-  it('calls that hang take neither places nor backlog from other operations', async () => {
+  it('hanging calls take neither slots nor backlog from other operations', async () => {
     await open({ inFlightMax: 1, activeMax: 1, callsInFlightMax: 2 });
     for (let count = 0; count < 4; count++) await start('call', 'a');
     await until(() => expect(hanging).toBe(2));
@@ -113,7 +113,7 @@ describe.each(engines)('shares of operations on %s', (engine) => {
     expect(await run('quick', 'b')).toBe('succeeded');
   });
 
-  it('operations that wait for others end, though they fill every place and the backlog', async () => {
+  it('operations that wait for others finish, even if they fill every slot and the backlog', async () => {
     await open({ inFlightMax: 1, activeMax: 3 });
     const outer = await room.state.transaction(async (transaction) => {
       const wanted = { workflow: 'outer', input: {}, projectId: 'a' };

@@ -1,8 +1,8 @@
 /**
- * Every statement about operations.
+ * The SQL statements of operations.
  *
- * Invariant: whoever works on an operation holds its lease, and every write names the epoch of that lease; a controller
- * that lost it (slow, paused, believed dead) changes nothing any more.
+ * Invariant: every write of a running operation is conditional on the epoch of its lease, so a
+ * controller that has lost the lease changes nothing.
  */
 import type { Expression, ExpressionBuilder, Kysely, Transaction, Updateable } from 'kysely';
 import { findRow, type State, sortedRows } from '#cloud/state';
@@ -17,12 +17,12 @@ export interface Lease {
   readonly epoch: number;
 }
 
-/** What `due_at_us` says while somebody works on an operation and nobody has asked for another look: it is due if he dies. */
+/** `due_at_us` of a running operation without a wake-up: it is due as soon as its owner dies. */
 export const notAsked = 0;
 
 export interface DueFilter {
   readonly workflows: readonly string[];
-  /** What this process works on already, though its lease may have run out while the process stood still. */
+  /** Operations already running here, whose leases may have expired during a pause. */
   readonly except: readonly string[];
   readonly nowUs: number;
 }
@@ -60,7 +60,7 @@ export class OperationStore {
     return sortedRows(this.db, 'operation_step', { operation_id: id }, ['number']);
   }
 
-  /** Operations that are due and belong to nobody alive. */
+  /** Due operations without a valid lease. */
   private due({ workflows, except, nowUs }: DueFilter) {
     const query = this.db
       .selectFrom('operation')
@@ -98,7 +98,7 @@ export class OperationStore {
       .execute();
     const claimed: OperationRow[] = [];
     for (const { id, lease_epoch, undoing } of due) {
-      // Another controller may have been faster: then its epoch is another.
+      // If another controller claimed it first, the epoch has changed.
       const row = await this.db
         .updateTable('operation')
         .set({
@@ -120,7 +120,7 @@ export class OperationStore {
     return claimed;
   }
 
-  /** What `owner` held in an earlier life is free at once. */
+  /** Releases the leases that `owner` held before its restart. */
   async releaseAll(owner: string): Promise<void> {
     await this.db
       .updateTable('operation')
@@ -130,7 +130,7 @@ export class OperationStore {
       .execute();
   }
 
-  /** Prolongs leases; returns those that are still held, and who wants them cancelled. */
+  /** Returns the leases that are still held, with their cancellation flags. */
   renew(owner: string, ids: readonly string[], untilUs: number) {
     return this.db
       .updateTable('operation')
@@ -142,7 +142,7 @@ export class OperationStore {
       .execute();
   }
 
-  /** A write of the lease's holder; fails `closed` when the lease is lost. */
+  /** A fenced write; fails `closed` if the lease is lost. */
   async update(
     tx: Kysely<OperationTables>,
     lease: Lease,
@@ -169,10 +169,7 @@ export class OperationStore {
     return row;
   }
 
-  /**
-   * Gives the lease back until `dueUs`, or until the time for which somebody has asked meanwhile: a child that ended while its
-   * parent still looked at it would else be noticed a whole wait later.
-   */
+  /** Releases the lease until `dueUs`, or until an earlier wake-up that arrived during the step. */
   release(lease: Lease, set: Updateable<OperationRow>, dueUs: number): Promise<OperationRow> {
     return this.update(this.db, lease, set, (row) =>
       row
@@ -184,7 +181,7 @@ export class OperationStore {
     );
   }
 
-  /** Whoever waits, or is looking right now, looks again at once. */
+  /** Makes a waiting or running operation due at once. */
   async hasten(tx: Kysely<OperationTables>, id: string, nowUs: number): Promise<void> {
     await tx
       .updateTable('operation')
@@ -217,7 +214,7 @@ export class OperationStore {
       .execute();
   }
 
-  /** An operation and its unfinished children. */
+  /** Includes its unfinished children. */
   async holdAgain(tx: Tx, id: string): Promise<void> {
     await tx
       .updateTable('operation')
@@ -256,7 +253,7 @@ export class OperationStore {
       .execute();
   }
 
-  /** Forgets what ended before `beforeUs`, a bounded number at a time. */
+  /** Deletes up to `max` operations that ended before `beforeUs`. */
   async prune(beforeUs: number, max: number): Promise<number> {
     const old = this.db
       .selectFrom('operation')

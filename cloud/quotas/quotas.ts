@@ -252,7 +252,8 @@ class StoredQuotas implements Quotas {
       .execute();
     const byScope = new Map<string, Record<string, number>>();
     for (const { scope, resource, amount } of rows)
-      if (isOf(resource, service)) byScope.set(scope, { ...byScope.get(scope), [resource]: amount });
+      if (isOf(resource, service))
+        byScope.set(scope, { ...byScope.get(scope), [resource]: amount });
     return byScope;
   }
 

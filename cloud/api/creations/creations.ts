@@ -139,7 +139,13 @@ export class Creations {
       const held = { owner, until_us: this.leaseEndUs() };
       if (known === undefined) {
         const seed = this.newSeed();
-        const fresh = { id, request: sealer.seal(id, digest), epoch: 1, begun_at_us: nowUs, word: seed };
+        const fresh = {
+          id,
+          request: sealer.seal(id, digest),
+          epoch: 1,
+          begun_at_us: nowUs,
+          word: seed,
+        };
         await insertRows(tx, 'api_creation', { ...fresh, ...held, inserted: '[]', answer: null });
         return { id, epoch: 1, inserted: [], word: seed };
       }

@@ -1,8 +1,7 @@
 /** Fonts for invoices: the bundled DejaVu, and system fonts for scripts that it does not cover. */
-import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { type Font, type FontCollection, openSync } from 'fontkit';
+import { runTool } from '#common/system/tools';
 
 export interface Face {
   readonly name: string;
@@ -12,7 +11,6 @@ export interface Face {
   has(character: number): boolean;
 }
 
-const run = promisify(execFile);
 const lookupTimeoutMs = 5_000;
 /** Fallback fonts per invoice. */
 const othersMax = 8;
@@ -59,8 +57,9 @@ export async function othersFor(text: string): Promise<readonly Face[]> {
 async function systemFace(character: number): Promise<Face | undefined> {
   const pattern = `:charset=${character.toString(16)}`;
   try {
-    const { stdout } = await run('fc-match', ['--format', '%{file}\n%{postscriptname}', pattern], {
-      timeout: lookupTimeoutMs,
+    const stdout = await runTool(['fc-match', '--format', '%{file}\n%{postscriptname}', pattern], {
+      timeoutMs: lookupTimeoutMs,
+      inheritsEnvironment: true,
     });
     const [file = '', within = ''] = stdout.split('\n');
     if (!/\.(ttf|otf|ttc)$/i.test(file)) return undefined;

@@ -81,7 +81,12 @@ export class Bill {
       );
   }
 
-  private charge({ book, monthUs, fromUs }: Section, line: PriceLine, span: LabeledSpan, us: number) {
+  private charge(
+    { book, monthUs, fromUs }: Section,
+    line: PriceLine,
+    span: LabeledSpan,
+    us: number,
+  ) {
     const { projectId, resourceId, label, facts, isShown } = span;
     const groups = this.charges.get(line) ?? new Map<string, Charge>();
     this.charges.set(line, groups);

@@ -64,5 +64,7 @@ function isShown({ facts, kind, resourceId, projectId }: UsageSpan, filters: Fil
     id: resourceId,
     project_id: projectId,
   };
-  return [...filters].every(([name, allowed]) => name in values && allowed.has(String(values[name])));
+  return [...filters].every(
+    ([name, allowed]) => name in values && allowed.has(String(values[name])),
+  );
 }

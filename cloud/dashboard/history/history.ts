@@ -54,7 +54,8 @@ export function withSample(history: History, sample: Sample): History {
       ({ endS }) => endS <= sample.endS && endS > sample.endS - spans[span].lengthS,
     );
     const last = retained.at(-1);
-    if (last === undefined || slotOf(last, span) !== slotOf(sample, span)) return [...retained, sample];
+    if (last === undefined || slotOf(last, span) !== slotOf(sample, span))
+      return [...retained, sample];
     const seconds = last.seconds + sample.seconds;
     return retained.with(-1, { ...sample, seconds, counts: addCounts(sample.counts, last.counts) });
   });

@@ -134,7 +134,8 @@ export class Authenticator {
     const issued =
       requested.kind === 'trust'
         ? await this.issueByTrust(proven, requested.trustId)
-        : ((await this.issueByFormerName(proven, requested)) ?? (await this.issue(proven, requested)));
+        : ((await this.issueByFormerName(proven, requested)) ??
+          (await this.issue(proven, requested)));
     if (issued === undefined) throw refused();
     return issued;
   }
@@ -200,7 +201,8 @@ export class Authenticator {
     const credential = proven.applicationCredential;
     if (credential !== undefined) {
       // The credential fixes the scope; the request may name only the same project.
-      const named = requested.kind === 'project' ? await findProjectBy(db, requested.project) : undefined;
+      const named =
+        requested.kind === 'project' ? await findProjectBy(db, requested.project) : undefined;
       const fits = requested.kind === 'default' || named === credential.projectId;
       return fits ? { kind: 'project', projectId: credential.projectId } : undefined;
     }

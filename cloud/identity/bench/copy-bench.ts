@@ -1,5 +1,5 @@
 /**
- * What the data plane's copy costs with USERS users, each with a project, a role and an S3 key. On SQLite; times are processor time.
+ * Measures the processor time of the identity copy on SQLite, for USERS users with an S3 key.
  *
  *     node --expose-gc cloud/identity/bench/copy-bench.ts [USERS]
  */
@@ -37,7 +37,12 @@ function heapBytes(): number {
 let cloud = await startTestCloud({ folder, settings });
 for (let at = 0; at < users; at++) {
   const name = `u${at}`;
-  const created = await cloud.identity.createUser({ project: name, name, password: name, s3: true });
+  const created = await cloud.identity.createUser({
+    project: name,
+    name,
+    password: name,
+    s3: true,
+  });
   keys.push(created.s3?.accessKey ?? '');
 }
 console.log(`a change without a copy: ${await changeMs(cloud)}`);

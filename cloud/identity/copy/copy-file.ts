@@ -90,7 +90,11 @@ export async function readEntries(
     const next = offset + prefixBytes + length;
     if (next > header.end) throw damaged(file, `the record at ${offset} is too long`);
     const encrypted = await readExactly(file, offset + prefixBytes, length);
-    const text = decryptGcm(key, Buffer.concat([prefix.subarray(4), encrypted]), positionOf(offset));
+    const text = decryptGcm(
+      key,
+      Buffer.concat([prefix.subarray(4), encrypted]),
+      positionOf(offset),
+    );
     if (text === undefined)
       throw damaged(file, `the record at ${offset} cannot be decrypted with sealing.key`);
     // The record is authenticated, so a writer of this version produced it.

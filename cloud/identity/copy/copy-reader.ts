@@ -1,7 +1,7 @@
 /**
- * Keeps memory in step with the copy's file.
+ * Keeps the in-memory identity copy in sync with its file.
  *
- * Invariant: `current` is defined only if memory was found equal to the file within the last `leaseMs`.
+ * Invariant: `current` is defined only if memory matched the file within the last `leaseMs`.
  */
 import { type Clock, type Disk, type DiskFile, Failure, isFailure, type Random } from '#common';
 import { readSealingKey, Sealer } from '../sealing.ts';

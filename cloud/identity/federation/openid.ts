@@ -1,10 +1,12 @@
 /**
  * Gets a user's claims from an OpenID Connect provider.
  *
- * An API client presents an access token. A JWT of the provider is verified with its keys; any other token is sent to its userinfo endpoint.
+ * An API client presents an access token. A JWT of the provider is verified with its keys; any
+ * other token is sent to its userinfo endpoint.
  *
- * The dashboard has an ID token as well. `signOn` verifies that and returns a ticket, which the dashboard presents in place of an access
- * token. Both kinds of login thus pass the same route, with its rate limit and audit record.
+ * The dashboard has an ID token as well. `signOn` verifies that and returns a ticket, which the
+ * dashboard presents in place of an access token. Both kinds of login thus pass the same route,
+ * with its rate limit and audit record.
  */
 import type { JSONWebKeySet, JWTVerifyGetKey, JWTVerifyOptions } from 'jose';
 import { LRUCache } from 'lru-cache';

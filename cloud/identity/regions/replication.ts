@@ -1,10 +1,13 @@
 /**
- * One identity in several regions (decision 70). Every region has all rows and answers all reads and logins itself.
+ * One identity in several regions (decision 70). Every region has all rows and answers all reads
+ * and logins itself.
  *
- * A change at the home is committed there and sent to the others. A change elsewhere takes these steps:
+ * A change at the home is committed there and sent to the others. A change elsewhere takes these
+ * steps:
  *
  *  1. It runs on the local rows and is rolled back. The journal tells which rows it wrote.
- *  2. The home commits those rows, unless one of them has changed meanwhile; then step 1 is repeated.
+ *  2. The home commits those rows, unless one of them has changed meanwhile; then step 1 is
+ *     repeated.
  *  3. The home sends them to all regions, and answers.
  */
 import { deleteRows, findRow } from '#cloud/state';

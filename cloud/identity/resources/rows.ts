@@ -24,7 +24,9 @@ export class Rows<R extends Identified> {
   }
 
   async find(db: Db, id: string): Promise<R | undefined> {
-    const result = await sql<R>`select * from ${sql.table(this.table)} where id = ${id}`.execute(db);
+    const result = await sql<R>`select * from ${sql.table(this.table)} where id = ${id}`.execute(
+      db,
+    );
     return result.rows[0];
   }
 

@@ -49,7 +49,9 @@ export class RandomChanges {
     await this.create('domains', {});
     await this.create('projects', {});
     const provider = { enabled: true, domain_id: this.any('domains') };
-    await this.request('PUT', '/OS-FEDERATION/identity_providers/idp', { identity_provider: provider });
+    await this.request('PUT', '/OS-FEDERATION/identity_providers/idp', {
+      identity_provider: provider,
+    });
     for (const step of [...this.additions, ...this.additions]) await step();
   }
 
@@ -140,7 +142,12 @@ export class RandomChanges {
     return `${pool}/${this.any(pool)}/roles/${this.any('roles')}`;
   }
 
-  private request(method: string, path: string, body?: object, token = this.admin): Promise<Answer> {
+  private request(
+    method: string,
+    path: string,
+    body?: object,
+    token = this.admin,
+  ): Promise<Answer> {
     return call(this.planes.cloud, method, `/v3${path}`, { token, body });
   }
 
@@ -150,7 +157,9 @@ export class RandomChanges {
 
   private async create(pool: Pool, fields: object): Promise<void> {
     const member = pool.slice(0, -1);
-    const created = await this.request('POST', `/${pool}`, { [member]: { name: this.name(), ...fields } });
+    const created = await this.request('POST', `/${pool}`, {
+      [member]: { name: this.name(), ...fields },
+    });
     if (created.status === 201) this.pools[pool].push(textAt(created, `${member}.id`));
   }
 

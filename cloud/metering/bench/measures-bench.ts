@@ -1,4 +1,8 @@
-/** What measures cost: `node cloud/metering/bench/measures-bench.ts [SERVERS] [MINUTES]`. Sweeps of three hours, 30 meters a server and minute, over rows in memory. */
+/**
+ * Benchmarks the measure store in memory, with three hours of 30 meters per server and minute.
+ *
+ *     node cloud/metering/bench/measures-bench.ts [SERVERS] [MINUTES]
+ */
 import { seededRandom } from '#common';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import type { Measure } from '../store/block.ts';
@@ -10,7 +14,7 @@ const servers = Number(process.argv[2] ?? 500);
 const meters = 30;
 const minutes = Number(process.argv[3] ?? 180);
 const beginUs = 1_766_000_000_000_000;
-/** Key, version and head of a row. */
+/** The overhead of a row: its key, version and metadata. */
 const rowBytes = 100;
 
 const random = seededRandom(1);
@@ -18,7 +22,7 @@ const cluster = createMemoryCluster();
 const store = new MeasureStore(cluster.tables);
 const levels = new Float64Array(servers * meters);
 
-/** A third stand still, a third count, a third go up and down. */
+/** A third of the meters are constant, a third are counters, and a third fluctuate. */
 function sweepOf(server: number, timeUs: number): Measure[] {
   return Array.from({ length: meters }, (_, series) => {
     const at = server * meters + series;

@@ -1,4 +1,4 @@
-/** What looks at something regularly, and what it tells. */
+/** Monitors, which poll resources for samples like Ceilometer's pollsters. */
 import type { KeptValue } from '../search/resource-types.ts';
 
 export interface Meter {
@@ -10,11 +10,11 @@ export interface Meter {
 /** Meters of one resource at one moment. */
 export interface Sample {
   readonly type: string;
-  /** Any text; what is no UUID becomes one. */
+  /** An ID that is not a UUID is converted to one. */
   readonly id: string;
   readonly projectId: string | null;
   readonly userId?: string | null;
-  /** By the resource's type, as they are kept: times are microseconds. */
+  /** In stored form: times are microseconds. */
   readonly attributes?: Readonly<Record<string, KeptValue>>;
   readonly meters: readonly Meter[];
 }
@@ -22,7 +22,7 @@ export interface Sample {
 export interface Monitor {
   readonly name: string;
   readonly everySeconds: number;
-  /** Types of which it tells all that there are: a resource that it no longer names has ended. */
+  /** The resource types that it reports completely: an unreported resource has ended. */
   readonly tellsAll: readonly string[];
   look(signal: AbortSignal): AsyncIterable<Sample>;
 }

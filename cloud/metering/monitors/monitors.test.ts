@@ -43,7 +43,7 @@ function monitorOf(...samples: Sample[]): Monitor {
   };
 }
 
-it('what monitors tell are resources and metrics of their project, which nobody else changes', async () => {
+it('samples become read-only resources and metrics of their project', async () => {
   const look = async (...samples: Sample[]) =>
     await sweep(cloud.core, new Recorder(cloud.core), monitorOf(...samples), going);
   await look(sample(3));
@@ -58,7 +58,7 @@ it('what monitors tell are resources and metrics of their project, which nobody 
   for (const at of [path, `${path}/metric/twice`])
     expect((await cloud.call('member', 'DELETE', at)).status).toBe(403);
 
-  // Another process, another type, one more meter.
+  // A new process reports another type and an additional meter.
   const more = { name: 'third', unit: '', value: 1 };
   await look(sample(4, { attributes: { volume_type: 'slow' }, meters: [more] }));
   expect(await cloud.get('reader', `${path}/history`)).toHaveLength(2);
@@ -73,7 +73,7 @@ it('what monitors tell are resources and metrics of their project, which nobody 
   expect((await cloud.get('reader', path)).ended_at).toBeNull();
 });
 
-it('measures of what ended long ago go', async () => {
+it('resources that ended long ago are deleted with their measures', async () => {
   const recorder = new Recorder(cloud.core);
   const longAgoUs = cloud.core.nowUs() - 40 * dayUs;
   await recorder.record(sample(1), longAgoUs);
@@ -86,7 +86,7 @@ it('measures of what ended long ago go', async () => {
 const path = `/resource/volume/${id}`;
 const isThere = async () => (await cloud.call('reader', 'GET', path)).status === 200;
 
-it('what ended stays when the clock jumps forward', async () => {
+it('an ended resource is retained when the clock jumps forward', async () => {
   const recorder = new Recorder(cloud.core);
   await recorder.record(sample(1), cloud.core.nowUs());
   await recorder.end('volume', new Set(), cloud.core.nowUs());
@@ -101,22 +101,25 @@ it.each([
     'gets another metric',
     () => cloud.call('admin', 'POST', `${path}/metric`, { own: { archive_policy_name: 'medium' } }),
   ],
-])('what ended long ago stays when it %s just before its deletion', async (_, meanwhile) => {
-  const recorder = new Recorder(cloud.core);
-  const longAgoUs = cloud.core.nowUs() - 40 * dayUs;
-  await recorder.record(sample(1), longAgoUs);
-  await recorder.end('volume', new Set(), longAgoUs);
-  const change = cloud.core.change.bind(cloud.core);
-  cloud.core.change = async (work) => {
-    cloud.core.change = change;
-    await meanwhile(recorder);
-    return await change(work);
-  };
-  await recorder.end('volume', new Set(), cloud.core.nowUs());
-  expect([cloud.core.change === change, await isThere()]).toEqual([true, true]);
-});
+])(
+  'a resource that ended long ago is retained when it %s just before its deletion',
+  async (_, meanwhile) => {
+    const recorder = new Recorder(cloud.core);
+    const longAgoUs = cloud.core.nowUs() - 40 * dayUs;
+    await recorder.record(sample(1), longAgoUs);
+    await recorder.end('volume', new Set(), longAgoUs);
+    const change = cloud.core.change.bind(cloud.core);
+    cloud.core.change = async (work) => {
+      cloud.core.change = change;
+      await meanwhile(recorder);
+      return await change(work);
+    };
+    await recorder.end('volume', new Set(), cloud.core.nowUs());
+    expect([cloud.core.change === change, await isThere()]).toEqual([true, true]);
+  },
+);
 
-it('measures expire by the policy as it is at that moment', async () => {
+it('measures expire by the current archive policy', async () => {
   const recorder = new Recorder(cloud.core);
   const record = async (from: number, to: number) => {
     for (let ago = from; ago > to; ago--)
@@ -146,7 +149,7 @@ it('nothing expires during a recovery', async () => {
   expect([await isThere(), await forgetOne(cloud.core)]).toEqual([false, false]);
 });
 
-it('measures that wait for deletion stay when a metric has their group', async () => {
+it('measures queued for deletion are retained if a metric uses their group', async () => {
   await new Recorder(cloud.core).record(sample(1), cloud.core.nowUs());
   const { db } = cloud.core;
   const group = await db
@@ -168,21 +171,24 @@ const takeId = async (token: string, more: object = {}) => {
 const sizes = () => cloud.get('reader', `${path}/metric/volume.size/measures?granularity=60`);
 const only = (value: number) => [[expect.any(String), 60, value]];
 
-it.each(['other', 'member'])('a resource that %s created under its id moves aside', async (who) => {
-  const ownMeasures = await takeId(who);
-  await new Recorder(cloud.core).record(sample(3), cloud.core.nowUs());
-  expect(await sizes()).toEqual(only(3));
-  expect((await cloud.call(who, 'DELETE', path)).status).toBe(who === 'other' ? 404 : 403);
-  const moved = (await cloud.get(who, '/resource/generic')).filter(
-    (one: { id: string }) => one.id !== id,
-  );
-  expect(moved).toMatchObject([
-    { original_resource_id: id, metrics: { 'volume.size': expect.any(String) } },
-  ]);
-  expect(await ownMeasures()).toEqual(only(999));
-});
+it.each(['other', 'member'])(
+  'a resource that %s created under a monitored ID is moved to another ID',
+  async (who) => {
+    const ownMeasures = await takeId(who);
+    await new Recorder(cloud.core).record(sample(3), cloud.core.nowUs());
+    expect(await sizes()).toEqual(only(3));
+    expect((await cloud.call(who, 'DELETE', path)).status).toBe(who === 'other' ? 404 : 403);
+    const moved = (await cloud.get(who, '/resource/generic')).filter(
+      (one: { id: string }) => one.id !== id,
+    );
+    expect(moved).toMatchObject([
+      { original_resource_id: id, metrics: { 'volume.size': expect.any(String) } },
+    ]);
+    expect(await ownMeasures()).toEqual(only(999));
+  },
+);
 
-it("a stranger's resource that an earlier version filled is taken apart", async () => {
+it("another user's resource that an earlier version recorded into is split off", async () => {
   await new Recorder(cloud.core).record(sample(3), cloud.core.nowUs() - 120_000_000);
   const { db } = cloud.core;
   const stranger = { creator_user_id: 'u', creator_project_id: projects.two };
@@ -209,7 +215,7 @@ it('a resource that an operator created for the project stays, and is measured',
   expect([measured, await ownMeasures()]).toEqual([only(3), only(999)]);
 });
 
-it('a sample that cannot be stored keeps no other resource from ending', async () => {
+it('a sample that cannot be stored does not prevent other resources from ending', async () => {
   const look = (...samples: Sample[]) =>
     sweep(cloud.core, new Recorder(cloud.core), monitorOf(...samples), going);
   await look(sample(1), sample(1, { id: 'deleted' }));

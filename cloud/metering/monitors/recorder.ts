@@ -1,7 +1,6 @@
 /**
- * Keeps what monitors tell: the resource, its metrics, and their measures, which are stored together.
- *
- * What is known of a resource is cached, so a sweep of the same resources writes one row for each. `refresh` notices deletions.
+ * Stores monitors' samples as resources, metrics and measures. Resources are cached, so a repeated
+ * poll writes one row for each; `refresh` detects deletions.
  */
 import { LRUCache } from 'lru-cache';
 import { insertRows } from '#cloud/state';
@@ -17,16 +16,16 @@ import type { ResourceRow } from '../tables.ts';
 import type { Meter, Sample } from './monitor.ts';
 import { type Claim, isRightful, setAside } from './set-aside.ts';
 
-/** The cloud itself: nobody else may change what it keeps. */
+/** The creator of built-in metrics, which users cannot change. */
 export const cloudItself: Creator = { userId: 'pileus', projectId: '' };
-/** Of all that the cloud measures by itself. */
+/** The archive policy of all built-in metrics. */
 const policyName = 'cloud';
 
 interface Known {
   /** Project, user and attributes. */
   readonly facts: string;
   readonly group: string;
-  /** Metric → its series. */
+  /** The series index of each metric. */
   readonly series: ReadonlyMap<string, number>;
 }
 
@@ -51,7 +50,7 @@ export class Recorder {
     this.core = core;
   }
 
-  /** What was seen right now. Returns the resource's id. */
+  /** Stores a current sample; returns the resource's ID. */
   async record(sample: Sample, timeUs: number): Promise<string> {
     const measures = sample.meters.map(({ value }) =>
       Number.isFinite(value) ? [{ timeUs, value }] : [],
@@ -59,7 +58,7 @@ export class Recorder {
     return await this.keep(sample, { creator: cloudItself, nowUs: timeUs, measures });
   }
 
-  /** Measures of each meter of the sample, at times of their own. */
+  /** Stores measures with their own timestamps for each meter of the sample. */
   async keep(sample: Sample, { creator, nowUs, measures }: Kept): Promise<string> {
     const id = resourceIdOf(sample.id, creator);
     const { group, series } = await this.resource(id, sample, { creator, nowUs });
@@ -73,7 +72,7 @@ export class Recorder {
     return id;
   }
 
-  /** Drops from the cache those of these resources whose metrics were deleted: their next measures would go where nobody reads them. */
+  /** Evicts cached resources whose metrics were deleted, or new measures would be lost. */
   async refresh(ids: Iterable<string>): Promise<void> {
     const cached = [...ids].flatMap((id) => {
       const known = this.known.peek(id);
@@ -97,7 +96,7 @@ export class Recorder {
     }
   }
 
-  /** Resources of a type that were not told of any more have ended; their measures go when no period shows them. */
+  /** Ends the unreported resources of a type, and deletes those whose measures have expired. */
   async end(type: string, present: ReadonlySet<string>, atUs: number): Promise<void> {
     await this.refresh(present);
     const expiring = (
@@ -115,13 +114,13 @@ export class Recorder {
     const nowUs = Math.min(atUs, this.core.steadyUs());
     for (const id of await this.expired(this.core.db, { type, nowUs }))
       await this.core.change(async (tx) => {
-        // It may have come back meanwhile, or the policy may have grown.
+        // Checked again: the resource may have returned, or the policy may have been extended.
         if ((await this.expired(tx, { type, nowUs, id })).length > 0)
           await deleteResource(this.core, tx, id);
       });
   }
 
-  /** Resources that ended longer ago than the policy keeps measures. One to which somebody added a metric stays. */
+  /** Resources that ended before the retention period, unless a user added a metric to them. */
   private async expired(
     db: Db | Tx,
     { type, nowUs, id }: { readonly type: string; readonly nowUs: number; readonly id?: string },
@@ -205,7 +204,7 @@ export class Recorder {
     });
   }
 
-  /** Those that there are, and new ones behind them. */
+  /** Returns the resource's metrics, after creating missing ones. */
   private async metrics(
     tx: Tx,
     resourceId: string,
@@ -218,7 +217,7 @@ export class Recorder {
       .where('creator_project_id', '=', creator.projectId)
       .whereRef('series_group', '<>', 'id')
       .execute();
-    // Never the group of a deleted resource, whose measures may still be waiting for their deletion.
+    // Never reuses a deleted resource's group, whose measures may be queued for deletion.
     const group = rows[0]?.series_group ?? this.core.newId();
     const series = new Map(
       rows
@@ -228,7 +227,7 @@ export class Recorder {
     let next = [...series.values()].reduce((last, one) => Math.max(last, one), -1) + 1;
     for (const { name, unit } of meters) {
       if (series.has(name)) continue;
-      // A metric that was created by hand under this name keeps its id and its measures.
+      // A metric that a user created under this name keeps its ID and its measures.
       await tx
         .updateTable('metering_metric')
         .set({ resource_id: null })

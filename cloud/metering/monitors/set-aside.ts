@@ -1,4 +1,4 @@
-/** Users choose the ids of their resources, so one may hold an id that the recorder needs. */
+/** Moves a user's resource to another ID if it has the ID of a monitored resource. */
 
 import { findRow, updateRows } from '#cloud/state';
 import type { Creator } from '../caller.ts';
@@ -8,20 +8,19 @@ import type { ResourceRow } from '../tables.ts';
 
 export interface Claim {
   readonly creator: Creator;
-  /** The project whose resource it is. */
   readonly projectId: string | null;
 }
 
-/** Whether the recorder may go on with this row: it is its own, or an operator created it for the same project. */
+/** Whether the recorder, or an operator for the same project, created the row. */
 export async function isRightful(tx: Tx, row: ResourceRow, claim: Claim): Promise<boolean> {
   if (row.creator_project_id === claim.creator.projectId) return true;
   if (claim.projectId === null || row.creator_project_id === claim.projectId) return false;
-  // Earlier versions wrote the project into any row that they found, so only the first revision tells.
+  // Earlier versions overwrote the project of any row, so only the first revision is reliable.
   const first = await findRow(tx, 'metering_resource', { id: row.id, revision: 1 }, ['project_id']);
   return (first ?? row).project_id === claim.projectId;
 }
 
-/** Moves a resource with its history and its creator's metrics to another id, and returns that id. Nothing is deleted. */
+/** Moves a resource, its history and its creator's metrics to a new ID, and returns that. */
 export async function setAside(tx: Tx, row: ResourceRow, claim: Claim): Promise<string> {
   let id = row.id;
   do id = derivedIdOf(id, creatorOfRow(row));

@@ -1,4 +1,4 @@
-/** Has every monitor look at its time; one that hangs or fails holds up no other. */
+/** Polls each monitor on schedule. One that hangs or fails does not delay the others. */
 import { Failure, messageOf, type RunningWorker, startWorker } from '#common';
 import type { MeteringCore } from '../core.ts';
 import { RemoteWriter } from '../prometheus/remote-writer.ts';
@@ -14,7 +14,7 @@ export interface RunningMonitors {
   stop(): Promise<void>;
 }
 
-/** What is measured is kept, and goes to whoever wants it, too. */
+/** The destination of samples. */
 export type Recording = Pick<Recorder, 'record' | 'end'>;
 
 export function startMonitors(core: MeteringCore, monitors: readonly Monitor[]): RunningMonitors {
@@ -42,7 +42,7 @@ export function startMonitors(core: MeteringCore, monitors: readonly Monitor[]):
 
 function startMonitor(core: MeteringCore, recorder: Recording, monitor: Monitor): RunningWorker {
   const everyUs = monitor.everySeconds * 1_000_000;
-  // A little before a period ends: so its measure is there when alarms look at it, and not a period later.
+  // Polls shortly before a period ends, so that alarms see its measure in time.
   const leadUs = Math.min(leadUsMax, everyUs / 6);
   const next = () => (Math.floor((core.nowUs() + leadUs) / everyUs) + 1) * everyUs - leadUs;
   let dueUs = next();
@@ -97,7 +97,7 @@ export async function sweep(
   if (failures.length > 0) throw failures[0];
 }
 
-/** A plug-in may never come back, and the cloud must be able to end. */
+/** A plug-in may hang, which must not block shutdown. */
 async function unlessStopped(work: Promise<void>, signal: AbortSignal): Promise<void> {
   let stop = () => {};
   const stopped = new Promise<never>((_, reject) => {

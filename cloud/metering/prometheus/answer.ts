@@ -1,4 +1,4 @@
-/** The task that answers a request to Prometheus' HTTP API, from its parameters to the bytes of its JSON. */
+/** The task that serves a Prometheus API request, from its parameters to its JSON response. */
 import type { Budget, TaskContext } from '#common';
 import { invalid } from '../failures.ts';
 import { numberText } from '../promql/aggregate.ts';
@@ -20,7 +20,7 @@ import { type Given, limited, lookbackMs, spanMs, timeMs } from './parameters.ts
 export interface Question {
   readonly kind: keyof typeof answers;
   readonly parameters: [name: string, value: string][];
-  /** Whose values are asked for. */
+  /** The label whose values are requested. */
   readonly label: string;
   readonly nowMs: number;
   readonly scope: Scope;
@@ -44,7 +44,6 @@ export async function answerQuestion(
   return Buffer.from(`{"status":"success",${warnings}"data":${data}}`);
 }
 
-/** Each returns JSON. */
 const answers = {
   query: instant,
   query_range: range,
@@ -92,7 +91,7 @@ async function range(context: Given): Promise<string> {
   return matrix(limited(context, await evaluateRange(node, options)), budget);
 }
 
-/** Of a point's text, which is held as a string and as bytes. */
+/** The memory for a point's text, which is held as a string and as bytes. */
 const pointBytes = 64;
 
 function matrix(all: readonly Series[], budget: Budget): string {

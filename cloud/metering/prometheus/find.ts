@@ -1,4 +1,4 @@
-/** Metrics as Prometheus sees them: a name without dots, and what is known of the resource as labels. */
+/** Finds metrics as Prometheus series: names without dots, and resource attributes as labels. */
 import type { Budget, TaskContext } from '#common';
 import { inChunks, keysAtOnce } from '../chunks.ts';
 import { invalid } from '../failures.ts';
@@ -20,20 +20,19 @@ type Resource = Pick<
 >;
 
 interface MetricFilter {
-  /** Leaves out what cannot have this `project_id` label. */
+  /** Excludes metrics that cannot have this `project_id` label. */
   readonly projectId: string | undefined;
   readonly limit: number;
 }
 
 export interface MetricSource extends PartSource {
   metricNames(filter: MetricFilter): Promise<readonly string[]>;
-  /** Of these names, or of all. */
   metrics(filter: MetricFilter, names: readonly string[] | undefined): Promise<readonly Metric[]>;
   resources(ids: readonly string[]): Promise<readonly Resource[]>;
 }
 
 export interface Scope {
-  /** The caller's. */
+  /** The caller's project. */
   readonly projectId: string;
   readonly seriesMax: number;
 }
@@ -43,16 +42,16 @@ export interface LabelledMetric {
   readonly metric: Metric;
 }
 
-/** What all metrics of a resource have in common. */
+/** The labels that all metrics of a resource share. */
 interface Common {
   readonly labels: Labels;
-  /** Names are then shown as they were written. */
+  /** For remote write resources, whose metric names are not translated. */
   readonly isWritten: boolean;
   readonly count: number;
 }
 
 const readsAtOnce = 8;
-/** A selector may look at so many times as many metrics as it may find. */
+/** A selector may examine this many times as many metrics as it may return. */
 const candidatesFactor = 10;
 const nameCost = 30;
 const pointBytes = 16;
@@ -63,7 +62,7 @@ export const promName = (name: string): string =>
 
 const plainName = (name: string): string => promName(name).replaceAll(':', '_');
 
-/** Reads for one request. Its selectors share the names, metrics, resources and parts that were read. */
+/** Serves one request, whose selectors share cached names, metrics, resources and parts. */
 export class Finder {
   readonly reader: MeasureReader;
   private readonly scope: Scope;
@@ -108,7 +107,7 @@ export class Finder {
     return all.flat();
   };
 
-  /** Few names stand for many metrics: they are looked at first. */
+  /** Filters by name first, since there are far fewer names than metrics. */
   private async candidates(matchers: readonly Matcher[]): Promise<readonly Metric[]> {
     const projectId = matchers.find(
       ({ name, op, value }) => name === 'project_id' && op === '=' && value !== '',
@@ -122,7 +121,7 @@ export class Finder {
     const rows: Metric[] = [];
     for (const names of lists) {
       const limit = Math.min(rowsMax - rows.length + 1, this.affordable(costs.row));
-      // A list that `limit` has cut ends the request below, so it is never used again.
+      // A list that `limit` truncated fails the request below, so it is never reused.
       const key = JSON.stringify([projectId, names]);
       const some = this.rows.get(key) ?? (await this.source.metrics({ projectId, limit }, names));
       this.rows.set(key, some);
@@ -146,7 +145,7 @@ export class Finder {
     });
   }
 
-  /** Pays for a statement, and returns one more row than the budget then has space for. */
+  /** Charges for a statement, and returns one more row than the remaining budget allows. */
   private affordable(rowCost: number): number {
     this.budget.charge(costs.statement);
     return Math.floor(this.budget.valuesLeft / rowCost) + 1;
@@ -230,7 +229,7 @@ export function resourceLabels(
   };
   if (row.original_id !== row.resource_id) labels.original_resource_id = row.original_id;
   if (row.project_id !== null) labels.project_id = row.project_id;
-  // Times change with each revision, and are no names of anything.
+  // Timestamps change with each revision, so they are unsuitable as labels.
   for (const [name, value] of Object.entries(attributes))
     if (typeof value === 'string' && value !== '') labels[plainName(name)] ??= value;
   return labels;

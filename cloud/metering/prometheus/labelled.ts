@@ -1,4 +1,4 @@
-/** Resources that stand for the labels of a series, which they hold as JSON. */
+/** Resources that represent the label set of remote write series, stored as JSON. */
 import type { Labels } from '../promql/series.ts';
 
 export const labelledType = 'prometheus';
@@ -17,7 +17,7 @@ export function parseLabels(text: string): Labels | undefined {
   return areStrings ? (parsed as Labels) : undefined;
 }
 
-/** Labels that another project wrote cannot name the owner. What they claim is kept as Prometheus keeps a conflicting label. */
+/** Sets the true project, and renames a conflicting label as Prometheus does. */
 export function ownedBy(labels: Labels, projectId: string): Labels {
   const { project_id: claimed = projectId } = labels;
   const exported = claimed === projectId ? {} : { exported_project_id: claimed };

@@ -1,4 +1,4 @@
-/** Which series, label names and label values there are. */
+/** The series, label names, label values and metadata endpoints. */
 import { invalid } from '../failures.ts';
 import { sizeOf } from '../promql/label-sets.ts';
 import { parseQuery } from '../promql/parse.ts';
@@ -24,7 +24,7 @@ export async function labelValues(context: Given): Promise<readonly string[]> {
   return limited(context, [...values.keys()].sort());
 }
 
-/** Ceilometer's units, by the names that queries know. Each name has one entry, so `limit_per_metric` always holds. */
+/** Ceilometer's units by metric name. One entry per name satisfies any `limit_per_metric`. */
 export async function metadata(context: Given): Promise<unknown> {
   const { finder, query } = context;
   const metricName = query.get('metric');
@@ -35,12 +35,12 @@ export async function metadata(context: Given): Promise<unknown> {
       [{ type: 'unknown', help: metric.name, unit: metric.unit ?? '' }],
     ]),
   );
-  // Here a negative limit is none.
+  // Here a negative limit means no limit.
   const isLimited = !/^-\d+$/.test(query.get('limit') ?? '');
   return Object.fromEntries(isLimited ? limited(context, [...entries]) : entries);
 }
 
-/** The keys of the series that fit `match[]` and have a sample between `start` and `end`. A series that adds no key is not read. */
+/** Keys of the `match[]` series with a sample in the range. Skips series that add no key. */
 async function matchingKeys(
   context: Given,
   keysOf: (labels: Labels) => readonly string[],
@@ -79,7 +79,7 @@ async function matchingKeys(
   return keys;
 }
 
-/** What fits any of the selectors; everything without one. */
+/** The metrics that match any selector; all metrics without one. */
 async function matching({ finder, query, budget }: Given): Promise<readonly LabelledMetric[]> {
   const selectors = query.getAll('match[]').map((text) => {
     const node = parseQuery(text, budget);

@@ -1,4 +1,4 @@
-/** What a query reads of the database: the metrics and resources that its caller may see. */
+/** Reads the metrics and resources that a query's caller may see from the database. */
 import type { Asking } from '../caller.ts';
 import { creatorOf } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
@@ -6,7 +6,7 @@ import { allowedBy } from '../resources/list-resources.ts';
 import type { MetricSource } from './find.ts';
 import { labelledType } from './labelled.ts';
 
-/** With or without what Prometheus servers have written. */
+/** `written` includes the series of remote write. */
 export function metricSource(core: MeteringCore, request: Asking, written = true): MetricSource {
   const reader = creatorOf(request).projectId;
   const visible = core.db
@@ -17,7 +17,7 @@ export function metricSource(core: MeteringCore, request: Asking, written = true
   const metricsOf = (projectId: string | undefined) =>
     visible
       .innerJoin('metering_metric as metric', 'metric.resource_id', 'resource.id')
-      // The reader's own series may have any label.
+      // The caller's own series may have any `project_id` label.
       .$if(projectId !== undefined, (all) =>
         all.where((where) =>
           where.or([

@@ -1,4 +1,4 @@
-/** What one project writes neither breaks nor falsifies an operator's queries. */
+/** A project's writes cannot break or falsify an operator's queries. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type MeteringCloud, projects, startMeteringCloud } from '../testing/cloud.ts';
 
@@ -21,7 +21,7 @@ const query = async (token: string, text: string) =>
 
 const noLabels = ['no json', 'null', '[]', '"a"', '{"a":1}', '{"a":{"b":"c"}}'];
 
-it.each(noLabels)('the labels %s are refused, and harm nobody if stored', async (labels) => {
+it.each(noLabels)('the labels %s are rejected, and harmless if already stored', async (labels) => {
   expect(await write('a', labels)).toMatchObject({
     status: 400,
     body: { description: { reason: expect.stringContaining('JSON object of strings') } },
@@ -36,7 +36,7 @@ it.each(noLabels)('the labels %s are refused, and harm nobody if stored', async 
   expect((await cloud.prometheus('admin', 'labels', {})).body.data).toContain('resource_id');
 });
 
-it('a series has the project that wrote it, whatever its labels claim', async () => {
+it('a series belongs to the project that wrote it, whatever its labels claim', async () => {
   await write('a', JSON.stringify({ project_id: projects.one }));
   expect(await query('admin', `vcpus{project_id="${projects.one}"}`)).toEqual([]);
   expect(await query('admin', `vcpus{project_id="${projects.two}"}`)).toMatchObject([

@@ -11,15 +11,17 @@ export interface Given {
   readonly nowMs: number;
   readonly finder: Finder;
   readonly budget: Budget;
-  /** Shown beside the answer. */
+  /** Returned with the result. */
   readonly warnings: string[];
 }
 
-/** The longest pause between two looks of the cloud at something, twice. */
+/** Twice the longest polling interval of the built-in metrics. */
 export const lookbackMs = 600_000;
 
 const unparsable = (name: string, text: string, expected: string) =>
-  invalid(`invalid parameter "${name}": cannot parse "${text.slice(0, 64)}" to a valid ${expected}`);
+  invalid(
+    `invalid parameter "${name}": cannot parse "${text.slice(0, 64)}" to a valid ${expected}`,
+  );
 
 export function timeMs(query: URLSearchParams, name: string, usual?: number): number {
   const text = query.get(name) ?? '';
@@ -39,7 +41,7 @@ export function spanMs(query: URLSearchParams, name: string): number | undefined
   return ms || undefined;
 }
 
-/** The first `limit` of them; a limit of 0 is none. */
+/** A limit of 0 means no limit. */
 export function limited<T>({ query, warnings }: Given, all: readonly T[]): readonly T[] {
   const text = query.get('limit') || '0';
   if (!/^\d+$/.test(text)) throw unparsable('limit', text, 'limit');

@@ -40,7 +40,7 @@ const ask = async (token: string, end: string, query: Record<string, string>, fo
   return { status: response.status, text, data: end === 'metrics' ? text : JSON.parse(text).data };
 };
 
-it('answers as a Prometheus server does, to each project about its own', async () => {
+it("answers queries like Prometheus, with only each project's own series", async () => {
   const query = 'rate(disk_read_bytes{display_name=~"wéb.*"}[3m])';
   const time = String(now);
   const { data } = await ask('reader', 'api/v1/query', { query, time });
@@ -76,13 +76,13 @@ it('answers as a Prometheus server does, to each project about its own', async (
   expect((await ask('nobody', 'api/v1/query', { query })).status).toBe(401);
 });
 
-it('is a page that can be scraped', async () => {
+it('serves a scrape endpoint', async () => {
   const { text } = await ask('reader', 'metrics', {});
   expect(text).toMatch(/^disk_read_bytes\{.*display_name="wéb \\"1\\"".*\} 1800 \d{13}\n$/);
   expect((await ask('other', 'metrics', {})).text).toBe('');
 });
 
-/** As Prometheus declares it. */
+/** Prometheus' own schema. */
 const { root } = protobuf.parse(`
   syntax = "proto3";
   message WriteRequest { repeated TimeSeries timeseries = 1; }
@@ -91,7 +91,7 @@ const { root } = protobuf.parse(`
   message Sample { double value = 1; int64 timestamp = 2; }
 `);
 
-/** Snappy may leave everything as it is: a length, and pieces of at most 60 bytes behind theirs. */
+/** Encodes Snappy without compression: a length, then literals of at most 60 bytes. */
 function packed(bytes: Uint8Array): Buffer {
   const length = Buffer.from([(bytes.length & 127) | 128, bytes.length >> 7]);
   const pieces = Array.from({ length: Math.ceil(bytes.length / 60) }, (_, at) => {
@@ -101,7 +101,7 @@ function packed(bytes: Uint8Array): Buffer {
   return Buffer.concat([length, ...pieces]);
 }
 
-it('keeps what a Prometheus server writes, under its labels', async () => {
+it('stores remote write series under their labels', async () => {
   const type = root.lookupType('WriteRequest');
   const series = (name: string, cpu: string, values: readonly number[]) => ({
     labels: [
@@ -137,11 +137,11 @@ it('keeps what a Prometheus server writes, under its labels', async () => {
     ]),
   );
   expect((await ask('other', 'api/v1/query', { query })).data.result).toEqual([]);
-  // Whoever scrapes the page and writes here would have his own series back.
+  // A server that both scrapes and writes here must not get its own series back.
   expect((await ask('reader', 'metrics', {})).text).not.toContain('busy_seconds');
 });
 
-it('sends what is measured on, again when nobody took it, and the newest when too much waits', async () => {
+it('forwards samples by remote write, retries, and drops the oldest when the queue is full', async () => {
   const told: (string | undefined)[] = [];
   const taken: (readonly [unknown, unknown])[] = [];
   const answers = [503, 204, 400, 204];
@@ -182,7 +182,7 @@ it('sends what is measured on, again when nobody took it, and the newest when to
     const step = () => writer.step(new AbortController().signal);
     measure(1.5);
     await step();
-    // It rests before it asks again.
+    // It backs off before the retry.
     await step();
     ms += 1_000;
     await step();
@@ -201,7 +201,7 @@ it('sends what is measured on, again when nobody took it, and the newest when to
   }
 });
 
-it('packs as Prometheus wants it', () => {
+it("compresses in Snappy's block format", () => {
   const random = seededRandom(3);
   for (const size of [0, 1, 5, 300, 70_000, 200_000]) {
     const bytes = Buffer.from(Array.from({ length: size }, () => 65 + random.below(3)));

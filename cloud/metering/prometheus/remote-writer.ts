@@ -1,8 +1,6 @@
 /**
- * Sends what the cloud measures on to a Prometheus server, or whoever else takes remote write.
- *
- * What is to go waits in memory, in the order of time. A receiver that is away or busy is asked again, each time after a longer pause; what it refuses is not sent
- * again. When too much waits, the oldest goes.
+ * Forwards built-in metrics by Prometheus remote write, from an in-memory queue that drops the
+ * oldest samples when full. Transient failures are retried with backoff; rejections are not.
  */
 import {
   backoffMs,
@@ -46,7 +44,7 @@ export class RemoteWriter {
   lastError: Error | undefined;
   private readonly parts: RemoteWriterParts;
   private waiting: WrittenSeries[] = [];
-  /** A retry repeats exactly this batch: a receiver that already stored it rejects it, along with any newer sample in the same request. */
+  /** Retried unchanged: a receiver that has stored it would reject newer samples sent with it. */
   private unconfirmed: WrittenSeries[] | undefined;
   private failures = 0;
   private notBeforeMs = 0;
@@ -71,7 +69,7 @@ export class RemoteWriter {
         });
     const { remoteWriteWaitingMax: most } = this.parts.settings;
     if (this.waiting.length <= most) return;
-    // Some more than must, so that it is not done for each one.
+    // Drops 5% extra, so that the queue is not copied for every sample.
     const dropped = this.waiting.length - most + Math.ceil(most / 20);
     this.waiting = this.waiting.slice(dropped);
     this.parts.log.warn({ dropped }, 'remote write queue is full; dropped the oldest samples');
@@ -82,7 +80,7 @@ export class RemoteWriter {
     return startWorker(this, { clock, log, restRatio: 0, idleMs: pollMs });
   }
 
-  /** Sends some of what waits. */
+  /** Sends one batch. */
   async step(signal: AbortSignal): Promise<'busy' | 'idle'> {
     const { clock, log } = this.parts;
     if (this.waiting.length === 0 || clock.monotonicMs() < this.notBeforeMs) return 'idle';
@@ -93,7 +91,7 @@ export class RemoteWriter {
     if (refusal === undefined || refusal.isFinal) {
       if (refusal !== undefined)
         log.warn({ dropped: some.length }, `remote write samples were rejected: ${refusal.why}`);
-      // Others may have come or gone meanwhile.
+      // The queue may have changed during the request.
       const sent = new Set(some);
       this.waiting = this.waiting.filter((one) => !sent.has(one));
       this.unconfirmed = undefined;
@@ -110,7 +108,7 @@ export class RemoteWriter {
     return 'idle';
   }
 
-  /** Undefined when they were taken. */
+  /** Undefined on success. */
   private async send(
     series: readonly WrittenSeries[],
     signal: AbortSignal,

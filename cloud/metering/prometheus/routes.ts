@@ -1,4 +1,4 @@
-/** What Grafana and other clients ask of a Prometheus server, and a page that one can scrape. */
+/** Routes of the Prometheus query API and the scrape endpoint. */
 import type { ApiReply, Route } from '#cloud/api';
 import { decodeText, isFailure } from '#common';
 import { creatorOf, type MeteringCaller, type Request, route } from '../caller.ts';
@@ -12,7 +12,7 @@ import { spanMs } from './parameters.ts';
 const formBytesMax = 65_536;
 const root = '/prometheus/api/v1';
 
-/** Whoever may read the measures of his project. */
+/** Requires the right to read the project's measures. */
 const reading = {
   policy: 'get measures',
   target: (request: Request) => ({
@@ -45,7 +45,7 @@ export function prometheusRoutes(core: MeteringCore): Route<MeteringCaller>[] {
     }),
     route.get(`${root}/status/buildinfo`, {
       ...reading,
-      // Clients go by the version whose API this is.
+      // Clients select features by this version.
       handle: async () => ({
         body: { status: 'success', data: { version: '3.0.0', revision: 'pileus', branch: '' } },
       }),
@@ -62,7 +62,7 @@ const viewOf = (core: MeteringCore, request: Request) => ({
   scope: { projectId: creatorOf(request).projectId, seriesMax: core.settings.metricsPerAnswerMax },
 });
 
-/** In Prometheus' own form, refusals too: clients show them beside the query. */
+/** Errors use Prometheus' format too, because clients show them beside the query. */
 async function inPrometheusFormat(
   core: MeteringCore,
   request: Request,
@@ -93,7 +93,7 @@ async function inPrometheusFormat(
   }
 }
 
-/** Long queries come as forms. */
+/** Long queries arrive as POSTed forms. */
 async function parametersOf({ query, body }: Request): Promise<URLSearchParams> {
   if (!isBytes(body)) return query;
   const parts: Uint8Array[] = [];
@@ -105,7 +105,7 @@ async function parametersOf({ query, body }: Request): Promise<URLSearchParams> 
 const isBytes = (body: unknown): body is AsyncIterable<Uint8Array> =>
   typeof body === 'object' && body !== null && Symbol.asyncIterator in body;
 
-/** Without what was written here: it would go round for ever with whoever scrapes. */
+/** Omits remote write series, which would otherwise loop through a scraping server. */
 async function scraped(core: MeteringCore, request: Request): Promise<ApiReply> {
   const source = metricSource(core, request, false);
   const page = await new RequestWork(core, request).run(

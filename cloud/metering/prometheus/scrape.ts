@@ -1,4 +1,4 @@
-/** The task that writes the page which a Prometheus server scrapes: the newest value of each series. */
+/** The task that renders the scrape endpoint: the newest value of each series. */
 import type { TaskContext } from '#common';
 import { numberText } from '../promql/aggregate.ts';
 import { sizeOf } from '../promql/label-sets.ts';

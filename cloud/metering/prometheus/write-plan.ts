@@ -1,4 +1,4 @@
-/** The task that turns the body of a remote write into what is to be stored. It charges for the storing, too. */
+/** The task that turns a remote write body into a write plan, and charges for storing it. */
 import { createHash } from 'node:crypto';
 import type { Budget, TaskContext } from '#common';
 import { keyOf, nameLabel, nameless } from '../promql/series.ts';
@@ -7,7 +7,7 @@ import type { Value } from '../store/varints.ts';
 import { costs } from '../work/costs.ts';
 import { type WrittenSeries, writtenIn } from './write-request.ts';
 
-/** Series that have the same labels but for their names. */
+/** Series with equal labels apart from the metric name. */
 export interface WrittenGroup {
   readonly id: string;
   /** As JSON. */
@@ -21,12 +21,12 @@ export interface WrittenGroup {
 
 export interface WritePlan {
   readonly groups: readonly WrittenGroup[];
-  /** Why some samples are left out. */
+  /** Why some samples were rejected. */
   readonly refusal: string | undefined;
 }
 
 const labelsMax = 4_096;
-/** Of storing one sample. */
+/** The cost of storing one sample. */
 const sampleCost = 60;
 
 export function planWrite(body: Uint8Array, { budget }: TaskContext): WritePlan {
@@ -58,12 +58,12 @@ function groupOf(key: string, all: readonly Checked[], budget: Budget): WrittenG
 }
 
 interface Checked extends WrittenSeries {
-  /** Of its labels without the name. */
+  /** Identifies its labels, without the name. */
   readonly key: string;
   readonly problem: string | undefined;
 }
 
-/** Leaves the samples that can be stored. */
+/** Removes the samples that cannot be stored. */
 function check(series: WrittenSeries): Checked {
   const { labels } = series;
   const key = keyOf(nameless(labels));

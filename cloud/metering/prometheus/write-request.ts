@@ -1,4 +1,4 @@
-/** The body of a Prometheus remote write. It is read field by field, not by a generated decoder, so that the budget is charged before each allocation. */
+/** The remote write protobuf, decoded by hand so that the budget is charged before allocating. */
 import { isUtf8 } from 'node:buffer';
 import { createRequire } from 'node:module';
 import type * as Protobuf from 'protobufjs';
@@ -11,7 +11,6 @@ import { costs } from '../work/costs.ts';
 export interface WrittenSeries {
   readonly labels: Labels;
   readonly samples: readonly { readonly timeMs: number; readonly value: Value }[];
-  /** What is wrong with its labels, if anything. */
   readonly labelProblem?: string | undefined;
   readonly hasHistograms?: boolean;
 }
@@ -23,7 +22,7 @@ const protobuf = (): NonNullable<typeof library> =>
 const unpackedMax = 32 * 2 ** 20;
 const fieldCost = 6;
 const fieldBytes = 160;
-/** Of what is kept until it is stored. */
+/** The memory of a series until it is stored. */
 const seriesBytes = 400;
 const sampleBytes = 150;
 
@@ -38,11 +37,11 @@ export function writtenIn(packed: Buffer, budget: Budget): readonly WrittenSerie
   const fields = fieldsIn(bytes, budget);
   if (fields.some(({ number }) => number === symbolsOfVersion2))
     throw invalid('The body is a request of remote write 2.0; send prometheus.WriteRequest (1.0)');
-  // The other fields describe metrics (type, help), and change no sample.
+  // The other fields hold metadata (type, help), which is ignored.
   return only(fields, 1, delimited).map((one) => {
     const before = budget.used.bytes;
     const series = seriesIn(fieldsIn(one.bytes, budget), budget);
-    // Its fields are not kept.
+    // The parsed fields are discarded.
     budget.release(budget.used.bytes - before);
     budget.charge(
       costs.row / 2,
@@ -71,7 +70,7 @@ function seriesIn(fields: readonly Field[], budget: Budget): WrittenSeries {
   const samples = only(fields, 2, delimited).map((sample) => {
     const parts = fieldsIn(sample.bytes, budget);
     budget.release(parts.length * fieldBytes);
-    // Protobuf leaves out what is zero.
+    // Protobuf omits zero values.
     const value = only(parts, 1, fixed64).at(-1);
     return {
       timeMs: only(parts, 2, varint).at(-1)?.value ?? 0,

@@ -13,7 +13,7 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.close());
 
-/** Prometheus' messages, with the bits of a double in place of the double: JavaScript would change those of a stale marker. */
+/** Prometheus' schema with doubles as raw bits, since JavaScript would alter a stale marker. */
 const request = protobuf
   .parse(`
     syntax = "proto3";
@@ -31,7 +31,7 @@ const bitsOf = (value: number | 'stale') =>
     value === 'stale' ? 0x7ff0000000000002n : new BigUint64Array(Float64Array.of(value).buffer)[0],
   );
 
-/** Samples are seconds from now, and values. */
+/** Each sample is an offset from now in seconds, and a value. */
 const series = (name: string, pod: string, ...samples: [number, number | 'stale'][]) => ({
   labels: [
     { name: '__name__', value: name },
@@ -76,7 +76,7 @@ it('a stale marker ends its series until the next sample, and is no sample itsel
   expect(await values('up', 0, '&lookback_delta=10s')).toEqual([]);
 });
 
-it("NaN and infinities are values, which Gnocchi's API leaves out", async () => {
+it('NaN and infinities are stored, but omitted by the Gnocchi API', async () => {
   await store(series('odd', 'odd', [-3, 7], [-2, Number.NaN], [-1, -Infinity], [0, Infinity]));
   const found = await Promise.all([-2, -1, 0].map((at) => values('odd', at)));
   expect(found.flat()).toEqual(['NaN', '-Inf', '+Inf']);
@@ -85,14 +85,14 @@ it("NaN and infinities are values, which Gnocchi's API leaves out", async () => 
   expect(means).toEqual([[expect.any(String), 60, 7]]);
 });
 
-it('a sample from the future leaves the history of its target', async () => {
+it('a future sample does not expire the history of its series', async () => {
   await store(series('kept', 'clock', [-7 * 86_400, 1], [-60, 2]));
   await store(series('ahead', 'clock', [3_650 * 86_400, 3]));
   await store(series('kept', 'clock', [0, 4]));
   expect(await values('sum_over_time(kept[8d])')).toEqual(['7']);
 });
 
-it('what cannot be stored is refused by name, and the rest of the request is stored', async () => {
+it('invalid samples are rejected by name, and the rest of the request is stored', async () => {
   const plain = series('wrong', 'x', [0, 1]);
   for (const [value, [wrong, why]] of (
     [

@@ -1,4 +1,4 @@
-/** Remote write: series of others, kept as metrics of the project. What shares its labels is one resource, whose measures are stored together. */
+/** Receives remote write. Series with equal labels become the metrics of one resource. */
 import type { Route } from '#cloud/api';
 import {
   type Creator,
@@ -35,7 +35,7 @@ export function writeRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   );
 }
 
-/** As the protocol allows, valid samples are stored even when others in the request are refused: a sender does not repeat a 400. */
+/** Stores the valid samples even if others are rejected, since senders do not retry a 400. */
 async function keep(core: MeteringCore, recorder: Recorder, request: Request): Promise<void> {
   const creator = projectCreatorOf(request);
   checkProtocol(request);
@@ -45,7 +45,7 @@ async function keep(core: MeteringCore, recorder: Recorder, request: Request): P
   let release = core.buffers.hold(request, Math.min(declared, bytesMax));
   try {
     const { groups, refusal } = await work.run(tasks.planWrite, await bodyOf(request));
-    // The plan takes the place of the body.
+    // From here on the plan is held in memory instead of the body.
     const releaseBody = release;
     release = core.buffers.hold(request, work.budget.used.bytes);
     releaseBody();

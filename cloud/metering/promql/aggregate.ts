@@ -1,4 +1,4 @@
-/** Values of several series put together, by some of their labels. */
+/** PromQL aggregation operators. */
 import { invalid } from '../failures.ts';
 import { costs } from '../work/costs.ts';
 import type { LabelSets } from './label-sets.ts';
@@ -65,7 +65,7 @@ export function aggregated(
   return results;
 }
 
-/** Whole samples, the most extreme first; what is no number comes last. */
+/** `topk` and `bottomk`; NaN sorts last. */
 function extremes(group: readonly Sample[], isTop: boolean, count: number): readonly Sample[] {
   const sign = isTop ? -1 : 1;
   const sorted = group.toSorted((a, b) => {
@@ -81,7 +81,7 @@ function* counted(group: readonly Sample[], own: Sample['labels'], name: string)
     yield { labels: { ...own, [name]: value }, value: some.length };
 }
 
-/** As Prometheus writes numbers. */
+/** Formats a number as Prometheus does. */
 export function numberText(value: number): string {
   if (Number.isNaN(value)) return 'NaN';
   if (!Number.isFinite(value)) return value > 0 ? '+Inf' : '-Inf';

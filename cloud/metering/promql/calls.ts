@@ -1,4 +1,4 @@
-/** Calls of functions that take no range. */
+/** Calls of PromQL functions that take no range vector. */
 import { invalid } from '../failures.ts';
 import { costs } from '../work/costs.ts';
 import { each, histogramQuantile, ofTime, unique } from './functions.ts';
@@ -57,13 +57,13 @@ export function scalar(name: string, value: Result | undefined): number {
   throw invalid(`expected type scalar in call to function "${name}"`);
 }
 
-/** What `absent` and `absent_over_time` give when there is nothing. */
+/** The result of `absent` and `absent_over_time` for an empty input. */
 export function absence(call: Call, sets: LabelSets): readonly Sample[] {
   const relabel = sets.relabel(call, 0, () => () => namedBy(call.of[0]));
   return [{ labels: relabel(sets.none), value: 1 }];
 }
 
-/** The labels that a selector wants to be just so. */
+/** The labels of a selector's equality matchers. */
 function namedBy(node: Node | undefined): Labels {
   const selector = node?.kind === 'window' ? node.of : node;
   if (selector?.kind !== 'selector') return {};

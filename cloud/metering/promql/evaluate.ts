@@ -1,4 +1,4 @@
-/** Computes a query: what its selectors name is read once, then each step is computed from that. */
+/** Evaluates PromQL. Each selector is read once, and every step is computed from that data. */
 import type { Budget } from '#common';
 import { invalid } from '../failures.ts';
 import { costs } from '../work/costs.ts';
@@ -12,7 +12,7 @@ import type { Labels, Sample, Series } from './series.ts';
 import type { Call, Matcher, Node, Selector, Shift, Subquery, Window } from './tree.ts';
 import { keepsName, overTime, pointCostOf, type Stretch } from './windows.ts';
 
-/** What there is of these series, behind `fromMs` and up to `toMs`. */
+/** Returns the samples in (`fromMs`, `toMs`]. */
 export type Find = (
   matchers: readonly Matcher[],
   span: { readonly fromMs: number; readonly toMs: number },
@@ -26,7 +26,7 @@ export interface Steps {
 
 export interface EvaluateOptions extends Steps {
   readonly find: Find;
-  /** How long a value lasts when no newer one comes. */
+  /** Prometheus' lookback delta. */
   readonly lookbackMs: number;
   readonly budget: Budget;
 }
@@ -35,12 +35,11 @@ const stepsMax = 11_000;
 const usualStepMs = 60_000;
 const pointBytes = 16;
 
-/** At `endMs`. */
+/** Evaluates at `endMs`. */
 export async function evaluateInstant(node: Node, options: EvaluateOptions): Promise<Result> {
   return (await loaded(node, options)).result(node, options.endMs);
 }
 
-/** At each step. */
 export async function evaluateRange(
   node: Node,
   options: EvaluateOptions,
@@ -65,7 +64,7 @@ export async function evaluateRange(
   return [...collected.values()];
 }
 
-/** The values themselves, where a query asks for a range and nothing else. */
+/** The raw samples, for a query that is only a range selector or subquery. */
 export async function stretchesOf(
   node: Window | Subquery,
   options: EvaluateOptions,
@@ -98,7 +97,7 @@ class Evaluation {
     this.sets = new LabelSets(options.budget);
   }
 
-  /** For all that is asked of the expression within the span. */
+  /** Loads the data for every evaluation of the expression within the span. */
   async load(node: Node, span: Span): Promise<void> {
     switch (node.kind) {
       case 'selector':
@@ -171,7 +170,7 @@ class Evaluation {
     return samples.length * pointBytes;
   }
 
-  /** No node has more samples than its operands together, so each pays for handing its own to the next. */
+  /** Charges for each node's output, which is never larger than its operands. */
   private at(node: Node, atMs: number): Result {
     const result = this.computed(node, atMs);
     this.budget.charge((1 + (typeof result === 'object' ? result.length : 0)) * costs.sample);
@@ -271,12 +270,12 @@ class Evaluation {
     this.budget.release(bytes);
   }
 
-  /** A subquery's steps stand at multiples of their length. */
+  /** Subquery steps are aligned to multiples of the step. */
   private steps(node: Subquery, fromMs: number, toMs: number) {
     const stepMs = node.stepMs ?? (this.options.stepMs > 0 ? this.options.stepMs : usualStepMs);
     const collected: Collected = new Map();
     const firstMs = (Math.floor(fromMs / stepMs) + 1) * stepMs;
-    // In advance, so that far too many steps are refused at once.
+    // Charged in advance, so that an excessive number of steps fails at once.
     if (firstMs <= toMs) this.budget.charge(((toMs - firstMs) / stepMs) * costs.sample);
     let bytes = 0;
     for (let at = firstMs; at <= toMs; at += stepMs)
@@ -312,7 +311,7 @@ class Evaluation {
   }
 }
 
-/** The newest not behind `atMs`; -1 when all are. */
+/** The index of the last time at or before `atMs`; -1 if there is none. */
 function lastAt(times: readonly number[], atMs: number): number {
   let low = 0;
   let high = times.length;

@@ -1,4 +1,4 @@
-/** Functions over values at one moment. */
+/** PromQL functions over instant vectors. */
 import { invalid } from '../failures.ts';
 import { costs } from '../work/costs.ts';
 import type { LabelSets } from './label-sets.ts';
@@ -45,7 +45,7 @@ const at = (read: (date: Date) => number) => (seconds: number) => {
 };
 const dayMs = 86_400_000;
 
-/** Of seconds since 1970; of now when nothing is given. */
+/** Date functions of Unix seconds, which default to the evaluation time. */
 export const ofTime: Readonly<Record<string, (seconds: number) => number>> = {
   minute: at((date) => date.getUTCMinutes()),
   hour: at((date) => date.getUTCHours()),
@@ -75,7 +75,7 @@ interface Bucket {
   readonly count: number;
 }
 
-/** Buckets under `le`, each with what is in it and in all below. */
+/** The input is cumulative buckets, with their upper bounds in `le`. */
 export function histogramQuantile(
   share: number,
   samples: readonly Sample[],

@@ -1,7 +1,4 @@
-/**
- * The label sets of one query. Equal sets are one object, so they are compared by identity, and what a node of the expression
- * makes of a set is computed once instead of at every step.
- */
+/** Interns a query's label sets, so they compare by identity and are relabeled only once. */
 import type { Budget } from '#common';
 import { costs } from '../work/costs.ts';
 import { keyOf, type Labels, nameless } from './series.ts';
@@ -35,7 +32,7 @@ export class LabelSets {
     return known ?? labels;
   }
 
-  /** The function that belongs to `owner`, a part of the expression that lists so many label names. `make` is called once. */
+  /** The memoized relabeling of the expression node `owner`, which lists `names` labels. */
   relabel(owner: object, names: number, make: () => Relabel): Relabel {
     let cached = this.relabels.get(owner);
     if (cached === undefined) {

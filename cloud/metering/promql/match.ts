@@ -1,4 +1,4 @@
-/** Two sides of an operator: which value of one belongs to which of the other. */
+/** Binary operators and vector matching. */
 import { invalid } from '../failures.ts';
 import { costs } from '../work/costs.ts';
 import type { LabelSets } from './label-sets.ts';
@@ -65,7 +65,7 @@ function computed(op: string): Compute {
   return compute;
 }
 
-/** A comparison without `bool` filters samples, and changes nothing of them. */
+/** A comparison without `bool` only filters samples. */
 const keepsName = (node: Binary): boolean => comparisons[node.op] !== undefined && !node.bool;
 
 /** Undefined for a sample that a comparison drops. */
@@ -140,7 +140,7 @@ function matched(
   return results;
 }
 
-/** From the labels of a sample and of its match. */
+/** Builds the result's labels from those of a sample and its match. */
 function resultLabels(node: Binary, sets: LabelSets): (own: Labels, other: Labels) => Labels {
   const { on, labels: names, many, included } = node.matching;
   const named = (labels: Labels) => (keepsName(node) ? labels : nameless(labels));
@@ -150,7 +150,11 @@ function resultLabels(node: Binary, sets: LabelSets): (own: Labels, other: Label
       names.length,
       () => (own) => (on ? only(named(own), names) : without(named(own), names)),
     );
-  const retained = sets.relabel(node, included.length, () => (own) => without(named(own), included));
+  const retained = sets.relabel(
+    node,
+    included.length,
+    () => (own) => without(named(own), included),
+  );
   const taken = sets.relabel(
     included,
     included.length,

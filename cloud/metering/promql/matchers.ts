@@ -1,10 +1,10 @@
-/** Which label sets a selector names. */
+/** Label matchers of selectors. */
 import type { Budget } from '#common';
 import { fitter } from './patterns.ts';
 import { type Labels, labelOf } from './series.ts';
 import type { Matcher } from './tree.ts';
 
-/** Whether labels fit; a label that is not there is an empty one. */
+/** A missing label matches as the empty string. */
 export function fits(matchers: readonly Matcher[], budget: Budget): (labels: Labels) => boolean {
   const checks = matchers.map(({ name, op, value }) => {
     const isSame =

@@ -1,4 +1,4 @@
-/** Different metrics can have the same labels, such as `a.b` and `a_b` of one resource. A query sees them as one series. */
+/** Merges metrics that map to the same labels, such as `a.b` and `a_b`, into one series. */
 import type { Budget } from '#common';
 import { inOrder } from '../store/block.ts';
 import { costs } from '../work/costs.ts';

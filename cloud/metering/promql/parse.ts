@@ -1,4 +1,4 @@
-/** Reads PromQL by Prometheus' own grammar. */
+/** Parses PromQL with Prometheus' own grammar. */
 import type { SyntaxNode } from '@lezer/common';
 import { parser } from '@prometheus-io/lezer-promql';
 import type { Budget } from '#common';
@@ -191,7 +191,7 @@ class Reader {
     return this.changed(of, node.name === 'OffsetExpr' ? this.offset(node) : this.at(node));
   }
 
-  /** The grammar gives it all that stands before; it belongs to the last selector of that. */
+  /** The grammar attaches a modifier to the whole preceding expression, not its last selector. */
   private changed(of: Node, change: Partial<Shift>): Node {
     if (of.kind === 'binary') return { ...of, right: this.changed(of.right, change) };
     if (of.kind === 'minus') return { ...of, of: this.changed(of.of, change) };

@@ -1,4 +1,4 @@
-/** Regular expressions as Prometheus has them. A match takes time in proportion to text and pattern; JavaScript's own can take exponential time. */
+/** RE2 regular expressions, as in Prometheus. JavaScript's own can take exponential time. */
 import { RE2JS } from 're2js';
 import type { Budget } from '#common';
 import { invalid } from '../failures.ts';
@@ -28,7 +28,7 @@ export function patternOf(text: string, budget: Budget): RE2JS {
 export const chargeMatch = (pattern: RE2JS, text: string, budget: Budget): void =>
   budget.charge((text.length + 10) * (1 + pattern.programSize() / 32));
 
-/** The whole text must fit. */
+/** The pattern is anchored at both ends. */
 export function fitter(text: string, budget: Budget): (value: string) => boolean {
   const pattern = patternOf(text, budget);
   const known = new Map<string, boolean>();

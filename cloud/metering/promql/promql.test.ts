@@ -7,7 +7,7 @@ import { keyOf, type Labels, type Series } from './series.ts';
 
 const minuteMs = 60_000;
 
-/** A value each minute from zero on. */
+/** One value per minute, starting at time zero. */
 const series = (labels: Labels, values: readonly number[]): Series => ({
   labels,
   values,
@@ -56,13 +56,13 @@ async function ask(query: string, atMinute = 5): Promise<unknown> {
   );
 }
 
-it('computes what Prometheus does', async () => {
+it('gives the same results as Prometheus', async () => {
   for (const [query, expected] of [
     ['-2 ^ 2 + 7 % 4', -1],
     ['sent{host="a", disk!="y"}', { '__name__=sent host=a disk=x': 90 }],
     ['sent{host=~"a|c", disk="x"} offset 3m', { '__name__=sent host=a disk=x': 120 }],
     ['sent{host="b"} @ 60', { '__name__=sent host=b disk=x': 6 }],
-    // A counter that restarts goes on from there.
+    // A counter reset is compensated.
     ['increase(sent{host="a", disk="x"}[5m])', { 'host=a disk=x': 262.5 }],
     ['rate(sent{host="b"}[2m])', { 'host=b disk=x': 0.1 }],
     ['irate(sent{host="a", disk="x"}[2m])', { 'host=a disk=x': 1 }],
@@ -94,7 +94,7 @@ it('computes what Prometheus does', async () => {
     expect([query, await ask(query)]).toEqual([query, expected]);
 });
 
-it('refuses what says nothing clear, and what would take too long', async () => {
+it('rejects invalid queries, and those that exceed the budget', async () => {
   for (const [query, why] of [
     ['sum(', 'parse error'],
     ['{host!="a"}', 'at least one non-empty matcher'],
@@ -120,7 +120,7 @@ it('refuses what says nothing clear, and what would take too long', async () => 
     ['"\\UFFFFFFFF"', 'not a valid Unicode'],
   ] as const)
     await expect(ask(query), query).rejects.toThrow(why);
-  // Where JavaScript's own patterns would go on for ever.
+  // A JavaScript regular expression would backtrack indefinitely here.
   const long = `${'a'.repeat(60)}!`;
   expect(fits([{ name: 'x', op: '=~', value: '(a+)+' }], newBudget())({ x: long })).toBe(false);
   expect(keyOf({ b: '1', a: '2' })).toBe(keyOf({ a: '2', b: '1' }));

@@ -1,4 +1,4 @@
-/** `label_replace` and `label_join`. They make text, so they pay for it before they join it. */
+/** `label_replace` and `label_join`, which charge for each string before building it. */
 import type { Budget } from '#common';
 import { invalid } from '../failures.ts';
 import type { Relabel } from './label-sets.ts';

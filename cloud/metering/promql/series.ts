@@ -1,4 +1,4 @@
-/** What PromQL computes with: values under labels. */
+/** PromQL's data types: labels, series and samples. */
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -7,20 +7,20 @@ export interface Series {
   readonly labels: Labels;
   readonly times: readonly number[];
   readonly values: readonly number[];
-  /** Of stale markers: from each on, the value before it no longer holds. */
+  /** The times of stale markers, each of which invalidates the preceding value. */
   readonly staleTimes?: readonly number[];
 }
 
 export interface Sample {
   readonly labels: Labels;
   readonly value: number;
-  /** Of the value itself, where it is one that was stored. */
+  /** The sample's own timestamp, if it was read from storage. */
   readonly timeMs?: number;
 }
 
 export const nameLabel = '__name__';
 
-/** A label that is not there is an empty one. */
+/** A missing label reads as the empty string. */
 export const labelOf = (labels: Labels, name: string): string =>
   (Object.hasOwn(labels, name) ? labels[name] : undefined) ?? '';
 

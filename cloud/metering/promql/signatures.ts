@@ -1,4 +1,4 @@
-/** The number and types of the arguments that PromQL's functions, aggregations and operators take. */
+/** Argument counts and types of PromQL's functions, aggregations and operators. */
 import { invalid } from '../failures.ts';
 import { each, ofTime } from './functions.ts';
 import type { Binary, Node } from './tree.ts';
@@ -10,7 +10,7 @@ type Type = keyof typeof typeNames;
 const all = (names: readonly string[], signature: string) =>
   names.map((name): [string, string] => [name, signature]);
 
-/** A letter of `typeNames` for each argument. `?` makes the last one optional, `*` lets it come any number of times. */
+/** One letter of `typeNames` per argument. The last may be optional (`?`) or repeated (`*`). */
 const signatures: ReadonlyMap<string, string> = new Map([
   ...all(Object.keys(each), 'v'),
   ...all(Object.keys(ofTime), 'v?'),
@@ -56,7 +56,7 @@ export function checkArguments(name: string, args: readonly Node[]): void {
   }
 }
 
-/** Modifiers that would have no effect on this operation. */
+/** Rejects modifiers that would have no effect on this operation. */
 export function checkModifiers({ op, left, right, bool, matching }: Binary): void {
   if (bool && !['==', '!=', '<', '<=', '>', '>='].includes(op))
     throw invalid('parse error: bool modifier can only be used on comparison operators');

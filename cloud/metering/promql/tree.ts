@@ -1,4 +1,4 @@
-/** A PromQL expression as data. Times are milliseconds since 1970. */
+/** The PromQL syntax tree. Times are milliseconds since 1970. */
 
 export type Matching = '=' | '!=' | '=~' | '!~';
 
@@ -8,7 +8,7 @@ export interface Matcher {
   readonly value: string;
 }
 
-/** When something is looked at: so much earlier, or at a fixed time. */
+/** The `offset` and `@` modifiers. */
 export interface Shift {
   readonly offsetMs: number;
   readonly atMs?: number | 'start' | 'end';
@@ -23,7 +23,7 @@ export interface Subquery extends Shift {
   readonly kind: 'subquery';
   readonly of: Node;
   readonly rangeMs: number;
-  /** The query's own step when nobody says. */
+  /** Defaults to the query's step. */
   readonly stepMs: number | undefined;
 }
 
@@ -39,12 +39,12 @@ export interface Grouping {
 }
 
 export interface VectorMatching {
-  /** `on` or `ignoring` these. */
+  /** True for `on`, false for `ignoring`. */
   readonly on: boolean;
   readonly labels: readonly string[];
-  /** Which side may have several for one of the other. */
+  /** `group_left` or `group_right`. */
   readonly many: 'left' | 'right' | undefined;
-  /** Labels that come along from the other side. */
+  /** Labels that are copied from the "one" side. */
   readonly included: readonly string[];
 }
 

@@ -1,8 +1,8 @@
-/** Functions over the values of a stretch of time. */
+/** PromQL functions over range vectors. */
 import type { Series } from './series.ts';
 
 export interface Stretch extends Series {
-  /** The step that it is looked at for. */
+  /** The evaluation time. */
   readonly nowMs: number;
   readonly fromMs: number;
   readonly toMs: number;
@@ -11,7 +11,7 @@ export interface Stretch extends Series {
 type Over = (stretch: Stretch, parameter: number) => number | undefined;
 
 const sum = (values: readonly number[]): number => {
-  // Small parts that a plain sum would lose (Neumaier).
+  // Neumaier's compensated summation.
   let [total, lost] = [0, 0];
   for (const value of values) {
     const next = total + value;
@@ -22,7 +22,7 @@ const sum = (values: readonly number[]): number => {
   return total + lost;
 };
 
-/** By Welford's way, in which equal values differ by nothing. */
+/** Welford's algorithm, which gives exactly zero for equal values. */
 export function variance(values: readonly number[]): number {
   let [mean, squares] = [0, 0];
   let count = 0;
@@ -34,7 +34,7 @@ export function variance(values: readonly number[]): number {
   return squares / values.length;
 }
 
-/** Of a counter, which restarts from zero. */
+/** Compensates for counter resets. */
 function growth({ values }: Series, isCounter: boolean): number {
   let resets = 0;
   if (isCounter)
@@ -45,7 +45,7 @@ function growth({ values }: Series, isCounter: boolean): number {
   return (values.at(-1) ?? 0) - (values[0] ?? 0) + resets;
 }
 
-/** As if the values went on to both ends of the stretch, unless they are far from them. */
+/** Extrapolates to the ends of the range, unless the samples are far from them. */
 function extrapolated(stretch: Stretch, isCounter: boolean): number | undefined {
   const { times, values, fromMs, toMs } = stretch;
   const [first, last] = [times[0], times.at(-1)];
@@ -66,7 +66,7 @@ function extrapolated(stretch: Stretch, isCounter: boolean): number | undefined 
 const perSecond = (grown: number | undefined, { fromMs, toMs }: Stretch) =>
   grown === undefined ? undefined : (grown * 1_000) / (toMs - fromMs);
 
-/** Of the last two values. */
+/** `irate` and `idelta`, from the last two samples. */
 function newest({ times, values }: Stretch, isCounter: boolean, isRate: boolean) {
   const [before, last] = values.slice(-2);
   const [beforeMs = 0, lastMs = 0] = times.slice(-2);
@@ -75,7 +75,7 @@ function newest({ times, values }: Stretch, isCounter: boolean, isRate: boolean)
   return isRate ? (change * 1_000) / (lastMs - beforeMs) : change;
 }
 
-/** Least squares; the value at `atMs`, and its change a second. */
+/** Linear regression: the value at `atMs`, and the slope per second. */
 function line({ times, values }: Series, atMs: number): readonly [number, number] | undefined {
   if (values.length < 2) return undefined;
   const first = values[0];
@@ -138,7 +138,7 @@ export function quantileOf(values: readonly number[], share: number): number {
   if (Number.isNaN(share) || values.length === 0) return Number.NaN;
   if (share < 0) return Number.NEGATIVE_INFINITY;
   if (share > 1) return Number.POSITIVE_INFINITY;
-  // What is no number is less than all.
+  // NaN sorts first.
   const sorted = values.toSorted((a, b) => (Number.isNaN(a) ? -1 : Number.isNaN(b) ? 1 : a - b));
   const index = (sorted.length - 1) * share;
   const [below = 0, above = below] = [sorted[Math.floor(index)], sorted[Math.ceil(index)]];

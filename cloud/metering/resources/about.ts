@@ -1,10 +1,10 @@
-/** What the service says about itself, and what it does not do yet. */
+/** Gnocchi's version, capabilities and status routes, and those that are not implemented. */
 import type { Route } from '#cloud/api';
 import { type MeteringCaller, route } from '../caller.ts';
 import { meteringFailure } from '../failures.ts';
 import { methods } from '../series/aggregate.ts';
 
-/** The release of Gnocchi whose API this is; its clients ask for one. */
+/** The Gnocchi release that this API follows; clients check it. */
 const release = '4.6.0';
 
 const parts =
@@ -46,7 +46,7 @@ export function aboutRoutes(): Route<MeteringCaller>[] {
     }),
     route.get('/v1/status', {
       policy: 'get status',
-      // Measures count as soon as they are taken: none ever wait.
+      // Measures are stored at once, so there is never a backlog.
       handle: ({ query }) => ({
         body: {
           storage: {

@@ -1,4 +1,4 @@
-/** Values computed over many metrics: named by their ids, or by their names at the resources that a search finds. */
+/** Aggregates across metrics, selected by ID or by name at the resources of a search. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import {
@@ -156,7 +156,7 @@ const noneNamed = (refs: readonly MetricRef[]) =>
     detail: [...new Set(refs.map(([name]) => name))].sort(),
   });
 
-/** Each once, as lists show them. */
+/** The distinct metrics, in listing format. */
 async function metricsIn(core: MeteringCore, references: readonly Reference[]) {
   const policies = await archivePolicies(core.db);
   const metrics = new Map(references.map(({ metric }) => [metric.id, metric]));
@@ -219,7 +219,10 @@ async function byNames(
       .orderBy('name')
       .limit(Math.floor(work.budget.valuesLeft / costs.row) + 1)
       .execute();
-    work.budget.charge(costs.statement + metricRows.length * costs.row, metricRows.length * rowBytes);
+    work.budget.charge(
+      costs.statement + metricRows.length * costs.row,
+      metricRows.length * rowBytes,
+    );
     for (const row of metricRows) rows.push(row);
   }
   const names = [...new Set(rows.map(({ name }) => name ?? ''))];
@@ -268,7 +271,7 @@ interface Group {
   readonly resources: readonly ResourceRow[];
 }
 
-/** By the values of the attributes that `groupby` names; undefined when it names none. */
+/** Groups by the `groupby` attributes; undefined if there are none. */
 async function groupsOf(
   core: MeteringCore,
   request: Asking,
@@ -285,7 +288,9 @@ async function groupsOf(
   for (const resource of resources) {
     const view = resourceView(resource, type);
     const attributes = attributesOf(resource);
-    const group = Object.fromEntries(names.map((name) => [name, view[name] ?? attributes[name] ?? null]));
+    const group = Object.fromEntries(
+      names.map((name) => [name, view[name] ?? attributes[name] ?? null]),
+    );
     const key = JSON.stringify(group);
     const known = groups.get(key) ?? { group, resources: [] };
     known.resources.push(resource);
@@ -296,7 +301,7 @@ async function groupsOf(
 
 const methodIn = ({ query }: Pick<Request, 'query'>) => query.get('aggregation') ?? 'mean';
 
-/** The older way to ask: one value for all metrics, with what they must have in common. */
+/** The legacy `/v1/aggregation` API, which combines all metrics into one series. */
 async function together(
   core: MeteringCore,
   request: Asking,

@@ -62,7 +62,7 @@ export function archivePolicyRoutes(core: MeteringCore): Route<MeteringCaller>[]
       policy: 'get archive policy',
       handle: async (request) => ({ body: policyView(await policyOf(core, request)) }),
     }),
-    // Gnocchi's own client puts two slashes there, which its server takes for one.
+    // Gnocchi's client sends a double slash here, which its server accepts.
     ...['/v1/archive_policy/:archive_policy', '/v1/archive_policy//:archive_policy'].map((path) =>
       route.patch(path, {
         policy: 'update archive policy',

@@ -1,4 +1,4 @@
-/** Archive policies and their rules as rows. */
+/** Rows of archive policies and archive policy rules. */
 
 import { findRow } from '#cloud/state';
 import type { Db, Tx } from '../core.ts';
@@ -27,7 +27,7 @@ export async function archivePolicies(db: Db | Tx): Promise<ReadonlyMap<string, 
   return new Map(rows.map((row) => [row.name, policyOfRow(row)]));
 }
 
-/** How long the measures of a group are needed: by the longest policy among its metrics. */
+/** A group's retention: the longest among the archive policies of its metrics. */
 export async function keepUsOfGroup(db: Db, group: string): Promise<number> {
   const rows = await db
     .selectFrom('metering_archive_policy')
@@ -46,7 +46,7 @@ export async function keepUsOfGroup(db: Db, group: string): Promise<number> {
     : Math.max(...rows.map((row) => keepUsOf(policyOfRow(row))));
 }
 
-/** That of the longest pattern that fits. */
+/** The policy of the longest matching pattern. */
 export async function policyByRule(db: Db | Tx, metricName: string | null): Promise<string> {
   const rules = await db.selectFrom('metering_archive_rule').selectAll().execute();
   const [rule] = rules

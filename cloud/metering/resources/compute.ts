@@ -1,4 +1,4 @@
-/** Prepares the computation of aggregates: the periods of each metric, and what is done about missing values. */
+/** Prepares an aggregation: each metric's granularities, and the handling of missing values. */
 import type { Asking } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { explained, invalid, invalidArgument, notAggregable } from '../failures.ts';
@@ -12,7 +12,6 @@ import { archivePolicies } from './archive-rows.ts';
 import { granularitiesOf, noMethod, periodsAsked, rangeOf } from './measures.ts';
 
 export interface Reference {
-  /** As operations name it. */
   readonly ref: MetricRef;
   readonly metric: MetricRow;
   readonly method: string;
@@ -26,9 +25,9 @@ export interface Wanted {
 
 export interface Manner {
   readonly work: RequestWork;
-  /** What is done about missing values when the request does not say. */
+  /** The default handling of missing values. */
   readonly usualFill: 'dropna' | 'overlap';
-  /** Answers with measures alone, as for one metric. */
+  /** Returns only the measures, as for a single metric. */
   readonly flat?: boolean;
 }
 
@@ -75,7 +74,7 @@ export async function computed(
   return await work.run(tasks.computeAggregates, question, core.measures.source);
 }
 
-/** Each reference's periods: those that are asked for, or all that every metric has. */
+/** The requested granularities, or else those that all metrics share. */
 function periodsOf(
   policies: Policies,
   requested: readonly number[] | undefined,
@@ -115,7 +114,7 @@ function periodsOf(
 
 interface Filling {
   readonly fill: Fill;
-  /** Percent of the times at which all must have a value. */
+  /** Gnocchi's `needed_overlap`, in percent. */
   readonly needed: number;
 }
 

@@ -1,4 +1,4 @@
-/** Finding resources: what a caller may see, narrowed by filters, in pages. */
+/** Lists and searches the resources that a caller may see. */
 import { sql } from 'kysely';
 import { readPage } from '#cloud/api';
 import { type Asking, creatorOf, flagOf, type Request } from '../caller.ts';
@@ -14,7 +14,7 @@ import { resourceIdOf } from './resource-rows.ts';
 const all: Condition = sql<boolean>`1 = 1`;
 const none: Condition = sql<boolean>`1 = 0`;
 
-/** Which resources a rule lets the caller have, as a condition on rows: all, those of the project, those that it made. */
+/** A policy rule as a SQL condition: all resources, the project's, or those that it created. */
 export function allowedBy(request: Asking, rule: string, alias: string): Condition {
   const { projectId } = creatorOf(request);
   if (request.may(rule, {})) return all;
@@ -31,14 +31,14 @@ export function allowedBy(request: Asking, rule: string, alias: string): Conditi
 export interface Search {
   readonly type: ResourceType;
   readonly rule: string;
-  /** As programs or people write it. */
+  /** A JSON filter or a filter expression. */
   readonly filter?: unknown;
   readonly history: boolean;
 }
 
 const alias = 'resource';
 
-/** The condition on `metering_resource as resource` that holds for what is searched. */
+/** The search as a condition on `metering_resource as resource`. */
 export function searched(core: MeteringCore, request: Asking, search: Search): Condition {
   const { type, rule, filter, history } = search;
   const creator = creatorOf(request);
@@ -90,12 +90,11 @@ export async function pageOfResources(
   });
   const last = rows.at(-1);
   if (next === undefined || last === undefined) return { rows, headers: {} };
-  // The present revision is the last one, which clients know by -1.
+  // Clients refer to the current revision as -1.
   const marker = search.history ? `${last.id}@${last.revision || -1}` : last.id;
   return { rows, headers: nextLink(request, paging, marker) };
 }
 
-/** The types of these resources, for their attributes. */
 export async function typesOf(
   core: MeteringCore,
   rows: readonly ResourceRow[],
@@ -105,6 +104,6 @@ export async function typesOf(
   return new Map(types.map((type) => [type.name, type]));
 }
 
-/** Attributes are shown where one type is asked for, or all details. */
+/** Attributes are included for a specific type, or if `details` is requested. */
 export const isDetailed = (request: Request, type: ResourceType): boolean =>
   type.name !== 'generic' || flagOf(request, 'details');

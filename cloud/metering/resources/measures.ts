@@ -1,4 +1,4 @@
-/** Measures: added to one metric or to many at once, and read by period and method. */
+/** Routes that add measures, singly or in batches, and read them by granularity and method. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { findRow, findRows } from '#cloud/state';
@@ -160,7 +160,7 @@ async function addToMetrics(
   for (const [text, added] of Object.entries(input)) {
     const metric = known.get(ids.get(text) ?? '');
     if (metric === undefined) continue;
-    // An id has several spellings.
+    // Different spellings of a UUID may name the same metric.
     const all = byMetric.get(metric.row) ?? [];
     for (const one of measuresOf(added, nowUs)) all.push(one);
     byMetric.set(metric.row, all);
@@ -186,7 +186,7 @@ async function addToResources(
   const nowUs = core.nowUs();
   const byMetric = new Map<MetricRow, Plain[]>();
   const unknown: string[] = [];
-  /** Ids of resources that are not there, and how they were written. */
+  /** The IDs of unknown resources, with their original spelling. */
   const nowhere = new Map<string, string>();
   for (const [text, named] of Object.entries(input)) {
     const resourceId = resourceIdOf(text, creator);
@@ -213,7 +213,7 @@ async function addToResources(
       else unknown.push(`${resourceId}/${name}`);
     }
   }
-  // Programs make the resources that are named here, and send their measures again.
+  // Clients create the resources that this error lists, and resend their measures.
   if (nowhere.size > 0)
     throw explained('invalid', {
       cause: 'Unknown resources',
@@ -241,13 +241,13 @@ async function newMetric(
     const resource = await presentResource(tx, resourceId);
     if (resource === undefined || !request.may('update resource', resourceTarget(resource)))
       return undefined;
-    // Another request may have been quicker.
+    // A concurrent request may have created it.
     const there = await findRow(tx, 'metering_metric', { resource_id: resourceId, name });
     return there ?? (await insertMetric(core, tx, creator, { name, unit, policy, resourceId }));
   });
 }
 
-/** `start` and `stop` of a question. */
+/** Parses `start` and `stop`. */
 export function rangeOf(core: MeteringCore, { query }: Pick<Request, 'query'>): Range {
   const time = (name: 'start' | 'stop') => {
     const text = query.get(name);
@@ -271,7 +271,7 @@ export function granularitiesOf({ query }: Pick<Request, 'query'>): readonly num
   });
 }
 
-/** Periods of a policy that are asked for, the longest first. */
+/** The requested granularities of a policy, coarsest first. */
 export function periodsAsked(
   metricId: string,
   policy: ArchivePolicy,
@@ -297,7 +297,7 @@ export const noMethod = (metric: string, method: string) =>
     detail: { metric, aggregation_method: method.slice(0, 64) },
   });
 
-/** The periods that are asked for, where the metric's policy has them. */
+/** The requested granularities that the metric's archive policy has. */
 export async function seriesWanted(
   core: MeteringCore,
   metric: MetricRow,

@@ -1,4 +1,4 @@
-/** Metrics as rows, as clients see them, and as rules see them; and how they are made and deleted. */
+/** Metrics: their rows, views and policy targets, and their creation and deletion. */
 import type { PolicyTarget } from '#cloud/api';
 import {
   type Asking,
@@ -41,7 +41,7 @@ export function metricTarget({ row, resource }: FoundMetric): PolicyTarget {
   };
 }
 
-/** The one that the path names, by its id or by its name below a resource; undefined when the caller may not see it. */
+/** Finds the path's metric by ID, or by name in a resource; undefined unless it is visible. */
 async function findMetric(core: MeteringCore, request: Asking): Promise<FoundMetric | undefined> {
   const metrics = core.db.selectFrom('metering_metric').selectAll();
   let metric: FoundMetric | undefined;
@@ -82,7 +82,7 @@ export async function metricOf(core: MeteringCore, request: Asking): Promise<Fou
   throw noMetric(metric_id ?? metric_name ?? '');
 }
 
-/** Several by id, with their resources, as far as the caller may see them. */
+/** The visible metrics among these IDs, with their resources. */
 export async function visibleMetrics(
   core: MeteringCore,
   request: Asking,
@@ -127,7 +127,7 @@ const fieldsOf = (row: MetricRow) => ({
   unit: row.unit,
 });
 
-/** After its creation and in a resource's list. */
+/** The view after creation and in a resource's list of metrics. */
 export const shortMetricView = (row: MetricRow) => ({
   ...fieldsOf(row),
   resource_id: row.resource_id,
@@ -149,10 +149,10 @@ export const metricView = ({ row, resource }: FoundMetric, policy: ArchivePolicy
 export interface WantedMetric {
   readonly name: string | null;
   readonly unit: string | null;
-  /** Without one a rule says it. */
+  /** By default an archive policy rule selects it. */
   readonly policy: string | undefined;
   readonly resourceId: string | null;
-  /** Its measures are stored with those of other metrics of the resource; `series` tells them apart. */
+  /** Stores its measures in a group with the resource's other metrics, at the index `series`. */
   readonly shared?: { readonly group: string; readonly series: number };
 }
 
@@ -180,14 +180,14 @@ export async function insertMetric(
     series: shared?.series ?? 0,
     created_at_us: core.nowUs(),
   };
-  // The cloud's own metrics have no project.
+  // Built-in metrics have no project.
   if (creator.projectId !== '')
     await core.quotas.reserve(tx, { scope: creator.projectId, holder: id }, { [metricQuota]: 1 });
   await tx.insertInto('metering_metric').values(row).execute();
   return row;
 }
 
-/** Their measures go afterwards: groups that no metric has any more are noted here, and deleted by `forget.ts`. */
+/** Also queues the groups that no metric uses any more, whose measures are purged later. */
 export async function deleteMetrics(
   core: MeteringCore,
   tx: Tx,

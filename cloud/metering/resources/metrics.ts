@@ -1,4 +1,4 @@
-/** Metrics: series of measures, alone or below a resource. */
+/** Routes of metrics, standalone or attached to a resource. */
 import { type RawBuilder, sql } from 'kysely';
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route, readPage } from '#cloud/api';
@@ -114,7 +114,7 @@ async function shown(core: MeteringCore, metric: FoundMetric) {
   return metricView(metric, policy);
 }
 
-/** `first` stand before the others: clients take the first for the one that they have made. */
+/** `first` are listed first: clients assume that the first metric is the one they created. */
 async function metricsBelow(core: MeteringCore, resourceId: string, first: readonly string[] = []) {
   const rows = await sortedRows(core.db, 'metering_metric', { resource_id: resourceId }, ['name']);
   const isFirst = ({ name }: { readonly name: string | null }) => first.includes(name ?? '');
@@ -144,7 +144,7 @@ async function createMetric(
   return { status: 201, headers, body: shortMetricView(row) };
 }
 
-/** A resource that the caller may change, and a name that is free there. */
+/** The caller must be allowed to change the resource, and the name must be unused there. */
 async function checkResourceAndName(
   request: Request,
   tx: Tx,
@@ -173,7 +173,7 @@ const fields: Readonly<Record<string, Field>> = {
 };
 const all: Condition = sql<boolean>`1 = 1`;
 
-/** Those that the caller has made, and those of resources that are his project's. */
+/** Metrics that the caller created, and those of the resources of the caller's project. */
 function visible(request: Request): Condition {
   const own = allowedBy(request, 'list metric', 'resource');
   if (request.may('list metric', {})) return own;
@@ -233,7 +233,7 @@ function filtered({ query }: Request): Condition {
   const status = query.get('status') ?? 'active';
   if (status !== 'active' && status !== 'delete')
     throw invalid(`Invalid input: status must be active or delete, not ${status.slice(0, 64)}`);
-  // Deleted ones are gone at once.
+  // Deleted metrics are removed at once, so none has this status.
   if (status === 'delete') conditions.push(sql<boolean>`1 = 0`);
   return sql<boolean>`(${sql.join(conditions, sql` and `)})`;
 }

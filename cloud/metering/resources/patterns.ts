@@ -1,4 +1,4 @@
-/** Patterns of a shell: `*`, `?`, `[abc]`, `[!a-z]`. The time that a match takes grows with the product of both lengths, never faster. */
+/** Glob patterns: `*`, `?`, `[abc]`, `[!a-z]`. A match takes at most pattern × text steps. */
 
 import type { TaskContext } from '#common';
 
@@ -8,7 +8,7 @@ export const fits = (pattern: string, text: string): boolean => matches(partsOf(
 
 export const isLiteral = (pattern: string): boolean => !/[*?[]/.test(pattern);
 
-/** A task: for each name, the indexes of the patterns that fit it. */
+/** A task that returns the indexes of the matching patterns for each name. */
 export function matchNames(
   { patterns, names }: { readonly patterns: readonly string[]; readonly names: readonly string[] },
   { budget }: TaskContext,

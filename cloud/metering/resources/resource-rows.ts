@@ -1,4 +1,4 @@
-/** Resources as rows, as clients see them, and as rules see them. */
+/** Resources: their rows, views and policy targets. */
 
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
@@ -24,11 +24,11 @@ import {
 import { resourceTime } from '../series/times.ts';
 import type { ResourceRow } from '../tables.ts';
 
-/** Gnocchi's own, so that a name becomes the same id here and there. */
+/** Gnocchi's UUID namespace, so that a name maps to the same ID as there. */
 const namespace = Buffer.from('0a7a15ffaa134ac2897c9bdf30ce175b', 'hex');
 const nameMax = 289;
 
-/** Ids that are no UUID are made one, for each creator another. */
+/** Converts an ID that is not a UUID to one that depends on the creator. */
 export function resourceIdOf(text: string, creator: Creator): string {
   const uuid = uuidOf(text);
   if (uuid !== undefined) return uuid;
@@ -69,13 +69,13 @@ export function resourceTarget(row: ResourceRow): PolicyTarget {
   };
 }
 
-/** What rules see of a resource that is not there: one's own, so that the answer is 404. */
+/** A missing resource counts as the caller's own, so that the response is 404, not 403. */
 export function ownTarget(request: Asking): PolicyTarget {
   const creator = creatorOf(request);
   return { creator: creatorText(creator), created_by_project_id: creator.projectId };
 }
 
-/** The one that the path names; undefined when it is of another type, or nothing that the caller may see. */
+/** Undefined if the path's resource is missing, of another type, or not visible. */
 export async function findResource(
   core: MeteringCore,
   request: Asking,
@@ -110,7 +110,7 @@ export async function resourceOf(
 export const attributesOf = (row: Pick<ResourceRow, 'attributes'>) =>
   JSON.parse(row.attributes) as Readonly<Record<string, KeptValue>>;
 
-/** Name → id of a resource's metrics. */
+/** A resource's metric IDs by name. */
 export type MetricIds = Readonly<Record<string, string>>;
 
 export async function metricsOf(
@@ -132,7 +132,7 @@ export async function metricsOf(
   );
 }
 
-/** Without a type only what all resources have is shown. */
+/** Without a type, only the generic attributes are included. */
 export function resourceView(
   row: ResourceRow,
   type: ResourceType | undefined,

@@ -1,4 +1,4 @@
-/** Types of resources: which attributes they have. */
+/** Routes of resource types and their attributes. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { deleteRows, findRows } from '#cloud/state';
@@ -222,7 +222,7 @@ function filled(name: string, spec: Attribute, fill: unknown, nowUs: number): Ke
   }
 }
 
-/** Resources lose what their type no longer has, and get a value for what it demands from now on. */
+/** Removes deleted attributes from existing resources, and fills in new required ones. */
 async function refit(
   tx: Tx,
   type: string,

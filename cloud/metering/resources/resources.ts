@@ -1,4 +1,4 @@
-/** Resources: what metrics are about. */
+/** Routes of resources, to which metrics are attached. */
 import { createHash } from 'node:crypto';
 import { sql } from 'kysely';
 import Type from 'typebox';
@@ -132,7 +132,7 @@ export function resourceRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   ];
 }
 
-/** What belongs to a project stands in its lists, so others put nothing there. */
+/** A resource appears in its project's listings, so other projects may not create it there. */
 function checkProject(request: Request, projectId: string | null | undefined): void {
   if (projectId === undefined || projectId === null) return;
   if (projectId === creatorOf(request).projectId || request.may('create resource of others'))
@@ -140,7 +140,7 @@ function checkProject(request: Request, projectId: string | null | undefined): v
   throw meteringFailure('forbidden-action');
 }
 
-/** In the body for programs, in the query for people. */
+/** A JSON filter in the body, or a filter expression in the query. */
 export const filterIn = (request: Pick<Request, 'query'>, body: unknown): unknown =>
   body ?? (request.query.get('filter') || undefined);
 
@@ -153,7 +153,7 @@ async function present(core: MeteringCore, request: Request): Promise<ResourceRo
 const etagOf = ({ id, revision_start_us }: ResourceRow): string =>
   `"${createHash('sha1').update(`${id} ${revision_start_us}`).digest('hex')}"`;
 
-/** `If-Match` and `If-None-Match`; the former fails by itself. */
+/** Evaluates `If-None-Match`; a failed `If-Match` throws. */
 function preconditionsHold({ headers }: Request, row: ResourceRow): boolean {
   const names = (header: string | undefined) => header?.split(',').map((name) => name.trim());
   const own = [etagOf(row), '*'];
@@ -200,7 +200,7 @@ async function listed(
   return { headers, body };
 }
 
-/** A thousand at a time: each takes its metrics along. */
+/** Batched, because each resource's metrics are deleted with it. */
 const deletedAtOnce = 1_000;
 
 /** `{}` matches every resource, also below `and` and `or`. */

@@ -1,4 +1,4 @@
-/** Making, changing and deleting resources; each change of what a resource is leaves the former revision behind. */
+/** Creates, updates and deletes resources. Each update keeps the previous revision as history. */
 
 import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/state';
 import { type Creator, uuidOf } from '../caller.ts';
@@ -15,7 +15,7 @@ export type GivenMetrics = Readonly<
   Record<string, string | { readonly archive_policy_name?: string; readonly unit?: string | null }>
 >;
 
-/** What every resource has beside the attributes of its type. */
+/** The generic attributes, which resources of every type have. */
 interface CommonFields {
   readonly started_at?: unknown;
   readonly ended_at?: unknown;
@@ -38,7 +38,7 @@ type Changing = Pick<
   'started_at_us' | 'ended_at_us' | 'user_id' | 'project_id' | 'attributes'
 >;
 
-/** Checks what is given and puts it over what is there. */
+/** Validates the input and merges it into the stored row. */
 function changed(
   type: ResourceType,
   input: GivenResource,
@@ -121,7 +121,7 @@ export async function updateResource(
     if (before === undefined) return undefined;
     const after = changed(type, input, before, core.nowUs());
     if (input.metrics !== undefined) {
-      // The metrics that are given are all that it has from now on.
+      // The given metrics replace the existing ones.
       await updateRows(tx, 'metering_metric', { resource_id: id }, { resource_id: null });
       await addMetrics(core, tx, creator, before, input.metrics);
     }
@@ -129,7 +129,7 @@ export async function updateResource(
   });
 }
 
-/** Keeps the former revision and returns the row as it is now; the same again changes nothing. */
+/** Archives the previous revision and returns the new row, unless nothing has changed. */
 export async function revise(
   core: MeteringCore,
   tx: Tx,
@@ -143,7 +143,7 @@ export async function revise(
     .select((select) => select.fn.max('revision').as('newest'))
     .where('id', '=', before.id)
     .executeTakeFirstOrThrow();
-  // Two changes within one tick of the clock still follow one another.
+  // Revision times must increase even within one clock tick.
   const nowUs = Math.max(core.nowUs(), before.revision_start_us + 1);
   await insertRows(tx, 'metering_resource', {
     ...before,
@@ -160,7 +160,7 @@ export async function revise(
   return row;
 }
 
-/** New ones by what they shall be, ones of the same project that have no resource yet by their ids. */
+/** Creates metrics from definitions, or attaches the project's unattached ones by ID. */
 export async function addMetrics(
   core: MeteringCore,
   tx: Tx,
@@ -191,7 +191,7 @@ export async function addMetrics(
   }
 }
 
-/** With all its revisions and metrics. */
+/** Also deletes its revisions and metrics. */
 export async function deleteResource(core: MeteringCore, tx: Tx, id: string): Promise<void> {
   const metrics = await findRows(tx, 'metering_metric', { resource_id: id });
   await deleteMetrics(core, tx, metrics);

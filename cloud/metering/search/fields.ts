@@ -1,4 +1,4 @@
-/** What resources are looked for and sorted by: columns of their rows, and the attributes of their type. */
+/** The fields for searching and sorting resources: columns, and attributes of their type. */
 import { type RawBuilder, sql } from 'kysely';
 import type { ResourceType } from './resource-types.ts';
 
@@ -6,7 +6,7 @@ export type FieldKind = 'text' | 'id' | 'uuid' | 'number' | 'time' | 'span' | 'f
 
 export interface Field {
   readonly kind: FieldKind;
-  /** The value in the row that is called `alias` in the statement. */
+  /** The field's SQL expression for the table alias. */
   readonly of: (alias: string) => RawBuilder<unknown>;
 }
 

@@ -1,4 +1,4 @@
-/** Filters over resources, `{"and": [{"=": {"project_id": "…"}}, …]}`, as SQL. */
+/** Translates resource filters such as `{"and": [{"=": {"project_id": "…"}}]}` to SQL. */
 import { type RawBuilder, sql } from 'kysely';
 import { parseFlag } from '#cloud/api';
 import { uuidOf } from '../caller.ts';
@@ -12,7 +12,7 @@ export interface FilterContext {
   readonly fields: ResourceFields;
   readonly alias: string;
   readonly nowUs: number;
-  /** Ids that are no UUID were made one. */
+  /** Converts an ID that is not a UUID, as at creation. */
   readonly resourceId: (text: string) => string;
 }
 
@@ -43,10 +43,10 @@ const names: Readonly<Record<string, string>> = {
 };
 
 const conditionsMax = 500;
-/** Of all lists together: each is a parameter of one statement. */
+/** Across all lists of a filter, since each item is a parameter of one statement. */
 const listedMax = 10_000;
 
-/** `{}` finds everything. */
+/** `{}` matches everything. */
 export function filterOf(tree: unknown, context: FilterContext): Condition {
   let count = 0;
   let listed = 0;
@@ -113,11 +113,11 @@ function comparison(
     return operator === '<>' ? sql<boolean>`${reference} is not null` : sql<boolean>`1 = 0`;
   }
   if (typeof value === 'object') throw invalidInput('expected str', input, name);
-  // One engine ignores case and the other does not.
+  // `like` ignores case on SQLite, but not on PostgreSQL.
   if (operator === 'like')
     return sql<boolean>`lower(${reference}) like ${String(value).toLowerCase()} escape '\\'`;
   const compared = sql<boolean>`${reference} ${sql.raw(operator)} ${stored(value)}`;
-  // What has no value certainly has another one.
+  // NULL differs from every value.
   return operator === '<>' ? sql<boolean>`(${compared} or ${reference} is null)` : compared;
 }
 

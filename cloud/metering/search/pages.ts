@@ -1,4 +1,4 @@
-/** Pages of resources and metrics: sorted by any of their fields, each beginning behind the last row of the one before. */
+/** Keyset pagination of resources and metrics, sorted by any field. */
 import { sql } from 'kysely';
 import type { Sort } from '#cloud/api';
 import type { Request } from '../caller.ts';
@@ -45,7 +45,7 @@ function keysOf(text: string, rules: PagingRules): Sort[] {
   return [[isNull, nulls === 'nullsfirst' ? 'desc' : 'asc'], value];
 }
 
-/** Where the next page is, as `Link` says it. */
+/** The `Link` header for the next page. */
 export function nextLink(
   request: Pick<Request, 'baseUrl' | 'url' | 'query'>,
   { limit, sort }: ReturnType<typeof pagingOf>,

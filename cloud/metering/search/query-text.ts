@@ -1,4 +1,4 @@
-/** Filters as people write them, `project_id=… and not (flavor_name in ["a", "b"])`, into the tree that programs send. */
+/** Parses filter expressions, such as `a=1 and not (b in ["x", "y"])`, into JSON filters. */
 import { invalid } from '../failures.ts';
 
 const tokenPattern =

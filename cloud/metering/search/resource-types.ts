@@ -1,4 +1,4 @@
-/** Resource types: what attributes their resources have, how these are checked, kept and shown. */
+/** Attributes of resource types: their validation, stored form and API form. */
 
 import { findRow } from '#cloud/state';
 import { uuidOf } from '../caller.ts';
@@ -20,7 +20,7 @@ export interface ResourceType {
   readonly attributes: Readonly<Record<string, Attribute>>;
 }
 
-/** As it is stored in the row: flags are 0 and 1, times microseconds. */
+/** The stored form: flags are 0 and 1, times microseconds. */
 export type KeptValue = string | number | null;
 
 export async function resourceTypeOf(db: Db | Tx, name: string): Promise<ResourceType> {
@@ -29,7 +29,7 @@ export async function resourceTypeOf(db: Db | Tx, name: string): Promise<Resourc
   return { name, attributes: JSON.parse(row.attributes) as ResourceType['attributes'] };
 }
 
-/** Checks a value and says how it is kept. */
+/** Validates a value and returns its stored form. */
 export function keptValue(
   name: string,
   attribute: Attribute,

@@ -1,4 +1,4 @@
-/** Measures by periods: each method makes one value of those of a period. Computed when it is asked for, so late measures count. */
+/** Aggregation methods over periods. They run at query time, so late measures are included. */
 
 export type Method =
   | 'mean'
@@ -21,7 +21,7 @@ function deviation(values: readonly number[]): number | undefined {
   return Math.sqrt(squares / (values.length - 1));
 }
 
-/** Between the two nearest where no value stands exactly there. */
+/** Interpolates linearly between the two nearest values. */
 export function quantile(values: readonly number[], share: number): number | undefined {
   const sorted = Float64Array.from(values).sort();
   const index = (sorted.length - 1) * share;
@@ -51,7 +51,7 @@ const percentile = /^([1-9]\d?)pct$/;
 
 const percentiles = Array.from({ length: 99 }, (_, at) => `${at + 1}pct`);
 const simple = [...Object.keys(plain), ...percentiles];
-/** Everything that archive policies may name; behind `rate:` it is taken of the differences between neighbours. */
+/** The methods of archive policies. With `rate:`, a method applies to successive differences. */
 export const methods: ReadonlySet<string> = new Set([
   ...simple,
   ...simple.map((name) => rate + name),
@@ -64,10 +64,10 @@ function reducerOf(method: string): Reduce {
   return plain[name] ?? (() => undefined);
 }
 
-/** Of one value that a method takes. Quantiles sort. */
+/** The cost per value; quantiles need a sort. */
 export const costOf = (method: string): number => (/median$|pct$/.test(method) ? 4 : 1);
 
-/** The beginning of the period that a time falls in. */
+/** Maps a time to the start of its period. */
 export type Periods = (timeUs: number) => number;
 
 export const every =
@@ -83,10 +83,10 @@ const inYear =
     return monthUs(date.getUTCFullYear(), Math.floor(date.getUTCMonth() / months) * months);
   };
 const weekUs = 7 * 86_400_000_000;
-/** 1970 began on a Thursday, weeks begin on Sundays. */
+/** 1970 began on a Thursday, and weeks begin on Sundays. */
 const firstSundayUs = 3 * 86_400_000_000;
 
-/** Periods of the calendar: year, half, quarter, month, week. */
+/** Calendar periods: year, half-year, quarter, month and week. */
 export const calendar: Readonly<Record<string, Periods>> = {
   Y: inYear(12),
   H: inYear(6),
@@ -95,11 +95,11 @@ export const calendar: Readonly<Record<string, Periods>> = {
   W: (timeUs) => Math.floor((timeUs - firstSundayUs) / weekUs) * weekUs + firstSundayUs,
 };
 
-/** Takes measures in the order of time and gives a value for each period. */
+/** Consumes measures in time order, and emits one value per period. */
 export class Aggregator {
   readonly times: number[] = [];
   readonly values: number[] = [];
-  /** In a request's budget, for each measure. */
+  /** The budget cost per measure. */
   readonly cost: number;
   private readonly periods: Periods;
   private readonly reduce: Reduce;
@@ -125,7 +125,7 @@ export class Aggregator {
     this.held.push(this.ofRates ? value - (before ?? 0) : value);
   }
 
-  /** The last period's value. */
+  /** Emits the last period's value. */
   end(): void {
     if (this.period === undefined || this.held.length === 0) return;
     const value = this.reduce(this.held);

@@ -1,10 +1,10 @@
-/** Archive policies: in which periods a metric's measures can be had, by which methods, and for how long. */
+/** Archive policies: a metric's granularities, aggregation methods and retention. */
 import { methods } from './aggregate.ts';
 import { spanText, timespanOf } from './times.ts';
 
 export interface Period {
   readonly granularityUs: number;
-  /** Null: for good. */
+  /** Null means unlimited. */
   readonly points: number | null;
 }
 
@@ -12,7 +12,7 @@ export interface ArchivePolicy {
   readonly name: string;
   readonly backWindow: number;
   readonly definition: readonly Period[];
-  /** As they were named: with `-mean`, `+last` and `*`. */
+  /** As given, including forms such as `-mean`, `+last` and `*`. */
   readonly methods: readonly string[];
 }
 
@@ -26,7 +26,7 @@ export interface GivenPeriod {
 
 const pointsMax = 1_000_000_000;
 
-/** Makes a failure of what is wrong, and where in the list. */
+/** Builds the error for a message and the path of the invalid value. */
 type Refuse = (why: string, ...at: readonly string[]) => Error;
 
 export function periodsOf(input: readonly GivenPeriod[], refuse: Refuse): Period[] {
@@ -70,11 +70,11 @@ function periodOf(input: GivenPeriod, at: string, refuse: Refuse): Period {
   return { granularityUs: granularity, points: counted };
 }
 
-/** As Python prints seconds: `1.0`. */
+/** Formats seconds as Python does: `1.0`. */
 export const secondsText = (us: number): string =>
   us % 1_000_000 === 0 ? `${us / 1_000_000}.0` : String(us / 1_000_000);
 
-/** Those that can be asked for. */
+/** Expands `*`, `+` and `-` into the available methods. */
 export function methodsOf({ methods: named }: Pick<ArchivePolicy, 'methods'>): ReadonlySet<string> {
   const signed = named.every((name) => /^[+-]/.test(name));
   const all = new Set<string>(
@@ -92,11 +92,10 @@ export function methodsOf({ methods: named }: Pick<ArchivePolicy, 'methods'>): R
   return all;
 }
 
-/** The first that there is not. */
 export const unknownMethod = (named: readonly string[]): string | undefined =>
   named.find((name) => name !== '*' && !methods.has(name.replace(/^[+-]/, '')));
 
-/** How long measures are needed: until no period shows them any more. */
+/** The retention: the longest timespan of the definition. */
 export function keepUsOf({ definition }: Pick<ArchivePolicy, 'definition'>): number {
   return Math.max(
     ...definition.map(({ granularityUs, points }) =>

@@ -1,4 +1,4 @@
-/** The task that reads the series which operations name, puts them side by side for each granularity, and renders what comes out. */
+/** The task that reads series, aligns them per granularity, and evaluates operations on them. */
 import type { Budget, TaskContext } from '#common';
 import { invalid } from '../failures.ts';
 import { MeasureReader, type PartSource } from '../store/measure-reader.ts';
@@ -11,7 +11,7 @@ import { measureTime } from './times.ts';
 
 export interface Source extends Pick<ReadOptions, 'place' | 'wanted'> {
   readonly ref: MetricRef;
-  /** The keys under which its rows stand in an answer that is not aggregated. */
+  /** The keys under which its measures are nested in an unaggregated response. */
   readonly path: readonly string[];
 }
 
@@ -24,9 +24,9 @@ export interface AggregatesQuestion extends Pick<ReadOptions, 'range' | 'pointsM
   /** One for each group of resources. */
   readonly computations: readonly Computation[];
   readonly fill: Fill;
-  /** Percent of the times at which all must have a value. */
+  /** Gnocchi's `needed_overlap`, in percent. */
   readonly needed: number;
-  /** Answers with measures alone, as for one metric. */
+  /** Returns only the measures, as for a single metric. */
   readonly flat: boolean;
 }
 
@@ -34,7 +34,7 @@ type Row = readonly [time: string, seconds: number, value: number | null];
 
 const readsAtOnce = 8;
 
-/** The JSON of each computation. */
+/** Returns the JSON of each computation. */
 export async function computeAggregates(
   question: AggregatesQuestion,
   { host, budget }: TaskContext<PartSource>,
@@ -59,7 +59,7 @@ export async function computeAggregates(
   return texts;
 }
 
-/** Pays for each grid as its times become known, so that one that is too large is refused before all is read. */
+/** Charges for each grid as it grows, so an oversized one fails before everything is read. */
 async function periodsOf(
   sources: readonly Source[],
   { range, pointsMax, nowUs }: AggregatesQuestion,
@@ -91,7 +91,7 @@ async function periodsOf(
   return periods;
 }
 
-/** What it costs to sort and index one time of a grid. */
+/** The cost, in cells, of sorting and indexing one timestamp. */
 const timeCells = 6;
 
 function rowsIn(grid: Grid, column: number, drops: boolean, budget: Budget): Row[] {

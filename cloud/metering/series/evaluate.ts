@@ -6,7 +6,7 @@ import { type Column, chargeCells, type Grid, refsOf, slice } from './grid.ts';
 import type { Node } from './operations.ts';
 import { resampled } from './read.ts';
 
-/** Numbers stand for themselves until they meet a series. */
+/** A number stays a scalar until it is combined with a series. */
 type Result = Grid | number;
 
 export function evaluate(node: Node, grid: Grid, budget: Budget): Grid {
@@ -15,7 +15,7 @@ export function evaluate(node: Node, grid: Grid, budget: Budget): Grid {
   return result;
 }
 
-/** With what a column and a time cost by themselves. */
+/** Includes the overhead of each column and each timestamp. */
 const cellsOf = (result: Result): number =>
   typeof result === 'number' ? 1 : (result.times.length + 8) * (result.columns.length + 1);
 
@@ -67,7 +67,7 @@ const binary: Readonly<Record<string, Binary>> = {
   '**': (a, b) => a ** b,
   clip_min: (a, b) => Math.max(a, b),
   clip_max: (a, b) => Math.min(a, b),
-  // A value and nothing: the value.
+  // A missing operand is ignored.
   max: (a, b) => (Number.isNaN(a) ? b : Number.isNaN(b) ? a : Math.max(a, b)),
   clip: (a, b) => Math.max(a, b),
 };
@@ -168,7 +168,7 @@ function changes(of: Result, perSecond: boolean): Result {
     ...of,
     columns: of.columns.map((column) => ({ ...column, values: values(column) })),
   };
-  // Per second the first time stays, without a value.
+  // `rateofchangesec` keeps the first timestamp, without a value.
   return perSecond ? all : slice(all, 1);
 }
 
@@ -187,7 +187,7 @@ const across: Readonly<Record<string, (values: readonly number[]) => number>> = 
   max: (values) => values.reduce((most, value) => Math.max(most, value)),
 };
 
-/** Of what there is; a count or a sum of nothing is 0, anything else of nothing is nothing. */
+/** Ignores missing values. With none left, a count or sum is 0 and anything else is NaN. */
 function together(method: string, values: readonly number[]): number {
   const there = values.filter((value) => !Number.isNaN(value));
   const name = method.startsWith('rate:') ? method.slice('rate:'.length) : method;

@@ -1,4 +1,4 @@
-/** Series side by side: one row a time, one column a series; what a series lacks at a time is NaN, or filled in. */
+/** Aligned series: a row per timestamp and a column per series. Gaps are NaN unless filled. */
 import type { Budget } from '#common';
 import { invalidArgument, notAggregable } from '../failures.ts';
 import type { MetricRef } from './operations.ts';
@@ -7,14 +7,13 @@ export interface Grid {
   readonly granularityUs: number;
   readonly times: readonly number[];
   readonly columns: readonly Column[];
-  /** Several series have become one. */
+  /** Whether several series were combined into one. */
   readonly aggregated: boolean;
 }
 
 export interface Column {
-  /** Which of the series it came from. */
+  /** The index of its source series. */
   readonly source: number;
-  /** By which name and method operations call it. */
   readonly ref: MetricRef;
   readonly values: readonly number[];
 }
@@ -49,12 +48,12 @@ export interface GridSource {
   readonly values: readonly number[];
 }
 
-/** Pays for cells of a grid that is about to be made. */
+/** Charges for a grid before it is allocated. */
 export const chargeCells = (cells: number, budget: Budget): void => budget.charge(cells, cells * 8);
 
 export interface Period {
   readonly granularityUs: number;
-  /** Those of all sources. */
+  /** The timestamps of all sources. */
   readonly times: ReadonlySet<number>;
   readonly sources: readonly GridSource[];
 }
@@ -82,7 +81,7 @@ const ways: Readonly<Record<string, readonly Way[]>> = {
   full_bfill: ['backward', 'forward'],
 };
 
-/** Puts the nearest value before (or behind) where there is nothing. */
+/** Forward fill or backward fill. */
 function carry(values: number[], way: Way): void {
   let last = Number.NaN;
   for (let count = 0; count < values.length; count++) {
@@ -95,7 +94,7 @@ function carry(values: number[], way: Way): void {
 
 export const refsOf = ({ columns }: Grid): readonly MetricRef[] => columns.map(({ ref }) => ref);
 
-/** Only times at which enough series have a value; ends that nobody asked for go. */
+/** Applies `needed_overlap`, and trims the ends that the request left open. */
 export function overlapping(
   grid: Grid,
   neededPercent: number,

@@ -1,4 +1,4 @@
-/** What is computed over series: `(* 2 (aggregate mean (metric ID1 mean) …))` as text or as nested lists, checked and turned into a tree. */
+/** Parses Gnocchi's operations, such as `(* 2 (aggregate mean (metric ID mean)))`, into a tree. */
 import { explained, invalidInput } from '../failures.ts';
 import { methods } from './aggregate.ts';
 import { timespanOf } from './times.ts';
@@ -23,7 +23,7 @@ export type Node =
       readonly of: Node;
     };
 
-/** How many operands each takes. */
+/** The allowed operand counts of each operation. */
 const calls: ReadonlyMap<string, readonly number[]> = new Map<string, readonly number[]>([
   ...'= == eq < lt > gt <= ≤ le >= ≥ ge != ≠ ne % mod + add - sub * × mul / ÷ div ** ^ pow clip_min clip_max max'
     .split(' ')
@@ -66,7 +66,8 @@ const unreadable = (why: string) =>
   });
 
 function number(value: unknown): Node {
-  const parsed = typeof value === 'number' || typeof value === 'string' ? Number(value) : Number.NaN;
+  const parsed =
+    typeof value === 'number' || typeof value === 'string' ? Number(value) : Number.NaN;
   if (value === '' || Number.isNaN(parsed))
     throw refused(`'${String(value).slice(0, 64)}' is not a number`);
   return { kind: 'number', value: parsed };
@@ -79,7 +80,7 @@ function operation(list: readonly unknown[], one: (value: unknown) => Node): Nod
   if (operands.length === 0) throw refused('Operation need at least one argument');
   if (name === 'metric') return { kind: 'metric', refs: refsOf(operands) };
   const sizes = calls.get(name);
-  // `max` and its like are methods of `aggregate` as well, which says so itself.
+  // `max` and the like are also methods of `aggregate`, which parses them itself.
   if (sizes !== undefined) {
     if (!sizes.includes(operands.length)) throw refused(`'${name}' operation invalid`);
     return { kind: 'call', name, of: operands.map(one) };
@@ -136,7 +137,7 @@ function listsOf(text: string): unknown {
   return whole;
 }
 
-/** All that are named, each once. */
+/** The distinct metric references. */
 export function refsIn(node: Node): MetricRef[] {
   const refs = new Map<string, MetricRef>();
   const visit = (one: Node): void => {

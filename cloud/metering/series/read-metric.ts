@@ -6,7 +6,7 @@ import { type ReadOptions, readSeries, resamplingOf, type Series } from './read.
 import { measureTime } from './times.ts';
 
 export interface MetricQuestion extends Omit<ReadOptions, 'resampling'> {
-  /** As the client wrote it. */
+  /** Unparsed. */
   readonly resample?: string | undefined;
 }
 
@@ -18,7 +18,7 @@ export function readMetric(
   return readSeries(new MeasureReader(host, budget), { ...options, resampling });
 }
 
-/** JSON of rows: time, seconds, value. */
+/** JSON rows of timestamp, granularity and value. */
 export async function measuresText(
   question: MetricQuestion,
   context: TaskContext<PartSource>,
@@ -31,7 +31,7 @@ export async function measuresText(
   return JSON.stringify(rows);
 }
 
-/** A row as an array and as text. */
+/** The memory of a row, as an array and as text. */
 const rowBytes = 180;
 
 export const chargeRows = (count: number, budget: Budget): void =>

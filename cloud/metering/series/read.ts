@@ -1,4 +1,4 @@
-/** Series as an archive policy has them: computed from the measures themselves, which are read once for all that is asked of them. */
+/** Computes an archive policy's series from raw measures, in one pass for all of them. */
 import type { Budget } from '#common';
 import { invalid } from '../failures.ts';
 import type { MeasureReader } from '../store/measure-reader.ts';
@@ -7,7 +7,7 @@ import { Aggregator, calendar, every, type Periods } from './aggregate.ts';
 import { timespanOf } from './times.ts';
 
 export interface Series {
-  /** Microseconds, or the letter of a period of the calendar. */
+  /** Microseconds, or the letter of a calendar period. */
   readonly granularity: number | string;
   readonly times: readonly number[];
   readonly values: readonly number[];
@@ -26,11 +26,11 @@ export interface Range {
   readonly toUs: number | undefined;
 }
 
-/** Longer periods, into which the values of the first ones are put together. */
+/** A coarser granularity into which a series is reaggregated. */
 export interface Resampling {
   readonly granularity: number | string;
   readonly periods: Periods;
-  /** At most. */
+  /** An upper bound, since calendar periods vary. */
   readonly lengthUs: number;
 }
 
@@ -52,7 +52,7 @@ export interface ReadOptions {
   readonly wanted: readonly WantedSeries[];
   readonly range: Range;
   readonly resampling?: Resampling | undefined;
-  /** Values in all series together. */
+  /** Across all series. */
   readonly pointsMax: number;
   readonly nowUs: number;
 }
@@ -62,7 +62,7 @@ const hourUs = 3_600_000_000;
 export async function readSeries(reader: MeasureReader, options: ReadOptions): Promise<Series[]> {
   const { place, wanted, range, resampling, nowUs } = options;
   const newestUs = await reader.newest(place.group, place.series);
-  // A measure from the future is shown, and pushes no other out of the policy's window.
+  // A future measure is returned, but does not move the policy's window.
   const presentUs =
     newestUs !== undefined && newestUs > nowUs
       ? ((await reader.newest(place.group, place.series, nowUs)) ?? nowUs)
@@ -81,11 +81,11 @@ export async function readSeries(reader: MeasureReader, options: ReadOptions): P
   return parts.map((part) => finished(part, range, resampling));
 }
 
-/** One method and granularity on its way. */
+/** The state of one method and granularity during the read. */
 interface Part {
   readonly wanted: WantedSeries;
   readonly aggregator: Aggregator;
-  /** The first period that is shown. */
+  /** The start of the first returned period. */
   readonly oldestUs: number;
   readonly readFromUs: number;
   readonly readToUs: number;
@@ -157,7 +157,7 @@ function finished(part: Part, { fromUs, toUs }: Range, resampling: Resampling | 
 type Plain = Pick<Series, 'times' | 'values'>;
 
 export function resampled(series: Plain, method: string, { periods }: Resampling): Plain {
-  // What is taken of differences is one already.
+  // The values are already differences.
   const aggregator = new Aggregator(method.replace(/^rate:/, ''), periods);
   for (const [at, timeUs] of series.times.entries()) {
     const value = series.values[at] ?? Number.NaN;

@@ -1,4 +1,4 @@
-/** Times and spans as Gnocchi's clients write and read them. Everything inside is microseconds. */
+/** Parses and formats Gnocchi's timestamps and timespans. Internal values are microseconds. */
 import { isoMicros, isoSeconds, parseIsoTime } from '#common';
 
 const secondUs = 1_000_000;
@@ -16,7 +16,7 @@ const units: readonly (readonly [name: RegExp, us: number])[] = [
 
 export const decimalNumber = /^[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 
-/** Seconds, `5 minutes`, `1h30m`, `1 day, 2:00:00`; undefined when it is none of them. */
+/** Seconds, `5 minutes`, `1h30m` or `1 day, 2:00:00`; undefined for anything else. */
 export function timespanOf(value: unknown): number | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? micros(value) : undefined;
   if (typeof value !== 'string') return undefined;
@@ -52,7 +52,7 @@ function unsignedSpan(text: string): number | undefined {
   return clock === null && parts.length === 0 ? undefined : total;
 }
 
-/** As Python prints a span: `0:05:00`, `30 days, 0:00:00`. */
+/** Formats like Python's timedelta: `0:05:00`, `30 days, 0:00:00`. */
 export function spanText(us: number): string {
   const days = Math.floor(us / dayUs);
   const two = (value: number) => String(value).padStart(2, '0');
@@ -63,21 +63,21 @@ export function spanText(us: number): string {
   return days === 0 ? clock : `${days} day${days === 1 ? '' : 's'}, ${clock}`;
 }
 
-/** Seconds since 1970, ISO 8601 (UTC unless it says otherwise), or a span from now such as `-10 minutes`; undefined when it is no time. */
+/** Unix seconds, ISO 8601 (UTC by default) or relative (`-10 minutes`); otherwise undefined. */
 export function timeOf(value: unknown, nowUs: number): number | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? micros(value) : undefined;
   if (typeof value !== 'string') return undefined;
   const text = value.trim();
   if (text === 'now') return nowUs;
-  // Four digits alone are a number of seconds, as for the original.
+  // As in Gnocchi, four digits are seconds, not a year.
   if (decimalNumber.test(text)) return micros(Number(text));
   const span = timespanOf(text);
   return parseIsoTime(text) ?? (span === undefined ? undefined : nowUs + span);
 }
 
-/** Of a measure: whole seconds. */
+/** Measure timestamps have whole seconds. */
 export const measureTime = (us: number): string => isoSeconds(us, '+00:00');
 
-/** Of a resource: with microseconds where there are any. */
+/** Resource timestamps include microseconds unless they are zero. */
 export const resourceTime = (us: number): string =>
   us % secondUs === 0 ? measureTime(us) : isoMicros(us, '+00:00');

@@ -1,6 +1,6 @@
 /**
- * A block: measures of one day of some series that belong together, in one row. New ones are appended as they come; a block that is full is
- * packed, and takes no more. docs/formats/measure-block.md has the bytes.
+ * A block is one row with a series group's measures of one day. Measures are appended until it is
+ * full, and then it is compressed. See docs/formats/measure-block.md.
  */
 import { Buffer } from 'node:buffer';
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
@@ -18,14 +18,14 @@ import {
 import { ByteReader, ByteWriter, damaged, type Value } from './varints.ts';
 
 export interface Measure {
-  /** Which of the series of its group. */
+  /** The series' index within its group. */
   readonly series: number;
   readonly timeUs: number;
   readonly value: Value;
 }
 
 export interface Block {
-  /** Takes no more: what comes later goes to the next. */
+  /** Later measures go to the next block. */
   readonly full: boolean;
   readonly packed: Buffer;
   readonly loose: Buffer;
@@ -33,12 +33,12 @@ export interface Block {
 
 export const dayUs = 86_400_000_000;
 
-/** With one more append a row stays below what rows may hold. */
+/** Leaves space for one more append within the size limit of a row. */
 const openBytesMax = 16 * 1024;
 const runBytes = 1_024;
-/** Of one append: each measure has 18 bytes at most. */
+/** Measures per append; each takes at most 18 bytes. */
 export const appendMax = 1_000;
-/** Regular measures pack to almost nothing. Without this limit their block would never be full, and each append would unpack more. */
+/** Regular measures compress so well that, without this, each append would decompress more. */
 const plainBytesMax = 64 * 1024;
 /** Earlier versions let a block grow to 4 MiB and one more append. */
 const unpackedBytesMax = 5 * 1024 * 1024;
@@ -70,7 +70,7 @@ export function rowOf({ full, packed, loose }: Block): RowValue {
   return { meta, bytes: body.length, body };
 }
 
-/** As bytes behind what a block has; measures of one moment, as those of a sweep are, say the time once. */
+/** Encodes measures for appending. Measures with one timestamp store it once. */
 export function looseOf(measures: readonly Measure[], originUs: number): Buffer {
   const out = new ByteWriter();
   let before: number | undefined;
@@ -87,12 +87,12 @@ export function looseOf(measures: readonly Measure[], originUs: number): Buffer 
 export function withLoose(block: Block, loose: Buffer, originUs: number): Block {
   const grown = { ...block, loose: Buffer.concat([block.loose, loose]) };
   const full = grown.packed.length + grown.loose.length > openBytesMax;
-  // History that is loaded comes in long runs, to days that may never see another measure.
+  // Backfills come in long runs, for days that may never get another measure.
   if (!full && loose.length < runBytes) return grown;
   return packedBlock({ ...grown, full }, originUs);
 }
 
-/** The same measures in a tenth of the space. */
+/** Compresses a block to about a tenth of its size. */
 export function packedBlock(block: Block, originUs: number): Block {
   if (block.loose.length === 0) return block;
   const out = new ByteWriter();
@@ -109,7 +109,7 @@ export function packedBlock(block: Block, originUs: number): Block {
   return { full, packed: zstdCompressSync(plain), loose: nothing };
 }
 
-/** By series; `wanted` leaves out the others. A later measure of the same moment stands for the earlier one. */
+/** Decodes the selected series, or all. For equal timestamps, the later measure wins. */
 export function pointsIn(
   block: Block,
   originUs: number,
@@ -170,13 +170,16 @@ function unpacked(
   return bySeries;
 }
 
-/** By time, and of equal times the last that came. */
+/** Sorts by time, and keeps the last measure for each timestamp. */
 export function inOrder(points: Points): Points {
   const { times, values } = points;
   const before = (at: number) => times[at - 1] ?? Number.NEGATIVE_INFINITY;
   if (times.every((time, at) => at === 0 || time > before(at))) return points;
-  // Sorting keeps equals in the order in which they came.
+  // The sort is stable, so equal timestamps stay in arrival order.
   const order = times.map((_, at) => at).sort((a, b) => (times[a] ?? 0) - (times[b] ?? 0));
   const distinct = order.filter((at, index) => times[at] !== times[order[index + 1] ?? -1]);
-  return { times: distinct.map((at) => times[at] ?? 0), values: distinct.map((at) => values[at] ?? null) };
+  return {
+    times: distinct.map((at) => times[at] ?? 0),
+    values: distinct.map((at) => values[at] ?? null),
+  };
 }

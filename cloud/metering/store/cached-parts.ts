@@ -1,4 +1,4 @@
-/** Caches the parts that one query reads: its selectors often want the same ones, and each read crosses a thread and a process. */
+/** Caches the parts that one query reads, since each read crosses a thread and a process. */
 import { LRUCache } from 'lru-cache';
 import type { PartSource } from './measure-reader.ts';
 

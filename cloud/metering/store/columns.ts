@@ -1,4 +1,4 @@
-/** The measures of one series as two columns: times, which keep a rhythm, and values, which change little. */
+/** Columnar encoding of a series, for regular timestamps and slowly changing values. */
 import { Buffer } from 'node:buffer';
 import {
   type ByteReader,
@@ -10,14 +10,14 @@ import {
   writeValue,
 } from './varints.ts';
 
-/** In the order of time, each time once. */
+/** In time order, without duplicates. */
 export interface Points {
   /** Microseconds since 1970. */
   readonly times: readonly number[];
   readonly values: readonly Value[];
 }
 
-/** Values that are whole numbers once they are multiplied by a power of ten are kept as differences; all others as they are. */
+/** Values with at most this many decimal places are delta-encoded; others are stored raw. */
 const digitsMax = 6;
 const asTheyAre = 255;
 
@@ -56,7 +56,7 @@ export function writeValues(out: ByteWriter, values: readonly Value[]): void {
   let before = 0;
   for (const [at, value] of values.entries()) {
     const scaled = Math.round(value * scale);
-    // The first may be larger than a difference may be: a server's processor time in nanoseconds.
+    // The first value may exceed the range of a delta, as CPU time in nanoseconds does.
     if (at === 0) out.double(scaled);
     else out.signed(scaled - before);
     before = scaled;
@@ -85,7 +85,7 @@ export function skipValues(from: ByteReader, count: number): void {
   }
 }
 
-/** How many decimal places make all of them whole, so that they come back to the last bit; undefined for none. */
+/** The decimal places that scale all values to integers losslessly; undefined if none do. */
 function digitsOf(values: readonly number[]): number | undefined {
   let digits = 0;
   for (const value of values)
@@ -103,7 +103,7 @@ function digitsOf(values: readonly number[]): number | undefined {
   return digits;
 }
 
-/** The first bytes of all, then the second ones, and so on: those that say how large a value is are nearly the same. */
+/** Byte planes: all first bytes, then all second bytes, and so on, which compresses better. */
 function planesOf(values: readonly Value[]): Buffer {
   const plain = Buffer.alloc(values.length * 8);
   for (const [at, value] of values.entries()) writeValue(plain, value, at * 8);

@@ -1,4 +1,4 @@
-/** Reads measures from the parts that hold them, and charges for it. It runs in any thread: only its source touches the cluster. */
+/** Reads measures from parts, under a budget. Only its source accesses the cluster. */
 import { Buffer } from 'node:buffer';
 import type { Budget } from '#common';
 import { costs } from '../work/costs.ts';
@@ -48,7 +48,7 @@ export class MeasureReader {
     this.budget = budget;
   }
 
-  /** Day by day in the order of time, whole days: the first and the last may have more than was asked for. */
+  /** Yields whole days in order, so the first and last may extend beyond the range. */
   async *days(
     group: string,
     range: MeasureRange,
@@ -74,7 +74,7 @@ export class MeasureReader {
     this.budget.release(heldBytes);
   }
 
-  /** Time of the newest measure of a series up to `untilUs`; undefined when there is none. */
+  /** The time of a series' newest measure up to `untilUs`, if there is one. */
   async newest(group: string, series: number, untilUs = timeUsMax): Promise<number | undefined> {
     const selected = new Set([series]);
     let newest: number | undefined;
@@ -88,7 +88,7 @@ export class MeasureReader {
     return newest;
   }
 
-  /** Which of these series have a measure in the range. Reads from the newest part backwards, until it has seen them all. */
+  /** The series with a measure in the range. Reads newest first, until all have been seen. */
   async seriesWithin(
     group: string,
     range: MeasureRange,
@@ -111,7 +111,7 @@ export class MeasureReader {
     reverse = false,
   ): AsyncIterable<Part> {
     const [first, last] = [dayOf(Math.max(fromUs, 0)), dayOf(Math.min(toUs - 1, timeUsMax))];
-    // Written so that NaN gives nothing too.
+    // Negated so that NaN also yields nothing.
     if (!(first <= last)) return;
     // A day's number alone sorts before its parts.
     const [low, high] = [nameOf(first, 0).slice(0, 6), nameOf(last + 1, 0)];
@@ -123,7 +123,7 @@ export class MeasureReader {
       for (const sort of sorts) {
         marker = sort;
         const { day } = placeOf(sort);
-        // Earlier versions stored days beyond `timeUsMax`, whose longer names sort among the others.
+        // Earlier versions stored days beyond `timeUsMax`, whose longer keys sort in between.
         if (day <= last) yield { day, sort };
       }
       if (!more) return;
@@ -161,7 +161,7 @@ export class MeasureReader {
 
 const bufferOf = (bytes: Uint8Array) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** Parts of one day as one; of equal times the later part has the last word. */
+/** Merges the parts of a day; for equal timestamps, the later part wins. */
 function joined(parts: readonly ReadonlyMap<number, Points>[]): ReadonlyMap<number, Points> {
   const [only] = parts;
   if (parts.length === 1 && only !== undefined) return only;

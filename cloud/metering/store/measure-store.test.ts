@@ -44,7 +44,7 @@ async function read(store: MeasureStore, series: number): Promise<[number, numbe
 }
 
 describe('blocks', () => {
-  it('are full after a bounded number of measures, however well these pack', () => {
+  it('are full after a bounded number of measures, however well they compress', () => {
     let [block, count] = [emptyBlock, 0];
     for (; !block.full && count < 100_000; count += 1_000) {
       const same = Array.from({ length: 1_000 }, (_, at) => ({
@@ -63,11 +63,11 @@ describe('blocks', () => {
     blockOf({ meta: bytes.subarray(0, 8), body: bytes.subarray(8) });
   const loose = withLoose(emptyBlock, looseOf(sample, originUs), originUs);
 
-  it('of version 1 are written and read as they ever were', () => {
+  it('of version 1 are written and read unchanged', () => {
     const points = pointsIn(loose, originUs);
     expect(whole(rowOf(loose))).toEqual(golden('measure-block-v1-loose.bin'));
     expect(pointsIn(opened(golden('measure-block-v1-loose.bin')), originUs)).toEqual(points);
-    // How well it is compressed is the library's affair.
+    // The compressed bytes depend on the library, so only the content is compared.
     expect(pointsIn(opened(golden('measure-block-v1-packed.bin')), originUs)).toEqual(points);
     expect(pointsIn(packedBlock(loose, originUs), originUs)).toEqual(points);
   });
@@ -84,7 +84,7 @@ describe('blocks', () => {
       expect(pointsIn(one, originUs).get(0)?.values).toEqual(values);
   });
 
-  it('that are damaged say so', () => {
+  it('fail as corrupt when damaged', () => {
     const bytes = whole(rowOf(packedBlock(loose, originUs)));
     expect(() => opened(Buffer.from('no block at all'))).toThrow('cannot be decoded');
     expect(() => opened(bytes.subarray(0, bytes.length - 1))).toThrow('cannot be decoded');
@@ -93,13 +93,13 @@ describe('blocks', () => {
     expect(() => pointsIn(opened(changed), originUs)).toThrow('cannot be decoded');
   });
 
-  it('take at most two bytes a measure of a server, packed', () => {
+  it('take at most two bytes per measure of a server when compressed', () => {
     const random = seededRandom(7);
     const levels = Array.from({ length: 30 }, () => random.below(1e12));
     const sweeps: Measure[] = [];
     for (let minute = 0; minute < 60; minute++)
       for (const [series, level] of levels.entries()) {
-        // A third stand still, a third count, a third go up and down.
+        // A third of the meters are constant, a third are counters, and a third fluctuate.
         const step = [0, random.below(50_000), random.below(200) - 100][series % 3] ?? 0;
         levels[series] = level + step;
         sweeps.push({ series, timeUs: originUs + minute * 60_000_000, value: level + step });
@@ -110,7 +110,7 @@ describe('blocks', () => {
 });
 
 describe('stored measures', () => {
-  it('are the same in whatever order they come, in few rows', async () => {
+  it('are independent of arrival order, and take few rows', async () => {
     const random = seededRandom(11);
     const cluster = createMemoryCluster();
     const store = new MeasureStore(cluster.tables);
@@ -126,7 +126,7 @@ describe('stored measures', () => {
       [batches[at], batches[other]] = [batches[other] ?? [], batches[at] ?? []];
     }
     for (const batch of batches) await store.append('g', batch);
-    // Said again, as by a client that missed the answer.
+    // Resent, as by a client that missed the response.
     for (const batch of batches.slice(0, 50)) await store.append('g', batch);
     expect(await read(store, 3)).toEqual([...wanted].sort(([a], [b]) => a - b));
     expect(await readerOf(store).newest('g', 3)).toBe(Math.max(...wanted.keys()));
@@ -134,7 +134,7 @@ describe('stored measures', () => {
     expect(cluster.rows.get('measure/g')?.size).toBeLessThan(10);
   });
 
-  it('of one moment: the last that came counts, also across parts of a day', async () => {
+  it('with equal timestamps keep the last value, also across the parts of a day', async () => {
     const store = new MeasureStore(createMemoryCluster().tables);
     const at = (value: number) => ({ series: 0, timeUs: originUs + 5, value });
     await store.append('g', [at(1)]);
@@ -149,7 +149,7 @@ describe('stored measures', () => {
     expect(await read(store, 1)).toHaveLength(5_000);
   });
 
-  /** Keeps three days, by a clock that the test sets. */
+  /** A store with a retention of three days, and a clock that the test sets. */
   function expiring() {
     const cluster = createMemoryCluster();
     const clock = { day: 0 };
@@ -167,7 +167,7 @@ describe('stored measures', () => {
     return { cluster, store, write, live, kept };
   }
 
-  it('go when they are too old, or when they are forgotten', async () => {
+  it('are deleted when they expire or are purged', async () => {
     const { cluster, store, live, kept } = expiring();
     await live(0, 1, 2, 3, 4, 5, 6, 7, 8, 9);
     expect(await kept()).toEqual([5, 6, 7, 8, 9]);
@@ -175,7 +175,7 @@ describe('stored measures', () => {
     expect(cluster.rows.get('measure/g')?.size).toBe(0);
   });
 
-  it('do not expire by the days of a client whose clock is ahead', async () => {
+  it("do not expire because a client's clock is ahead", async () => {
     const { write, live, kept } = expiring();
     await live(0, 1, 2, 3);
     const future = [40, 41, 42, 43, 44, 45, 3_650];
@@ -185,7 +185,7 @@ describe('stored measures', () => {
     expect(await kept()).toEqual([1, 2, 3, 4, 5, ...future]);
   });
 
-  it("expire no faster when the server's clock jumps, and go on when it is set back", async () => {
+  it("expire no faster when the server's clock jumps, and keep expiring when it is set back", async () => {
     const { live, kept } = expiring();
     await live(0, 1, 2, 3, 400);
     expect(await kept()).toEqual([0, 1, 2, 3, 400]);
@@ -193,7 +193,7 @@ describe('stored measures', () => {
     expect(await kept()).toEqual([1, 2, 3, 4, 400, 401]);
   });
 
-  it('are read around rows of impossible days, which are forgotten with the others', async () => {
+  it('are read despite rows with out-of-range days, which are purged with the others', async () => {
     const cluster = createMemoryCluster();
     const store = new MeasureStore(cluster.tables);
     await store.append('g', [{ series: 0, timeUs: originUs, value: 1 }]);
@@ -207,7 +207,7 @@ describe('stored measures', () => {
     expect(cluster.rows.get('measure/g')?.size).toBe(0);
   });
 
-  it('written by two processes at once are all there', async () => {
+  it('are not lost when two processes write concurrently', async () => {
     const { tables } = createMemoryCluster();
     const stores = [new MeasureStore(tables), new MeasureStore(tables)];
     await Promise.all(

@@ -1,8 +1,6 @@
 /**
- * Measures in the cluster's rows: by group (series that are written together), day, and part of the day.
- *
- * An append changes the last part of its day by compare-and-set, so measures come late, out of order and from several processes without
- * getting lost; a part that is full is packed in the same step, and the next one begun.
+ * Stores measures in the cluster's rows, by series group, day and part. An append is a
+ * compare-and-set of its day's last part, so late and concurrent writes are not lost.
  */
 import { LRUCache } from 'lru-cache';
 import type { Rows } from '#cluster';
@@ -26,16 +24,15 @@ const partsKnownMax = 20_000;
 export class MeasureStore {
   private readonly tables: Rows;
   private readonly retention: Retention | undefined;
-  /** Where the last append of a day went. */
+  /** The last known part of each group and day. */
   private readonly parts = new LRUCache<string, number>({ max: partsKnownMax });
 
-  /** Without `retention` measures are kept for good. */
+  /** Without `retention`, measures never expire. */
   constructor(tables: Rows, retention?: Retention) {
     this.tables = tables;
     this.retention = retention;
   }
 
-  /** For a `MeasureReader`. */
   readonly source: PartSource = {
     listParts: async (partition, listing) => {
       const { entries, more } = await this.tables.list({
@@ -48,25 +45,25 @@ export class MeasureStore {
     },
     readPart: async (partition, sort) => {
       const row = await this.tables.get({ table, partition, sort }, { body: true });
-      // Copies: a view would take the whole buffer that it is stored in to another thread.
+      // Copied, because a view would send its whole underlying buffer to the other thread.
       return row && { meta: new Uint8Array(row.meta), body: new Uint8Array(row.body ?? []) };
     },
   };
 
-  /** On disk when this ends. The same measures again change nothing. Times are from 0 to `timeUsMax`. */
+  /** Durable on return, and idempotent. Times range from 0 to `timeUsMax`. */
   async append(group: string, measures: readonly Measure[]): Promise<void> {
     const days = [...Map.groupBy(measures, ({ timeUs }) => dayOf(timeUs))].sort(
       ([a], [b]) => a - b,
     );
     for (const [day, ofDay] of days) {
-      // Once for a request, however many days it loads.
+      // Expiry runs once per request, however many days it writes.
       const expires = day === days.at(-1)?.[0];
       for (let at = 0; at < ofDay.length; at += appendMax)
         await this.appendTo(group, day, ofDay.slice(at, at + appendMax), expires);
     }
   }
 
-  /** All of a group; may be repeated. */
+  /** Deletes all measures of a group. Idempotent. */
   async forget(group: string): Promise<void> {
     await deleteRows(this.tables, group);
   }
@@ -98,7 +95,7 @@ export class MeasureStore {
     }
   }
 
-  /** The day's last part. Where there is none, old days expire, and the day before is packed. */
+  /** Returns the day's last part. A new day expires old days and compresses the previous one. */
   private async beginDay(group: string, day: number, expires: boolean): Promise<number> {
     const { entries } = await this.tables.list({
       table,

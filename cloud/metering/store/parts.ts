@@ -1,4 +1,4 @@
-/** The names of the rows that hold a group's measures: a day, and a part of that day. */
+/** Row keys of a group's measures: a day, and a part of that day. */
 import type { RowRef } from '#cluster';
 import { table } from '../referrers.ts';
 import { dayUs } from './block.ts';
@@ -7,7 +7,7 @@ export { table };
 export const pageRows = 1_000;
 export const lastPart = 9_999;
 
-/** In the year 2255. Beyond it a number no longer holds microseconds exactly. */
+/** In the year 2255; later microseconds are not exact in a double. */
 export const timeUsMax = Math.floor(Number.MAX_SAFE_INTEGER / dayUs) * dayUs - 1;
 
 export const dayOf = (timeUs: number): number => Math.floor(timeUs / dayUs);

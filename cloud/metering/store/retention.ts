@@ -1,8 +1,7 @@
 /**
- * Deletes old measures. A group keeps as many days with measures as its archive policies cover, and days in the future do not count.
- *
- * Counting days, instead of subtracting from a time, means that no single timestamp decides: neither a client's nor the server's own.
- * A clock that jumps by years adds one day with measures, like any midnight.
+ * Deletes old measures. A group keeps as many days with measures as its archive policies cover, not
+ * counting future days. Counting days means that no single wrong timestamp causes a deletion: a
+ * clock that jumps by years adds only one day.
  */
 import type { Rows } from '#cluster';
 import { dayUs } from './block.ts';
@@ -10,7 +9,7 @@ import { dayOf, lastPart, nameOf, pageRows, placeOf, table } from './parts.ts';
 
 export interface Retention {
   nowUs(): number;
-  /** How long the group's measures are needed, by the policies as they are now. */
+  /** The group's retention under its current archive policies. */
   keepUs(group: string): Promise<number>;
 }
 
@@ -36,7 +35,7 @@ export async function expire(tables: Rows, group: string, retention: Retention):
   }
 }
 
-/** All rows of a group, or those before a name. */
+/** Deletes all rows of a group, or those before a key. */
 export async function deleteRows(
   tables: Rows,
   group: string,

@@ -1,14 +1,14 @@
-/** Whole numbers in as few bytes as they need: seven bits a byte, the lowest first. Signed ones alternate: 0, -1, 1, -2 … */
+/** Variable-length integers (LEB128), with zigzag encoding for signed ones. */
 import { Buffer } from 'node:buffer';
 import { Failure } from '#common';
 
-/** The largest number whose alternating form is exact. */
+/** The largest number whose zigzag encoding is exact. */
 export const signedMax = 2 ** 52 - 1;
 
-/** Any double, NaN and the infinities too; null is a stale marker, which says that a series has ended. */
+/** Any double, including NaN and infinities; null is a stale marker, which ends a series. */
 export type Value = number | null;
 
-/** Prometheus' own stale marker. A JavaScript number does not keep the bits of a NaN, so it is never held in one. */
+/** Prometheus' stale marker, as bits: a JavaScript number does not preserve a NaN's payload. */
 const staleBits = 0x7ff0_0000_0000_0002n;
 
 export function readValue(bytes: Buffer, at: number): Value {
@@ -16,7 +16,7 @@ export function readValue(bytes: Buffer, at: number): Value {
   return Number.isNaN(value) && bytes.readBigUInt64LE(at) === staleBits ? null : value;
 }
 
-/** Returns the offset after it. */
+/** Returns the offset after the value. */
 export const writeValue = (bytes: Buffer, value: Value, at: number): number =>
   value === null ? bytes.writeBigUInt64LE(staleBits, at) : bytes.writeDoubleLE(value, at);
 
@@ -89,7 +89,7 @@ export class ByteReader {
     throw damaged('varint too long');
   }
 
-  /** Signed numbers too. */
+  /** Also works for signed integers. */
   skipWholes(count: number): void {
     for (let left = count; left > 0; ) {
       const byte = this.bytes[this.at++];

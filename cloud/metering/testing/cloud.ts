@@ -23,12 +23,12 @@ export interface MeteringCloud {
   readonly core: MeteringCore;
   readonly cluster: MemoryCluster;
   readonly operations: Operations;
-  /** The path is behind `/v1`. */
+  /** The path is relative to `/v1`. */
   call(token: string, method: string, path: string, body?: unknown, type?: string): Promise<Answer>;
-  /** The body of an answer that must be a success. */
+  /** Returns the body; throws unless the request succeeds. */
   // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
   get(token: string, path: string): Promise<any>;
-  /** A form sent to `/prometheus/api/v1/END`. */
+  /** Posts a form to an endpoint below `/prometheus/api/v1/`. */
   prometheus(
     token: string,
     end: string,
@@ -49,7 +49,7 @@ export async function startMeteringCloud(
     clock,
     migrations: [meteringMigrations],
     start: async (parts) => {
-      // Only counts refuse a request here: processor time depends on the machine.
+      // Only counts may reject a request here, since processor time depends on the machine.
       const settings = { ...defaultsOf(meteringSettings), requestProcessorMs: 600_000, ...changed };
       const holdsDeletions = () => parts.operations.restore.holdsDeletions();
       const core = new MeteringCore({
@@ -98,7 +98,7 @@ export async function startMeteringCloud(
   };
 }
 
-/** Administrators are in a project of their own: they see what is of others by their role alone. */
+/** Administrators have their own project, so only their role gives access to others. */
 export function callerOf(token: string): MeteringCaller | undefined {
   const person = personOf(token);
   if (person === undefined) return undefined;

@@ -1,28 +1,28 @@
-/** Small requests that ask for a great deal of work. Each must be answered, or refused by a limit. */
+/** Small requests that cause a great deal of work. Each must succeed or hit a named limit. */
 import protobuf from 'protobufjs/minimal.js';
 import { packSnappy } from '#common';
 import { type WrittenSeries, writeRequest } from '../prometheus/write-request.ts';
 
 export interface MeteringRequest {
   readonly method: 'GET' | 'POST';
-  /** Behind the root of the metering service. */
+  /** Relative to the root of the metering service. */
   readonly path: string;
   readonly type?: string;
   readonly body?: string | Buffer;
 }
 
 export interface OversizedMeasures {
-  /** Sent first, and not measured. Inputs that share this function need it once. */
+  /** Setup requests, which are not measured. Inputs that share this function run it once. */
   readonly before?: () => readonly MeteringRequest[];
   readonly request: () => MeteringRequest;
-  /** What the message of its refusal (400) says; without it, it is answered. */
+  /** The expected message of its 400; absent if it must succeed. */
   readonly refusal?: RegExp;
 }
 
 const times = <T>(count: number, make: (index: number) => T): T[] =>
   Array.from({ length: count }, (_, index) => make(index));
 
-/** When the stored series begin, in seconds. */
+/** The start of the stored series, in Unix seconds. */
 export const origin = 1_700_006_400;
 
 export const posted = (path: string, body: unknown): MeteringRequest => ({
@@ -76,7 +76,7 @@ export function counters(name: string, count: number, samples: number): Metering
 
 export const storedCounters = () => counters('requests', 100, 1_000);
 
-/** `count` metrics `m0`, `m1`... of one resource. The points of each begin `apart` seconds after those of the one before. */
+/** Metrics `m0`, `m1` … of one resource, each starting `apart` seconds after the last. */
 export function gauges(
   id: string,
   { count, points, apart }: { count: number; points: number; apart: number },

@@ -1,4 +1,4 @@
-/** Seeded PromQL that multiplies work: labels, subqueries, windows and operators, nested at random over the series `requests`. */
+/** Seeded, randomly nested PromQL queries that multiply work, over the series `requests`. */
 import { seededRandom } from '#common';
 import {
   aggregatesOf,
@@ -69,7 +69,7 @@ type Ordinary = (factor: number) => {
   readonly request: MeteringRequest;
 };
 
-/** Each at its usual size for a factor of 1. */
+/** Typical queries, which scale with a factor. */
 export const ordinaryQueries: Readonly<Record<string, Ordinary>> = {
   series: (factor) => ({
     before: counters(`series_${factor}`, 20 * factor, 500),

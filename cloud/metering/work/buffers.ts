@@ -1,4 +1,4 @@
-/** Memory for large bodies and answers. A slow client holds it for long, so projects share it. */
+/** Memory for large bodies and responses, shared by project since slow clients hold it long. */
 import { Readable } from 'node:stream';
 import { type ApiReply, callerOf, tenantOf } from '#cloud/api';
 import { Failure, Shares } from '#common';
@@ -11,7 +11,7 @@ const chunkBytes = 2 ** 16;
 export class Buffers {
   private readonly shares = new Shares(bytesMax / unitBytes);
 
-  /** Until the returned function is called. Less than one unit is not counted. */
+  /** Held until the returned function is called. Less than one unit is not counted. */
   hold(request: Asking, bytes: number): () => void {
     const tenant = tenantOf(callerOf(request));
     const units = Math.floor(bytes / unitBytes);

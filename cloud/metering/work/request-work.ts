@@ -1,4 +1,4 @@
-/** The one budget of a request, and its tasks. */
+/** The budget of one request, and the tasks that run under it. */
 import { callerOf, tenantOf } from '#cloud/api';
 import {
   Budget,
@@ -11,7 +11,7 @@ import {
 import type { Asking } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 
-/** Who may read all projects has that many more series to compute with. */
+/** A caller who may read all projects has more series, and gets a larger budget. */
 const operatorFactor = 10;
 const checkEveryMs = 50;
 
@@ -54,7 +54,7 @@ export class RequestWork {
     return runInlineFirst(this.watched, task, input, { ...options, ...(host && { host }) });
   }
 
-  /** The pool, with tasks that end when nobody waits for them any more. */
+  /** Wraps the pool so that tasks stop when the client disconnects. */
   private readonly watched: TaskPool = {
     run: async (task, input, options) => {
       const { clock, pool } = this.core;

@@ -1,4 +1,4 @@
-/** The computations on users' input. Each charges its work in advance and only reads. */
+/** The tasks that process user input. Each is read-only, and charges for its work in advance. */
 import type { RepeatableTask, TaskFunction } from '#common';
 import { inlineMax } from './costs.ts';
 import * as exported from './thread.ts';

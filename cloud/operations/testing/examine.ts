@@ -1,7 +1,6 @@
 /**
- * The exam of a workflow: its process "dies" at every point where that could leave a difference, and the next one must bring
- * the operation to its end. The death is simulated (from that point on nothing is written any more), so that an exam of
- * dozens of points takes seconds; `kill-nine.test.ts` shows with real processes that the simulation tells the truth.
+ * A crash test for workflows: the process dies at each crash point, and the next one must finish
+ * the operation. Crashes are simulated for speed; `kill-nine.test.ts` checks real ones.
  */
 import { Failure } from '#common';
 import type { Operation, Operations } from '../index.ts';
@@ -11,13 +10,13 @@ export interface ExamSubject {
   close(): Promise<void>;
 }
 
-/** Everything one run of the workflow stands on, fresh each time. */
+/** The fixture of one run. */
 export interface ExamWorld {
-  /** Opens operations with the workflow under examination, always as the same owner; `reached` must be handed on. */
+  /** Must always use the same owner, and pass `reached` to the operations. */
   open(reached: (point: string) => void): Promise<ExamSubject>;
-  /** Begins the operation; returns its id. */
+  /** Returns the operation's ID. */
   start(operations: Operations): Promise<string>;
-  /** What must hold at the end, whatever happened on the way. */
+  /** Asserts the final state, wherever the crash happened. */
   check(operation: Operation, diedAt: string): Promise<void>;
   remove(): Promise<void>;
 }
@@ -26,7 +25,7 @@ export interface Exam {
   readonly points: readonly string[];
 }
 
-/** Runs once undisturbed to learn the points, then once for each of them. */
+/** Runs once without a crash to collect the points, then once for each of them. */
 export async function examineWorkflow(world: () => Promise<ExamWorld>): Promise<Exam> {
   const points = await inWorld(world, async (fresh) => {
     const seen = new Set<string>();
@@ -51,7 +50,7 @@ async function dieAt(world: ExamWorld, point: string): Promise<void> {
     if (alive && here !== point) return;
     alive = false;
     died();
-    // As when the lease is lost: the runner writes nothing from here on, nor does any other of this process.
+    // As after a lost lease, no runner of this process writes anything more.
     throw new Failure('closed', 'lease-lost', 'The process has died, as the exam wants it');
   });
   const id = await world.start(doomed.operations);

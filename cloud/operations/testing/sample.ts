@@ -1,4 +1,4 @@
-/** A workflow whose effects are files in a folder: three steps, the second by way of a child. For tests. */
+/** A sample workflow for tests, whose steps create files; one step uses a child operation. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import Type from 'typebox';
@@ -27,7 +27,7 @@ import type { OperationSettings } from '../settings.ts';
 
 const Input = Type.Object({ folder: Type.String(), fails: Type.Boolean() });
 
-/** Creates or adopts a file; takes it away again. */
+/** Creates or adopts a file, and deletes it on undo. */
 function fileStep(name: string): Step<{ folder: string }> {
   const pathOf = (folder: string) => join(folder, `${name}.made`);
   return {
@@ -65,7 +65,7 @@ export const sampleWorkflow: Workflow = declareWorkflow({
         const started = await child({ key: 'only', workflow: 'sample.child', input: { folder } });
         return hasEnded(started) ? { remember: { child: started.state } } : { againAfterMs: 50 };
       },
-      // The child may have worked before its parent turned back.
+      // The child may have finished before its parent's rollback.
       undo: async ({ input }) => {
         fs.rmSync(join(input.folder, 'child.made'), { force: true });
         return undefined;
@@ -105,7 +105,7 @@ export async function openSample(
     readonly owner?: string;
     readonly log?: Logger;
     readonly reached?: (point: string) => void;
-    /** Without it, SQLite in the folder. */
+    /** Defaults to SQLite in the folder. */
     readonly state?: State;
   } = {},
 ): Promise<SampleRoom> {

@@ -9,7 +9,9 @@ export async function checkUsage(state: State, kind: UsageKind, page: PageOfUsed
     toUs: Number.MAX_SAFE_INTEGER,
     limit: 10_000,
   });
-  const recorded = spans.map(({ resourceId, projectId, facts }) => line(resourceId, projectId, facts));
+  const recorded = spans.map(({ resourceId, projectId, facts }) =>
+    line(resourceId, projectId, facts),
+  );
   const present: string[] = [];
   for (let after: string | undefined = ''; after !== undefined; ) {
     const resources = await page(state.db, after);

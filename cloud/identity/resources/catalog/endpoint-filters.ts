@@ -150,9 +150,8 @@ function associationRoutes(
       handle: async (request) => {
         await core.change(async (transaction) => {
           const both = await pair(request, transaction);
-          const deleted = await sql`delete from ${sql.table(of.table)} where ${where(both)}`.execute(
-            transaction,
-          );
+          const deleted =
+            await sql`delete from ${sql.table(of.table)} where ${where(both)}`.execute(transaction);
           if (deleted.numAffectedRows === 0n) throw missing(request);
         });
         return { status: 204 };

@@ -179,7 +179,12 @@ async function implied(core: IdentityCore, effects: readonly Effect[]): Promise<
         role.id === effect.role_id
           ? effect
           : { ...effect, role_id: role.id, priorRoleId: effect.role_id };
-      const key = JSON.stringify([effectOfRole.actor_id, effectOfRole.target_type, effectOfRole.target_id, role.id]);
+      const key = JSON.stringify([
+        effectOfRole.actor_id,
+        effectOfRole.target_type,
+        effectOfRole.target_id,
+        role.id,
+      ]);
       // A direct assignment takes precedence over an implied one.
       if (!result.has(key) || effectOfRole.priorRoleId === undefined) result.set(key, effectOfRole);
     }
