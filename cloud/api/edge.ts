@@ -59,7 +59,6 @@ export interface ApiService<C extends Caller> {
     authorization: string,
     request: RequestLine & { readonly from: string },
   ): Promise<C | undefined>;
-  /** Sent with every response. */
   readonly headers: Readonly<Record<string, string>>;
   /** An additional request ID header for older clients. */
   readonly olderRequestId?: string;
@@ -97,7 +96,6 @@ export interface ApiServerParts {
   readonly admission: Admission;
   readonly rates: RateLimiter;
   audit(record: AuditRecord): void;
-  /** Policy overrides by service. */
   readonly policies: Readonly<Record<string, PolicyRules>>;
   readonly bounds: EdgeBounds;
   /** The origin of links; defaults to the scheme and host of the request. */
@@ -209,7 +207,6 @@ export class Edge<C extends Caller> {
     const startedMs = this.parts.clock.monotonicMs();
     let actor: Actor | undefined;
     let leave: (() => void) | undefined;
-    // A streamed body has only an idle timeout.
     if (route.streams) letIdle(request, this.parts.bounds.streamIdleMs);
     try {
       const caller = await this.callerOf(request);

@@ -9,7 +9,6 @@ export interface FailureEntry {
   say(facts: Facts): string;
 }
 
-/** Codes that the API framework itself throws. */
 export type ApiCode =
   | 'unauthorized'
   | 'forbidden-action'
@@ -180,7 +179,6 @@ export interface RenderedFailure {
   readonly body: unknown;
 }
 
-/** Creates a failure with the kind and message of its table entry. */
 export function failureOf<T extends FailureTable>(
   table: T,
   code: keyof T & string,

@@ -21,7 +21,6 @@ export const versionHeader = 'OpenStack-API-Version';
 
 const pattern = /^([1-9]\d{0,3})\.(0|[1-9]\d{0,3})$/;
 
-/** Negative if `a` is older, positive if it is newer. */
 export function compareVersions(a: string, b: string): number {
   const [aMajor = 0, aMinor = 0] = a.split('.').map(Number);
   const [bMajor = 0, bMinor = 0] = b.split('.').map(Number);

@@ -10,7 +10,6 @@ interface RoutePath {
 export interface Refusal {
   readonly path: string;
   readonly methods: Method[];
-  /** The value of the `Allow` header. */
   readonly allowed: string;
 }
 

@@ -58,7 +58,6 @@ export class Policy {
     return this.checks.has(rule);
   }
 
-  /** The names of all rules that the caller satisfies. */
   held(credentials: PolicyCredentials, target: PolicyTarget): string[] {
     return [...this.checks].filter(([, check]) => check(credentials, target)).map(([rule]) => rule);
   }

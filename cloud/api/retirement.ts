@@ -3,7 +3,6 @@ import type { Failure } from '#common';
 
 const secondsMax = 30 * 86_400;
 
-/** Undefined if the parameter is absent. */
 export function retirementMs(
   query: URLSearchParams,
   refusal: (why: string) => Failure,

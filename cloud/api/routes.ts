@@ -8,10 +8,8 @@ import type { StreamSource } from './streams.ts';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
-/** The authenticated user of a request. */
 export interface Caller {
   readonly credentials: PolicyCredentials;
-  /** For the audit log. */
   readonly userId: string;
   readonly projectId: string | undefined;
 }
@@ -40,7 +38,6 @@ export interface ApiRequest<C extends Caller, B> {
   readonly remoteAddress: string;
   /** Whether the client has disconnected, so that long work can be abandoned. */
   hasLeft(): boolean;
-  /** Checks a policy rule other than the route's own. */
   may(rule: string, target?: PolicyTarget): boolean;
 }
 
@@ -117,7 +114,6 @@ function queueOf({
 export type RouteOptions<Declaration> = Omit<Declaration, 'method' | 'path'>;
 export type Shorthands<Declare> = Readonly<Record<Lowercase<Method>, Declare>>;
 
-/** Builds `get`, `post` and the other shorthands, as in Fastify. */
 export function shorthandsOf<Declare>(
   declare: (declaration: never) => unknown,
 ): Shorthands<Declare> {

@@ -2,7 +2,6 @@
 import { Ajv, type ErrorObject, type ValidateFunction } from 'ajv';
 import type { TSchema } from 'typebox';
 
-// Strict mode rejects unknown keywords in a schema.
 const ajv = new Ajv({
   strict: true,
   allowUnionTypes: true,

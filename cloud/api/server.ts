@@ -56,7 +56,6 @@ export interface Operation {
 /** A service with its caller type erased. */
 export interface MountableService {
   readonly name: string;
-  /** For the API coverage table. */
   readonly operations: readonly Operation[];
   /** The defaults, without the operator's overrides. */
   readonly policy: Policy;
@@ -79,7 +78,6 @@ export type RawHandler = (
 export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
 
 export interface ApiServerOptions {
-  /** By prefix, such as `/identity` or the empty string. */
   readonly services: Readonly<Record<string, MountableService>>;
   /** The socket for requests that a `Forwarder` at `host` and `port` passes on. */
   readonly socketPath?: string | undefined;
@@ -99,7 +97,6 @@ export interface ApiServerOptions {
   readonly settings?: ApiSettings;
   /** Defaults to writing to the log. */
   readonly audit?: (record: AuditRecord) => void;
-  /** Policy overrides by service. */
   readonly policies?: Readonly<Record<string, PolicyRules>>;
   /** Without it, `Idempotency-Key` is ignored. */
   readonly creations?: Creations;
@@ -108,13 +105,11 @@ export interface ApiServerOptions {
 export interface ApiServer {
   readonly url: string;
   readonly port: number;
-  /** Calls a mounted service in process. */
   readonly ask: AskNeighbour;
   /** Calls a mounted service on behalf of a client of another listener in this process. */
   readonly askFor: AskForClient;
   /** Serves a request that another listener of this process has accepted. */
   serve(request: IncomingMessage, response: ServerResponse): void;
-  /** Like `serve`, for an `Upgrade` request. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
   close(): Promise<void>;
 }
@@ -272,7 +267,6 @@ async function closeServer(app: FastifyInstance, clock: Clock): Promise<void> {
   await closing;
 }
 
-/** Closes the connection if a buffered body does not arrive in time. */
 function limitBodyTime(app: FastifyInstance, clock: Clock, timeoutMs: number): void {
   const deadlines = new WeakMap<FastifyRequest, Timer>();
   app.addHook('onRequest', (request, _reply, done) => {

@@ -145,7 +145,6 @@ const urlSettings = ['publicUrl', 'publicS3Url', 'publicSwiftUrl', 'publicDashbo
 export const publicUrlsOf = (api: ApiSettings): URL[] =>
   urlSettings.flatMap((name) => URL.parse(api[name]) ?? []);
 
-/** The host names and addresses that are advertised to clients. */
 export function publicNamesOf(api: ApiSettings): string[] {
   const names = publicUrlsOf(api).map(({ hostname }) => hostname.replace(/^\[|\]$/g, ''));
   return [...new Set([api.publicHost.toLowerCase(), ...names])].filter((name) => name !== '');
@@ -160,7 +159,6 @@ export function trustedProxiesOf(api: ApiSettings): TrustedProxies | undefined {
   return new TrustedProxies({ ranges, header: api.proxyHeader, tlsPorts });
 }
 
-/** Checks constraints that the setting declarations cannot express. */
 export function checkApiSettings(api: ApiSettings): void {
   const refuse = (message: string) => new Failure('invalid', 'bad-settings', message);
   if (trustedProxiesOf(api) === undefined && api.proxyHeader !== 'x-forwarded')

@@ -10,7 +10,6 @@ export interface UnavailableService {
   readonly publicMessage: string;
   /** Its section names in the operator's policy file. */
   readonly policies: readonly string[];
-  /** Its version document, if clients of other services need that. */
   readonly versions?: readonly object[];
 }
 

@@ -13,7 +13,6 @@ export interface Spending {
   readonly foreseen: Sum;
 }
 
-/** The warnings already sent for one month. */
 interface SentWarnings {
   readonly month: string;
   /** The highest threshold reached; 0 if none. */

@@ -21,7 +21,6 @@ export interface BillingCoreOptions extends ServiceParts {
 
 export interface Costs {
   readonly charges: readonly Charge[];
-  /** A digest of all rated usage. */
   readonly usageDigest: string;
 }
 
@@ -58,7 +57,6 @@ export class BillingCore extends ServiceCore<BillingTables> {
     return super.change(work, 'billing');
   }
 
-  /** Like `change`, and emits events with the change. */
   changeAndTell(
     work: (transaction: Tx, emit: (event: NewEvent) => Promise<void>) => Promise<void>,
   ): Promise<void> {
@@ -86,7 +84,6 @@ export class BillingCore extends ServiceCore<BillingTables> {
     return (await this.priceBooks()).findLast(({ validFromUs }) => validFromUs <= nowUs);
   }
 
-  /** All projects that have recorded usage. */
   async projects(): Promise<readonly string[]> {
     const ids = new Set<string>();
     const always = { fromUs: 0, toUs: this.nowUs() };
@@ -95,7 +92,6 @@ export class BillingCore extends ServiceCore<BillingTables> {
     return [...ids].sort();
   }
 
-  /** The open spans of these resources. */
   usedNow(ids: readonly string[]): ReturnType<typeof listOpenUsage> {
     return listOpenUsage(this.state.db, ids);
   }
@@ -118,7 +114,6 @@ export class BillingCore extends ServiceCore<BillingTables> {
     return labelNames(this.state.db, projectId);
   }
 
-  /** One page of usage spans, with their values of one label. */
   async spans({ projectId, after, label, ...query }: SpanQuery): Promise<readonly LabelledSpan[]> {
     const spans = await listUsage(this.state.db, {
       ...query,

@@ -16,7 +16,6 @@ import {
 export interface Reported extends Pick<Counted, 'projectId' | 'fromUs' | 'toUs'> {
   /** Replaces the stored price books. */
   readonly books?: ReportQuestion['books'];
-  /** The label to group charges by. */
   readonly label?: string | undefined;
   readonly filters?: Filters;
 }

@@ -1,7 +1,6 @@
 /** The billing service's tables. Times are microseconds since 1970, amounts decimal text. */
 
 export type PriceBookRow = {
-  /** Counts from 1. */
   readonly version: number;
   readonly valid_from_us: number;
   readonly text: string;
@@ -35,7 +34,6 @@ export type CustomerRow = {
   readonly address: string;
   readonly tax_id: string;
   readonly tax_free: number;
-  /** Printed on each invoice. */
   readonly note: string;
 };
 
@@ -51,7 +49,6 @@ export type CreditRow = {
   readonly created_at_us: number;
 };
 
-/** A project's monthly spending budget. */
 export type BudgetRow = {
   readonly id: string;
   readonly project_id: string;

@@ -28,7 +28,6 @@ export const controlFailures = {
     say: () =>
       'The operation cannot be cancelled: it has ended, or can no longer be rolled back. Check its state.',
   },
-  // Errors of forwarded calls keep their messages.
   'operator-invalid': { kind: 'invalid', status: 400, say: detail },
   'operator-denied': { kind: 'denied', status: 403, say: detail },
   'operator-missing': { kind: 'missing', status: 404, say: detail },

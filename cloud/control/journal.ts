@@ -56,7 +56,6 @@ export function journalRoutes(events: Events, audit: AuditTrail): Route<Caller>[
           resourceId: query.get('resource_id') ?? undefined,
           limit: limitIn(query, pageUsual, pageMax),
         });
-        // A cursor is returned even if there are no new events.
         const cursor = listed.at(-1)?.cursor ?? query.get('marker') ?? (await events.end());
         return { body: { events: listed.map(eventView), cursor } };
       },

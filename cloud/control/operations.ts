@@ -41,7 +41,6 @@ export function operationView(operation: Operation) {
 }
 
 export function operationRoutes(operations: Operations): Route<Caller>[] {
-  /** Another project's operation gives 404. */
   async function visible(request: ApiRequest<Caller, unknown>, rule: string): Promise<Operation> {
     const operation = await operations.find(request.params.id ?? '');
     const target = { target: { project_id: operation?.projectId } };

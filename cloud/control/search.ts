@@ -179,7 +179,6 @@ async function searchIn(
   const path = template.replace('{project}', request.caller?.projectId ?? '');
   if (by === '/') {
     const one = await askAs(ask, request, { path: `${path}/${encodeURIComponent(text)}` });
-    // Most services wrap a resource in a key that names its type.
     return (refOf in one ? [one] : Object.values(one)).map((hit) => viewOf(hit as Json));
   }
   const query = new URLSearchParams({ [by]: text, limit: String(each) });
@@ -194,7 +193,6 @@ const projectNames = [
   ...['project_id', 'tenant_id', 'os-vol-tenant-attr:tenant_id', 'owner', 'stack_user_project_id'],
 ];
 
-/** Services use different names for the same fields. */
 function viewOf(hit: Json): Found {
   const text = (...names: string[]) =>
     names.map((name) => hit[name]).find((value) => typeof value === 'string' && value !== '');

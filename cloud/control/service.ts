@@ -30,7 +30,6 @@ export interface ControlParts {
   readonly emptying: Emptying;
   readonly findContainers: FindContainers;
   readonly listUsage: ListUsage;
-  /** Calls the other services. */
   readonly ask: AskNeighbour;
   /** By service, including the operator's overrides. */
   policies(): ReadonlyMap<string, Policy>;

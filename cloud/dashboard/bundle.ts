@@ -26,7 +26,6 @@ export interface Bundle {
 export class Bundler {
   private cached: { readonly of: number; readonly bundle: Promise<Bundle> } | undefined;
 
-  /** Rebuilds if the sources have changed. */
   bundle(): Promise<Bundle> {
     const of = newest(folder);
     if (this.cached?.of !== of) {
@@ -41,7 +40,6 @@ export class Bundler {
   }
 }
 
-/** The latest modification time among the sources. */
 function newest(path: string): number {
   const entries = fs.readdirSync(path, { withFileTypes: true, recursive: true });
   const times = entries.map(({ parentPath, name }) => fs.statSync(join(parentPath, name)).mtimeMs);

@@ -14,7 +14,6 @@ const limits = { placesMax: 4_096, userMax: 1_000 };
 export class Downloads {
   private readonly clock: Clock;
   private readonly random: Random;
-  /** Oldest first. */
   private readonly links = new Map<string, Download & { readonly untilMs: number }>();
   private readonly shares = new UserShares(limits);
 

@@ -42,7 +42,6 @@ export interface DashboardParts {
   readonly socketPath?: string | undefined;
   readonly tls?: ServerTls;
   readonly proxies?: TrustedProxies | undefined;
-  /** The origin as the browser sees it. */
   readonly originOf: (request: Request) => string;
   readonly only: 'all' | 'storage';
   /** For the client configurations that the page shows. */
@@ -63,7 +62,6 @@ export interface DashboardParts {
 const ownHeader = 'x-pileus-dashboard';
 /** Requests a 4xx as a 200 with the status in this header, to keep the browser's log clean. */
 const refusalHeader = 'x-pileus-refusal';
-/** Headers that are not forwarded to the API. */
 const ownNames = new Set(['cookie', 'origin', 'referer', 'x-auth-token', ownHeader, refusalHeader]);
 const bodyBytesMax = 16_384;
 const bodyMsMax = 30_000;
@@ -320,7 +318,6 @@ class DashboardRoutes {
   }
 }
 
-/** Turns a 4xx into a 200, and puts the real status into a header. */
 function moveStatusToHeader(response: Response): void {
   const writeHead = response.writeHead.bind(response) as (...all: unknown[]) => Response;
   response.writeHead = ((status: number, ...more: unknown[]) => {

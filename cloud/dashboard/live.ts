@@ -17,7 +17,6 @@ export interface LiveParts {
   readonly log: Logger;
 }
 
-/** One message to a page. */
 export type Told =
   | { readonly event: string; readonly resource: string | null; readonly id: string | null }
   | { readonly changed: string; readonly path?: string };
@@ -91,7 +90,6 @@ export class Live {
     });
   }
 
-  /** Closes the pages whose token is no longer valid. */
   async dropRevoked(): Promise<void> {
     for (const { token, socket } of [...this.pages])
       if ((await this.parts.authenticate(token)) === undefined) socket.terminate();

@@ -32,7 +32,6 @@ interface TokenBody {
   };
 }
 
-/** The session's user, as the page receives it. */
 export interface Who {
   readonly user: Named & { readonly domain: Named };
   readonly project: Named | null;
@@ -41,7 +40,6 @@ export interface Who {
   /** The rules of the control API that the user satisfies. */
   readonly may: readonly string[];
   readonly expires_at: string;
-  /** Determines which pages are shown. */
   readonly only: 'all' | 'storage';
 }
 
@@ -66,7 +64,6 @@ export class Accounts {
     return this.settle(await this.post({ identity }, from), input.project_id, from);
   }
 
-  /** Like `logIn`, after a single sign-on. */
   async signOn({ signOn, bearer }: Arrived, from: string): Promise<string> {
     const provider = `identity_providers/${encodeURIComponent(signOn.identityProvider)}`;
     const protocol = `protocols/${encodeURIComponent(signOn.protocol ?? 'openid')}`;
@@ -93,7 +90,6 @@ export class Accounts {
     return this.enter(token, preferred.id, from);
   }
 
-  /** Rescopes a token to another project. */
   async enter(token: string, projectId: string, from: string): Promise<string> {
     const identity = { methods: ['token'], token: { id: token } };
     return tokenOf(await this.post({ identity, scope: { project: { id: projectId } } }, from));
@@ -166,7 +162,6 @@ function tokenOf(reply: NeighbourReply): string {
   throw refusal(reply);
 }
 
-/** Keeps the identity service's message. */
 function refusal({ status, text }: NeighbourReply): Failure {
   const { error } = JSON.parse(text) as { readonly error?: { readonly message?: string } };
   const kind = status === 401 ? 'denied' : status === 429 || status >= 500 ? 'busy' : 'invalid';

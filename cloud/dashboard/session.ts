@@ -19,12 +19,10 @@ export interface CookieOptions {
   readonly clock: Clock;
   readonly port: number;
   readonly isSecure: (request: IncomingMessage) => boolean;
-  /** A session expires after this much inactivity. */
   readonly idleMs: number;
 }
 
 const purpose = 'dashboard session';
-/** The cookie is renewed when it is older than this. */
 const renewAfterMs = 60_000;
 const cookiesMax = 16;
 
@@ -35,7 +33,6 @@ export class SessionCookies {
     this.options = options;
   }
 
-  /** Undefined if the request has no session, or it has expired. */
   read(request: IncomingMessage): Session | undefined {
     const encrypted = cookieIn(request.headers.cookie ?? '', this.nameFor(request));
     return encrypted === undefined ? undefined : openSession(encrypted, this.options);
@@ -46,7 +43,6 @@ export class SessionCookies {
     this.set(response, this.options.sealer.seal(purpose, JSON.stringify(session)));
   }
 
-  /** Extends the session after user activity. */
   touch(response: ServerResponse, session: Session): void {
     if (this.nowMs() - session.activeAtMs > renewAfterMs) this.write(response, session.token);
   }

@@ -7,7 +7,6 @@ import { readSecretFile } from '#common/documents/secret-file';
 const text = Type.String({ minLength: 1, maxLength: 1_024 });
 const SignOn = Type.Object(
   {
-    /** The label of its button. */
     title: text,
     /** Must equal the issuer in the provider's `openid-configuration`. */
     issuer: Type.String({ pattern: '^https?://[^?#@]+$' }),

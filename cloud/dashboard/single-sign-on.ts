@@ -39,7 +39,6 @@ const lastsMs = 600_000;
 
 export interface Arrived {
   readonly signOn: SignOn;
-  /** For identity's federated login route. */
   readonly bearer: string;
 }
 

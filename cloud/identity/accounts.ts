@@ -21,7 +21,6 @@ export interface NewAccount {
   readonly password: string;
   /** Defaults to `member`. */
   readonly role?: string;
-  /** Whether to create an S3 key pair too. */
   readonly s3?: boolean;
 }
 

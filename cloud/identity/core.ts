@@ -43,7 +43,6 @@ export interface IdentityEvent {
 export interface CoreOptions {
   /** Called inside the transaction of each change. */
   readonly notify?: (transaction: Tx, event: IdentityEvent) => Promise<void>;
-  /** Absent if there is no data plane. */
   readonly copy?: CopyTarget;
   /** Maps a request's URL to the catalog's origin, for API nodes without a shared address. */
   readonly catalogOrigin?: ((requestUrl: URL) => Promise<string>) | undefined;
@@ -59,7 +58,6 @@ export class IdentityCore {
   readonly db: Db;
   readonly facts: Facts;
   readonly catalogOrigin: CoreOptions['catalogOrigin'];
-  /** The URLs of the built-in services, by service type. */
   ownUrls: ReadonlyMap<string, string> = new Map();
   readonly publisher: Publisher | undefined;
   readonly settings: IdentitySettings;

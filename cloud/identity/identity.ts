@@ -32,7 +32,6 @@ import type { TokenInfo } from './tokens/signed-tokens.ts';
 import { Tokens } from './tokens/tokens.ts';
 
 export interface IdentityOptions extends CoreOptions {
-  /** Overrides of the default rules. */
   readonly policy?: PolicyRules;
 }
 
@@ -47,7 +46,6 @@ export interface IdentitySource {
 
 export interface Identity {
   readonly service: MountableService;
-  /** Serves the data plane's follower. */
   readonly source: IdentitySource;
   /** Call at every start. Initializes an empty database (true), and publishes the endpoints. */
   bootstrap(admin: AdminCredentials, endpoints: readonly CatalogEntry[]): Promise<boolean>;
@@ -67,7 +65,6 @@ export interface Identity {
   tokenOf(delegation: string): Promise<string | undefined>;
   /** Restricts a delegation to the roles of `bound`; returns the same text if none is removed. */
   limitDelegation(delegation: string, bound: string): string;
-  /** The delegation with no roles but `member` and `reader`. */
   memberDelegation(delegation: string): string;
   userOfDelegation(delegation: string): string;
   s3Secret(accessKey: string): Promise<S3Access | undefined>;
@@ -84,7 +81,6 @@ export interface Identity {
   setPassword(userName: string, password: string): Promise<void>;
   hasPassword(userName: string, password: string): Promise<boolean>;
   removeUser(userName: string): Promise<void>;
-  /** Whether an authorization snapshot is still valid. */
   stands(authorization: string): Promise<boolean>;
   /** Verifies an ID token; returns a single-use bearer ticket for the federated login route. */
   signOn(tokens: SignOnTokens): Promise<string>;

@@ -73,7 +73,6 @@ export class Passwords {
     return timingSafeEqual(derived, hash) && usable && stored !== undefined;
   }
 
-  /** Whether a hash uses other parameters than the current ones. */
   isDated(stored: string): boolean {
     return parse(stored).parameters.costLog2 !== this.parameters.costLog2;
   }

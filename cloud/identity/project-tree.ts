@@ -11,7 +11,6 @@ export const lineageOf = (db: Db, projectId: string): Promise<ProjectRow[]> =>
     projectId,
   );
 
-/** The projects, or domains, on which the user holds any role. */
 export async function targetsOfUser(
   db: Db,
   userId: string,
@@ -35,7 +34,6 @@ export async function targetsOfUser(
   return [...byId.values()];
 }
 
-/** All projects below any of these projects or domains. */
 export async function descendantsOf(db: Db, ids: readonly string[]): Promise<ProjectRow[]> {
   const byId = new Map<string, ProjectRow>();
   let level = [...ids];

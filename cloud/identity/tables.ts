@@ -16,7 +16,6 @@ export type ProjectRow = {
   description: string;
   enabled: number;
   is_domain: number;
-  /** A JSON array of strings. */
   tags: string;
   options: string;
   extra: string;
@@ -73,7 +72,6 @@ export type AssignmentRow = {
   actor_type: ActorType;
   actor_id: string;
   target_type: TargetType;
-  /** `system` when the target is the system. */
   target_id: string;
   role_id: string;
   /** 1 if it applies to the target's descendants instead of the target itself. */
@@ -284,7 +282,6 @@ export type ExpiringMembershipRow = {
   expires_at_us: number;
 };
 
-/** Links a shadow user to its LDAP ID. */
 export type DirectoryUserRow = { user_id: string; external_id: string };
 
 /** A single row that every change increments, so that other processes notice. */

@@ -31,7 +31,6 @@ export interface AuditFilter {
   readonly untilUs?: number | undefined;
   /** Selects failed (400 and above) or successful requests. */
   readonly failed?: boolean | undefined;
-  /** The ID of the last record of the previous page. */
   readonly marker?: string | undefined;
   readonly limit: number;
 }
@@ -72,7 +71,6 @@ export class AuditTrail {
     });
   }
 
-  /** Flushes the queued records. */
   async close(): Promise<void> {
     this.timer?.cancel();
     await this.writing;

@@ -24,7 +24,6 @@ export interface NewEvent {
 
 export interface CloudEvent extends NewEvent {
   readonly id: string;
-  /** Continues the feed after this event. */
   readonly cursor: string;
   readonly atUs: number;
 }
@@ -100,7 +99,6 @@ export class Events {
     return rows.map(eventOf);
   }
 
-  /** A cursor after which only future events follow. */
   async end(): Promise<string> {
     let query = this.db.selectFrom('event').select(['xid', 'seq']);
     if (this.final !== undefined) query = query.where(this.final);

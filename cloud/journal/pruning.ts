@@ -13,7 +13,6 @@ export function keepJournal(options: {
   readonly settings: JournalSettings;
   readonly clock: Clock;
   readonly log: Logger;
-  /** True while nothing may expire. */
   readonly isHeld?: () => Promise<boolean>;
 }): RunningWorker {
   const { state, settings, clock, log } = options;

@@ -23,7 +23,6 @@ export const route = routesFor<MeteringCaller>();
 
 export const json = ['application/json'] as const;
 
-/** A request may carry thousands of measures. */
 export const measuresBytesMax = 4 * 2 ** 20;
 
 export interface Creator {

@@ -16,7 +16,6 @@ export type Tx = Transaction<MeteringTables>;
 
 export interface MeteringCoreOptions extends ServiceParts {
   readonly quotas: Quotas;
-  /** The cluster's rows, where measures are stored. */
   readonly tables: Rows;
   readonly settings: MeteringSettings;
   /** True while nothing may expire: a restored database may have outdated archive policies. */

@@ -27,7 +27,6 @@ const typeNames: Readonly<Record<string, string>> = {
   number: 'Real',
 };
 
-/** Translates a schema error into Gnocchi's wording. */
 function bodyProblem({ detail, at = '', keyword, wanted }: Facts): Explanation {
   const messages: Readonly<Record<string, string>> = {
     required: 'required key not provided',

@@ -54,11 +54,9 @@ export function explained(kind: 'invalid' | 'missing', explanation: Explanation)
   return new Failure(kind, kind, why, { facts: { why, cause, reason, detail }, worded: true });
 }
 
-/** For a request body; `at` is the path of the invalid value. */
 export const invalidInput = (why: string, ...at: readonly string[]): Failure =>
   explained('invalid', inputProblem(why, at));
 
-/** For a query parameter. */
 export const invalidArgument = (name: string, reason: string): Failure =>
   explained('invalid', { cause: 'Argument value error', reason, detail: name });
 

@@ -18,7 +18,6 @@ export function startForgetting(core: MeteringCore): RunningWorker {
   );
 }
 
-/** Returns false if the queue is empty. */
 export async function forgetOne(core: MeteringCore): Promise<boolean> {
   if (await core.holdsDeletions()) return false;
   const next = await core.db

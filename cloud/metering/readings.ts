@@ -30,10 +30,8 @@ export interface WantedSpan {
   readonly together?: 'sum' | 'count';
 }
 
-/** A resource search, whose results supply metrics by name. */
 export interface Search {
   readonly resourceType: string;
-  /** In the syntax of the API. */
   readonly query: unknown;
 }
 

@@ -55,7 +55,6 @@ export type MetricRow = {
   readonly created_at_us: number;
 };
 
-/** Groups whose measures are queued for deletion. */
 export type ForgottenRow = {
   readonly series_group: string;
 };

@@ -4,7 +4,6 @@ import { isFailure, messageOf } from '#common';
 export interface Adoption {
   /** Overrides the project that the store records. */
   readonly projectId?: string | undefined;
-  /** Recorded as the creator. */
   readonly userId: string;
 }
 

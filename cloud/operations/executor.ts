@@ -24,7 +24,6 @@ export interface ExecutorParts extends Omit<RunnerParts, 'childrenCancelled'> {
 interface Slot extends Group {
   readonly id: string;
   readonly runner: Runner;
-  /** The number of operations that its step is waiting for. */
   awaited: number;
 }
 
@@ -69,7 +68,6 @@ export class Executor {
     this.wake();
   }
 
-  /** Polls for due operations at once. */
   wake(): void {
     if (this.closed) return;
     if (this.looking !== undefined) {
@@ -84,7 +82,6 @@ export class Executor {
     });
   }
 
-  /** Aborts the operation's step, if it runs in this process. */
   stop(id: string, reason: StopReason): void {
     this.running.get(id)?.runner.stop(reason);
   }
@@ -99,7 +96,6 @@ export class Executor {
     return this.running.size;
   }
 
-  /** Whether the caller runs within an operation of this process. */
   get isInOperation(): boolean {
     return this.ownSlot() !== undefined;
   }

@@ -6,7 +6,6 @@ import { holds, type OperationRow, operationOf } from './record.ts';
 import type { OperationStore, Tx } from './store.ts';
 import type { Workflow } from './workflow.ts';
 
-/** It resumes at its recorded step. */
 export async function releaseHeld(tx: Tx, row: OperationRow, nowUs: number): Promise<OperationRow> {
   for (const child of await heldChildren(tx, row.id)) await releaseHeld(tx, child, nowUs);
   return await tx

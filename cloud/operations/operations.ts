@@ -41,7 +41,6 @@ export interface OperationsOptions {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Notifies other controllers that an operation is due. */
   readonly announce?: () => void;
   /** Called in the transactions that start and end an operation, for the event feed. */
   readonly observe?: Observe;
@@ -72,9 +71,7 @@ export interface Operations {
   /** The operation starts when `transaction` commits, atomically with its resource. */
   start(operation: NewOperation, transaction?: AnyTransaction): Promise<Operation>;
   find(id: string): Promise<Operation | undefined>;
-  /** The step history. */
   steps(id: string): Promise<OperationStepRow[]>;
-  /** The newest operation on a resource. */
   findLatest(resource: {
     readonly type: string;
     readonly id: string;
@@ -92,7 +89,6 @@ export interface Operations {
   hasten(id: string, transaction: AnyTransaction): Promise<void>;
   /** Resolves when the operation has ended. A step that waits here holds no slot. */
   outcome(id: string, signal?: AbortSignal): Promise<Operation>;
-  /** Polls at once, after a notification from another controller. */
   wake(): void;
   /** Starts the executor; until then operations are only stored. */
   open(): Promise<void>;

@@ -30,7 +30,6 @@ export interface Holder extends Group {
 export interface PoolState {
   readonly placesMax: number;
   readonly holders: readonly Holder[];
-  /** Oldest first. */
   readonly due: readonly CountedGroup[];
   /** For each project, a sequence number of when it last got a slot. */
   readonly servedAt: ReadonlyMap<string | null, number>;

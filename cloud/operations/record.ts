@@ -41,7 +41,6 @@ export interface Operation {
   readonly cancelAsked: boolean;
   /** It is from a restored database, and does nothing until it is released or cancelled. */
   readonly held: boolean;
-  /** The cause of its failure, retry or rollback. */
   readonly error: OperationError | undefined;
   readonly nextTryAtUs: number;
   readonly memory: Memory;

@@ -7,7 +7,6 @@ import { type Logger, systemClock, systemTrust } from '#common';
 export interface Waker {
   /** Never waits and never fails. */
   announce(): void;
-  /** Calls `wake` when another controller announces work. */
   listen(wake: () => void): void;
   close(): void;
 }

@@ -61,7 +61,6 @@ export class RestoreState {
     return (await rowIn(this.parts.store.db)).generation;
   }
 
-  /** Returns the new generation. */
   async advance(): Promise<number> {
     const { generation } = await this.parts.store.db
       .updateTable('operation_restore')

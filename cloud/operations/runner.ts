@@ -39,24 +39,20 @@ export interface RunnerParts {
   /** For tests: called at every crash point. */
   readonly reached: (point: string) => void;
   readonly observe: Observe;
-  /** Stops the operation's children that run in this process. */
   childrenCancelled(parentId: string): void;
   stepEnded(workflow: string, step: string, seconds: number, worked: boolean): void;
 }
 
-/** A delay, and the columns to write when the lease is released. */
 interface Pause {
   readonly waitMs: number;
   readonly set?: { readonly attempts: number; readonly error?: string };
 }
 
-/** Why a step was aborted. */
 export type StopReason = 'cancelled' | 'timeout' | 'lease-lost' | 'closing';
 
 // A step that has crashed its process this many times counts as failed.
 const startsMax = 5;
 const memoryCharactersMax = 65_536;
-/** The time that an aborted step has to return. */
 const graceMs = 10_000;
 const serviceWaitMs = 10_000;
 
@@ -81,7 +77,6 @@ export class Runner {
     return leaseOf(this.row);
   }
 
-  /** Aborts the running step, if that is allowed. */
   stop(reason: StopReason): void {
     // A rollback in progress already fulfills a cancellation.
     if (reason === 'cancelled' && (!this.mayUndo() || this.row.undoing === 1)) return;
@@ -102,7 +97,6 @@ export class Runner {
     }
   }
 
-  /** For a failure that is retried without limit. */
   reportStuck(error: unknown): void {
     reportFailure(this.parts.log, this.asWork(), error);
   }
@@ -118,7 +112,6 @@ export class Runner {
     return this.release({ waitMs: this.parts.settings.retryMsMax });
   }
 
-  /** Runs or undoes one step. */
   private async advance(): Promise<Pause | undefined> {
     if (this.row.undoing === 1) return this.undoNext();
     if (this.mustTurnBack()) return this.turnBack(undefined);
@@ -342,7 +335,6 @@ export class Runner {
     const nowUs = clock.nowUs();
     const step = this.workflow.steps[this.row.step];
     this.row = await store.transaction(async (tx) => {
-      // A step that never started has nothing to undo.
       const begun = await store.hasBegun(tx, this.row.id, this.row.step);
       // The first run may have succeeded before the restore, and undoing would delete live data.
       if (this.row.held === holds.released && error !== undefined)

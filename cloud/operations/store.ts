@@ -60,7 +60,6 @@ export class OperationStore {
     return sortedRows(this.db, 'operation_step', { operation_id: id }, ['number']);
   }
 
-  /** Due operations without a valid lease. */
   private due({ workflows, except, nowUs }: DueFilter) {
     const query = this.db
       .selectFrom('operation')
@@ -82,7 +81,6 @@ export class OperationStore {
     return rows.map(groupOf);
   }
 
-  /** Takes the leases of the oldest due operations of a group. */
   async claim(
     { projectId, workflow, count }: CountedGroup,
     options: Omit<DueFilter, 'workflows'> & {
@@ -181,7 +179,6 @@ export class OperationStore {
     );
   }
 
-  /** Makes a waiting or running operation due at once. */
   async hasten(tx: Kysely<OperationTables>, id: string, nowUs: number): Promise<void> {
     await tx
       .updateTable('operation')
@@ -253,7 +250,6 @@ export class OperationStore {
       .execute();
   }
 
-  /** Deletes up to `max` operations that ended before `beforeUs`. */
   async prune(beforeUs: number, max: number): Promise<number> {
     const old = this.db
       .selectFrom('operation')

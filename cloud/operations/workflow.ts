@@ -31,7 +31,6 @@ export interface ChildStart {
 }
 
 export interface StepResult {
-  /** Merged into the operation's saved state. */
   readonly remember?: Memory;
   /** Runs in the transaction that records the step as done. */
   commit?(transaction: Transaction<unknown>): Promise<void>;
@@ -79,7 +78,6 @@ export interface WorkflowDeclaration<S extends TSchema> {
   ended?(transaction: Transaction<unknown>, operation: Operation, input: Static<S>): Promise<void>;
 }
 
-/** A workflow with its input type erased. */
 export interface Workflow {
   readonly name: string;
   readonly input: TSchema;

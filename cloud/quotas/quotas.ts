@@ -34,7 +34,6 @@ export interface QuotaUsage {
 export interface QuotaHolder {
   /** A project ID, or `user:ID` for per-user quotas. */
   readonly scope: string;
-  /** The ID of the resource that holds the reservation. */
   readonly holder: string;
 }
 
@@ -65,7 +64,6 @@ export interface Quotas {
   clearLimits(scope: string, service?: string): Promise<void>;
   /** Inside a transaction, pass that transaction. */
   limits(scope: string, service?: string, transaction?: AnyTransaction): Promise<QuotaAmounts>;
-  /** The limits that were set for individual scopes. */
   listLimits(service: string): Promise<ReadonlyMap<string, QuotaAmounts>>;
   declared(service?: string): readonly QuotaDeclaration[];
 }

@@ -15,7 +15,6 @@ export interface GenerationParts {
   readonly restore: RestoreState;
   /** The same for all controllers that share the database. */
   readonly database: string;
-  /** The file that `pileus restore` leaves. */
   readonly markerPath: string;
 }
 

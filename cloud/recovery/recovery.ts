@@ -55,7 +55,6 @@ export class Recovery {
       : problemsOf({ since: null, held: await this.held(), differences: [] }).slice(1);
   }
 
-  /** Runs a new comparison, and changes nothing. */
   async report(): Promise<RecoveryReport> {
     const recovery = await this.parts.operations.restore.recovery();
     return {
@@ -133,7 +132,6 @@ export class Recovery {
     return done;
   }
 
-  /** Returns the remaining differences. */
   async finish({ force }: { readonly force: boolean }): Promise<readonly DifferenceLine[]> {
     const { restore } = this.parts.operations;
     if ((await restore.recovery()) === undefined)

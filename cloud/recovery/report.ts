@@ -27,7 +27,6 @@ export interface HeldLine {
   readonly created_at: string;
 }
 
-/** The result of an action on one difference or operation. */
 export interface ActionLine {
   readonly resource: string;
   readonly id: string;

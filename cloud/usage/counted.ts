@@ -7,7 +7,6 @@ import type { UsageTables } from './migrations.ts';
 import { textOf, type UsedResource } from './spans.ts';
 
 export interface CountedUse extends UsedResource {
-  /** Integers, which are added to the day's totals. */
   readonly amounts: Readonly<Record<string, number>>;
 }
 

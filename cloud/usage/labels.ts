@@ -7,7 +7,6 @@ import type { UsedResource } from './spans.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** For a new resource. */
 export async function labelUsage(
   transaction: AnyTransaction,
   { kind, id, projectId }: UsedResource,
@@ -33,7 +32,6 @@ export async function labelUsage(
     .execute();
 }
 
-/** Replaces all labels of a resource. */
 export async function relabelUsage(
   transaction: AnyTransaction,
   resource: UsedResource,
@@ -46,7 +44,6 @@ export async function relabelUsage(
 
 const namesMax = 1_000;
 
-/** The label names of one project, or of all. */
 export async function labelNames(
   db: Kysely<unknown>,
   projectId: string | undefined,
@@ -64,7 +61,6 @@ const idsAtOnce = 500;
 
 export type Labelled = UsageSpan & { readonly labels: Labels };
 
-/** Adds all labels to the spans, or only one. */
 export async function withLabels(
   db: Kysely<unknown>,
   spans: readonly UsageSpan[],

@@ -20,7 +20,6 @@ export interface UsageQuery {
   /** Selects spans that overlap [fromUs, toUs). */
   readonly fromUs: number;
   readonly toUs: number;
-  /** The last span of the previous page. */
   readonly after?: Pick<UsageSpan, 'kind' | 'resourceId' | 'fromUs'>;
   readonly limit: number;
 }
@@ -118,7 +117,6 @@ export async function listOpenUsage(
   return spans as (UsageSpan & { kind: UsageKind })[];
 }
 
-/** When recording of this kind began; undefined if it has not. */
 export async function usageSince(
   db: Kysely<unknown>,
   kind: UsageKind,

@@ -19,7 +19,6 @@ export type UsageKind =
   | 'floating-ip'
   | 'load-balancer'
   | 'object-storage'
-  /** Counters; see `countUsage`. */
   | 'object-traffic'
   | 'network-traffic';
 

@@ -42,7 +42,6 @@ export interface CreationsOptions {
   readonly state: State;
   /** The name of this process, stable across restarts. */
   readonly owner: string;
-  /** Encrypts stored responses. */
   readonly sealer: {
     seal(purpose: string, text: string): string;
     open(purpose: string, sealed: string): string;

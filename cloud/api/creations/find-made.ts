@@ -7,7 +7,6 @@ import type { ApiReply, Caller, Route } from '../routes.ts';
 export interface MadeBy<C extends Caller> {
   readonly route: Route<C>;
   readonly routes: readonly Route<C>[];
-  /** The path of the POST, as received. */
   readonly path: string;
   readonly body: unknown;
   readonly headers: Readonly<Record<string, string>>;

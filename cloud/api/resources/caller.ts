@@ -2,20 +2,17 @@
 import { commonFailure, failureOf, usualFailures } from '../failures.ts';
 import type { Caller } from '../routes.ts';
 
-/** Only for routes that are not public. */
 export function callerOf<C>(request: { readonly caller: C | undefined }): C {
   if (request.caller === undefined) throw failureOf(usualFailures, 'unauthorized');
   return request.caller;
 }
 
-/** The project that owns new resources. */
 export function projectOf(request: { readonly caller: Caller | undefined }): string {
   const { projectId } = callerOf(request);
   if (projectId === undefined) throw commonFailure('project-needed');
   return projectId;
 }
 
-/** The router has matched the parameter, so it exists. */
 export function parameter(
   request: { readonly params: Readonly<Record<string, string>> },
   name: string,

@@ -26,13 +26,11 @@ export interface Collection<Q, R, Row, C extends TSchema, U extends TSchema> {
   readonly policies: Readonly<Partial<Record<CollectionVerb, string>>>;
   /** Fails with the API's 404 unless the row exists and is visible to the caller. */
   find(request: Q, id: string): Promise<Row>;
-  /** Renders a whole page at once. */
   views(
     request: Q,
     rows: readonly Row[],
     verb: CollectionVerb,
   ): readonly View[] | Promise<readonly View[]>;
-  /** Additional fields for `show`. */
   detail?(request: Q, row: Row): View | Promise<View>;
   /** A listing filter that needs the rendered view. */
   keep?(request: Q, view: View): boolean;

@@ -4,13 +4,11 @@ import { isoMicros } from '#common';
 
 export const nullable = <T extends Type.TSchema>(schema: T) => Type.Union([schema, Type.Null()]);
 export const optional = <T extends Type.TSchema>(schema: T) => Type.Optional(nullable(schema));
-/** An object that rejects unknown properties. */
 export const closedObject = <P extends Type.TProperties>(properties: P) =>
   Type.Object(properties, { additionalProperties: false });
 
 export const uuidPattern = '^[0-9a-fA-F]{8}-?([0-9a-fA-F]{4}-?){3}[0-9a-fA-F]{12}$';
 export const uuid = Type.String({ pattern: uuidPattern });
-/** A boolean, or a string that spells one. */
 export const flag = Type.Union([Type.Boolean(), Type.String({ maxLength: 16 })]);
 
 export function parseMap(stored: string): Record<string, string> {

@@ -14,7 +14,6 @@ export interface ListingRules {
   /** Filters also take `in:`, `eq:`, `neq:`, `gt:`, `gte:`, `lt:`, `lte:` before their value. */
   readonly operators?: boolean;
   readonly sortKeys: readonly string[];
-  /** Maps sort keys to columns, where the names differ. */
   readonly columns?: Readonly<Record<string, string>>;
   readonly defaultSort: string;
   readonly defaultDescending?: boolean;

@@ -16,7 +16,6 @@ export interface Paging<DB, TB extends keyof DB, R, T = R> {
   readonly order: readonly Sort[];
   readonly limit: number;
   readonly offset?: number | undefined;
-  /** Overrides the query's marker. */
   readonly marker?: string | null;
   /** The column that a marker refers to; `id` by default. */
   readonly markerColumn?: string;
@@ -33,7 +32,6 @@ export interface Paging<DB, TB extends keyof DB, R, T = R> {
 
 export interface Page<R> {
   readonly rows: readonly R[];
-  /** Query string of the next page. */
   readonly next: string | undefined;
   /** With `counted`: the number of matches after the marker. */
   readonly count?: number | undefined;
@@ -138,7 +136,6 @@ export function nextQuery(query: URLSearchParams, marker: string): string {
   return `?${following}`;
 }
 
-/** The `servers_links` style of link to the next page. */
 export function nextLinks(
   request: { readonly baseUrl: string; readonly url: string },
   next: string | undefined,

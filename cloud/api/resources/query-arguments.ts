@@ -15,7 +15,6 @@ export function parseFlag(text: string): boolean | undefined {
   return /^(0|false|f|no|n|off)$/i.test(text) ? false : undefined;
 }
 
-/** OpenStack's tag filters, each a comma-separated list. */
 export const tagFilters = ['tags', 'tags-any', 'not-tags', 'not-tags-any'];
 
 /** Returns a predicate over a resource's tags; `tagsIn` returns the tags of one filter. */

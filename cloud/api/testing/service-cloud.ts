@@ -26,7 +26,6 @@ import { type ApiServer, type ApiServerOptions, startApiServer } from '../index.
 
 export const projects = { one: '1'.repeat(32), two: '2'.repeat(32) };
 
-/** By token. */
 const people: Readonly<Record<string, readonly [projectId: string, roles: readonly string[]]>> = {
   admin: [projects.one, ['admin', 'member', 'reader']],
   member: [projects.one, ['member', 'reader']],
@@ -67,7 +66,6 @@ export interface Answer {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
-  /** Undefined if the body is not JSON. */
   // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
   readonly body: any;
 }
@@ -82,11 +80,9 @@ export type Call = (
 
 export interface ServiceCloud<S> extends ServiceParts {
   readonly server: ApiServer;
-  /** The result of `start`. */
   readonly made: S;
   /** Sends strings unchanged, and anything else as JSON. */
   readonly call: Call;
-  /** Resolves when no operation is unfinished. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }
@@ -98,9 +94,7 @@ export interface ServiceCloudOptions<S> {
   readonly clock?: Clock;
   /** In addition to those of operations and quotas. */
   readonly migrations: readonly ModuleMigrations[];
-  /** Called at each crash point of an operation. */
   readonly reached?: (point: string) => void;
-  /** Creates the service, before operations start. */
   start(
     parts: ServiceParts,
   ): Promise<S & Pick<ApiServerOptions, 'services' | 'rawHandlers' | 'upgrades'>>;

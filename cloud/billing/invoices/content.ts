@@ -54,7 +54,6 @@ export interface TaxRate {
 }
 
 export interface Tax extends TaxRate, Named {
-  /** The sum of the lines with this rate. */
   readonly net: bigint;
 }
 
@@ -149,7 +148,6 @@ export const shownTaxes = ({ taxes }: Content, { format }: Terms): readonly Tax[
 export const plainPart = ({ parts }: InvoiceLine): LinePart | undefined =>
   parts.find(({ label }) => label === '');
 
-/** The amount paid by credits, and the amount due. */
 export function settled(
   { corrects, digits, total }: Pick<Content, 'digits' | 'total'> & Pick<Head, 'corrects'>,
   { credits }: Terms,

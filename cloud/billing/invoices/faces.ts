@@ -12,7 +12,6 @@ export interface Face {
 }
 
 const lookupTimeoutMs = 5_000;
-/** Fallback fonts per invoice. */
 const othersMax = 8;
 /** Each lookup runs a program, which would otherwise happen for every unsupported character. */
 const lookupsMax = 16;

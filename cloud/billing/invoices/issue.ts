@@ -106,7 +106,6 @@ export async function found(db: BillingCore['db'] | Tx, number: number): Promise
   return row;
 }
 
-/** The version of the newest price book. */
 export async function newestBook(core: BillingCore): Promise<number> {
   const { version } = await core.db
     .selectFrom('billing_price_book')

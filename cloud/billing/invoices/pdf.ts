@@ -10,7 +10,6 @@ const margin = 56;
 const breadth = 483;
 const bottom = 770;
 const lineHeight = 1.45;
-/** The offset and width of each column. */
 const columnBounds = [
   [0, 190],
   [195, 130],

@@ -48,7 +48,6 @@ export async function payable(db: Db, content: Content): Promise<readonly PaidBy
 
 export const payBy = (tx: Tx, credits: readonly PaidByCredit[]) => changeAll(tx, credits, -1n);
 
-/** Refunds the credits of a reversed invoice. */
 export const payBack = (tx: Tx, credits: readonly PaidByCredit[]) => changeAll(tx, credits, 1n);
 
 /** The decimal places of the most precise supported currency. */

@@ -17,12 +17,10 @@ export interface Charge {
   readonly book: PriceBook;
   readonly line: PriceLine;
   readonly projectId: string;
-  /** The resource's value of the label that charges are grouped by. */
   readonly label: string | undefined;
   readonly amount: Sum;
   /** In units times hours or months. */
   readonly quantity: Sum;
-  /** How often a resource exceeded the monthly cap. */
   cappedCount: number;
 }
 

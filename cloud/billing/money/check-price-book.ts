@@ -10,7 +10,6 @@ const digitsMax = 15;
 /** The YAML parser does not end a line there. */
 const bareReturn = /\r(?!\n)/;
 
-/** Returns the price book and its normalized text. */
 export function acceptPriceBook(input: string): { book: PriceBook; text: string } {
   // Tools such as jq put the bytes of any file into the request's JSON.
   if (input.includes('\0')) throw invalid('The price book is UTF-16 or binary: save it as UTF-8');

@@ -12,7 +12,6 @@ export interface Wanted {
 
 export interface Estimate {
   readonly hour: Sum;
-  /** For the whole current month. */
   readonly month: Sum;
 }
 

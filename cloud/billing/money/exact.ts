@@ -60,7 +60,6 @@ export class Sum {
     return { numerator: within > 0n ? within : 0n, denominator: scale };
   }
 
-  /** Multiplies by `part / whole`. */
   shareOf(part: Sum, whole: Sum): Sum {
     const [own, some, all] = [this.fraction(), part.fraction(), whole.fraction()];
     const share = new Sum();

@@ -1,7 +1,6 @@
 /** The usage attributes (facts) of each resource kind that price books and estimates may use. */
 import type { UsageKind } from '#cloud/usage';
 
-/** A list enumerates the possible values. */
 type FactType = 'number' | 'text' | 'boolean' | 'id' | readonly string[];
 
 const serverStates = [

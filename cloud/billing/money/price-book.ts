@@ -68,17 +68,14 @@ const Book = Type.Object(
 export interface PriceLine {
   readonly name: string;
   readonly kind: (typeof chargedKinds)[number];
-  /** The values of each fact for which the line applies. */
   readonly when: Readonly<Record<string, readonly (string | number | boolean)[]>>;
   readonly unit: string;
   /** The price is multiplied by `fact / divisor`, or by 1 if this is undefined. */
   readonly quantity: { readonly fact: string; readonly divisor: bigint } | undefined;
   readonly price: Decimal;
-  /** The price as written. */
   readonly priceText: string;
   /** Undefined for counters. */
   readonly per: 'hour' | 'month' | undefined;
-  /** Per resource. */
   readonly monthlyCap: Decimal | undefined;
   /** Applies to a project's monthly quantity, starting at zero. Undefined for a flat price. */
   readonly tiers: readonly Tier[] | undefined;
@@ -233,7 +230,6 @@ function tiersOf(
   return tiers;
 }
 
-/** Parses `vcpus` or `memory_mib / 1024`. */
 function quantityOf(text: string): PriceLine['quantity'] {
   const match = /^\s*(\w+)\s*(?:\/\s*([1-9]\d{0,15}))?\s*$/.exec(text);
   if (match === null)

@@ -7,7 +7,6 @@ import { Bill, type Charge, type Period } from './charge.ts';
 import { Sum, type Terms } from './exact.ts';
 import type { PriceBook } from './price-book.ts';
 
-/** The accepted values of each filter. */
 export type Filters = ReadonlyMap<string, ReadonlySet<string>>;
 
 export interface ReportQuestion {

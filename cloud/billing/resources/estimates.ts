@@ -9,7 +9,6 @@ import { estimateOf } from '../money/estimate.ts';
 import { factProblem } from '../money/facts.ts';
 import { chargedKinds } from '../money/price-book.ts';
 
-/** Decimal places of rates, as in reports. */
 const digits = 5;
 
 const kind = Type.Enum([...chargedKinds]);
@@ -28,7 +27,6 @@ const EstimateBody = closedObject({
   }),
 });
 
-/** The body of CloudKitty's quote. */
 const Quoted = Type.Object({
   resources: Type.Array(
     Type.Object({ service: kind, desc: Type.Optional(facts), volume: Type.Optional(count) }),

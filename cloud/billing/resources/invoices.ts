@@ -33,7 +33,6 @@ const path = '/v1/invoices';
 const one = `${path}/:number`;
 const pageMax = 1_000;
 
-/** The amount due after credits. */
 function toPay({ terms, total, corrects }: InvoiceRow): string {
   if (terms === null) return total;
   const digits = total.split('.')[1]?.length ?? 0;

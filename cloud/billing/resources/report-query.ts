@@ -55,7 +55,6 @@ export const pageOf = (request: Pick<Request, 'query'>) => ({
   limit: Math.min(wholeNumberOf(request, 'limit', 100), 1_000),
 });
 
-/** A parameter may be repeated, and may hold comma-separated values. */
 export const listOf = ({ query }: Pick<Request, 'query'>, name: string): readonly string[] =>
   query
     .getAll(name)

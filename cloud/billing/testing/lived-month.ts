@@ -31,7 +31,6 @@ export interface LifeOptions {
   readonly projects: readonly string[];
   readonly month: Month;
   readonly seed: number;
-  /** Discards all in-memory state, like a crash. */
   restart(): Promise<State>;
 }
 
@@ -128,7 +127,6 @@ function changesOf(
   return changes.sort((a, b) => a.atUs - b.atUs);
 }
 
-/** Prices that change within the month, and a tax. */
 export const pricesOf = (validFrom: string, cents: number): string => `
 currency: EUR
 valid_from: ${validFrom}

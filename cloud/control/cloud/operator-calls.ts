@@ -22,7 +22,6 @@ export const asked = (
   args?: Readonly<Record<string, unknown>>,
 ): Promise<unknown> => told(() => call(name, args));
 
-/** Maps the errors of any other work in the same way. */
 export async function told<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -22,7 +22,6 @@ export interface HistoryPeer {
   history(): Promise<History>;
 }
 
-/** Returns the results of the other members that respond in time. */
 export type AskPeers = <T>(call: (peer: HistoryPeer) => Promise<T>) => Promise<T[]>;
 
 export interface RecorderParts {
@@ -99,7 +98,6 @@ export class HistoryRecorder {
     if (atMs >= this.dueMs.save) await this.save();
   }
 
-  /** The first reading of a process is only its baseline. */
   private increaseOf(reading: Reading, atMs: number): number[] {
     const last = this.previous.get(reading.run);
     this.previous.set(reading.run, { ...reading, atMs });

@@ -68,7 +68,6 @@ export interface Receipted {
   readonly required: readonly (readonly string[])[];
 }
 
-/** The result of one authentication method. */
 export interface Proven {
   readonly userId: string;
   readonly methods: readonly string[];
@@ -112,7 +111,6 @@ export class Authenticator {
     const proven: Proven[] = [];
     for (const proof of proofs) proven.push(await this.prove(proof, requested));
     const [first] = proven;
-    // All methods must authenticate the same user.
     if (first === undefined || proven.some((other) => other.userId !== first.userId))
       throw refused();
     const receipt = receiptText === undefined ? undefined : openReceipt(this.core, receiptText);

@@ -26,7 +26,6 @@ export function sealReceipt(
   return { text: core.sealer.seal(purpose, JSON.stringify(receipt)), receipt };
 }
 
-/** Undefined if the receipt is forged or expired. */
 export function openReceipt(core: IdentityCore, text: string): Receipt | undefined {
   if (text.length > charactersMax) return undefined;
   let opened: string;

@@ -32,7 +32,6 @@ export function passcodeAt(secret: Buffer, window: number): string {
   return String(number).padStart(6, '0');
 }
 
-/** The passcodes of the current window and of `before` earlier ones. */
 export function passcodesNow(secret: Buffer, nowUs: number, before: number): string[] {
   const window = Math.floor(nowUs / 1e6 / periodS);
   return Array.from({ length: before + 1 }, (_, back) => passcodeAt(secret, window - back));

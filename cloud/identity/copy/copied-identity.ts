@@ -59,7 +59,6 @@ export class CopiedIdentity implements Facts {
     return findS3Access({ facts: this, sealer: this.sealer }, this.contexts, accessKey);
   }
 
-  /** Whether the token names a signing key that the copy does not have. */
   lacksKeyOf(token: string): boolean {
     const kid = keyIdOf(token);
     return kid !== undefined && this.rows.get('token_key')?.has(kid) !== true;

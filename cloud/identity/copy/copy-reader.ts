@@ -26,7 +26,6 @@ export interface CopyReaderOptions {
 
 interface Loaded {
   readonly file: DiskFile;
-  /** From `Disk.identify`. */
   readonly inode: string | undefined;
   readonly sealingKey: Buffer;
   readonly identity: CopiedIdentity;
@@ -57,7 +56,6 @@ export class CopyReader {
     return loaded.identity;
   }
 
-  /** Forces the next use to check the file. */
   endLease(): void {
     this.leaseEndMs = Number.NEGATIVE_INFINITY;
   }

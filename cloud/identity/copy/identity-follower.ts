@@ -8,7 +8,6 @@ import { lentPrefix } from '../tokens/signed-tokens.ts';
 import type { CopiedIdentity } from './copied-identity.ts';
 import { CopyReader, type CopyReaderOptions } from './copy-reader.ts';
 
-/** The part of identity that S3 and Swift use. */
 export type ObjectIdentity = Pick<
   Identity,
   | 'authenticatePassword'
@@ -44,7 +43,6 @@ export class IdentityFollower implements ObjectIdentity {
   private readonly listeners = new Set<() => void>();
   private lost: { readonly failure: Failure; readonly untilMs: number } | undefined;
   private isRepairing = false;
-  /** Update requests that timed out and are still pending. */
   private overdue = 0;
 
   constructor(options: FollowerOptions) {

@@ -54,7 +54,6 @@ export interface PublisherOptions {
 }
 
 interface Written extends CopyHeader {
-  /** The file has every change up to this epoch. */
   readonly epoch: number;
   /** The size at which the file is compacted. */
   readonly endMax: number;
@@ -142,7 +141,6 @@ export class Publisher {
     if (this.written.end > written.endMax) await this.compact(this.written);
   }
 
-  /** Returns the new end of the file. */
   private async append(written: Written, entries: readonly FactEntry[]): Promise<number> {
     if (entries.length === 0) return written.end;
     const records = encodeRecords(entries, written, this.options);

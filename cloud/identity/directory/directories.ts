@@ -35,7 +35,6 @@ const idOf = (domainId: string, kind: 'user' | 'group', externalId: string): str
 export class Directories {
   private readonly core: IdentityCore;
   private readonly seenAtMs = new Map<string, number>();
-  /** Refreshes in progress, which concurrent callers share. */
   private readonly refreshing = new Map<string, Promise<void>>();
 
   constructor(core: IdentityCore) {
@@ -49,7 +48,6 @@ export class Directories {
     return new Directory(config, configDefaults(this.core.settings.listMax));
   }
 
-  /** LDAP users and groups are read-only. */
   async refuseWrite(domainId: string, db: Db = this.core.db): Promise<void> {
     if ((await this.of(domainId, db)) !== undefined)
       throw identityFailure('forbidden', { why: 'LDAP does not support write operations' });
@@ -169,7 +167,6 @@ export class Directories {
   }
 }
 
-/** Replaces the user's memberships with those in LDAP. */
 async function copyGroups(
   transaction: Tx,
   domainId: string,

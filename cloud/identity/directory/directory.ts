@@ -26,7 +26,6 @@ const usersMax = 200_000;
 export class Directory {
   private readonly options: Options;
   private readonly connection: Connection;
-  /** Set if group membership, instead of an attribute, enables users. */
   private readonly enabledGroup: EnabledGroup | undefined;
 
   constructor(config: Config, defaults: Config) {

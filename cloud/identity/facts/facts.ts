@@ -74,7 +74,6 @@ export async function findFact<Kind extends FactKind>(
   return (await facts.find(kind, [key]))[0];
 }
 
-/** Parses a column that holds a JSON array of IDs. */
 export function idsIn(column: string): string[] {
   const ids: unknown = JSON.parse(column);
   return Array.isArray(ids) ? ids.filter((id) => typeof id === 'string') : [];

@@ -36,7 +36,6 @@ export async function allFacts(db: Db): Promise<FactEntry[]> {
   return entries;
 }
 
-/** The current rows of every key that changed after `epoch`. */
 export async function factsChangedSince(db: Db, epoch: number): Promise<FactEntry[]> {
   const changes = await db
     .selectFrom('identity_change')

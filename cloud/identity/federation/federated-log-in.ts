@@ -87,7 +87,6 @@ export class FederatedLogIns {
     return mapping && { provider, protocol, mapping };
   }
 
-  /** For a mapping to an existing local user. */
   private async asLocalUser({ protocol, provider }: Trusted, { user }: Mapped): Promise<Issued> {
     const domain = user.domain ?? { id: provider.domain_id };
     const row = await findUserBy(this.core.db, { ...user, domain });
@@ -141,7 +140,6 @@ export class FederatedLogIns {
   }
 }
 
-/** Undefined if a group that the mapping names by ID does not exist. */
 async function groupIdsOf(db: Db, mapped: Mapped): Promise<string[] | undefined> {
   const ids = new Set<string>();
   for (const id of mapped.groupIds) {

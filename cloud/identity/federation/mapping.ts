@@ -105,7 +105,6 @@ class Gathered {
   private readonly groups: { name: string; domain: DomainNamed }[] = [];
   private projects: { name: string; roles: string[] }[] = [];
 
-  /** Returns false if a placeholder has no value. */
   add(local: LocalRule, matches: readonly Match[]): boolean {
     let complete = true;
     const list = (template: string): Match => {

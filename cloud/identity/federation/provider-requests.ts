@@ -13,7 +13,6 @@ export interface ProviderRequest {
 export interface ProviderResponse {
   readonly status: number;
   readonly text: string;
-  /** Undefined unless the text is a JSON object. */
   readonly body: Json | undefined;
 }
 
@@ -30,7 +29,6 @@ export const providerFailure = (url: string, reason: string, cause?: unknown): F
     cause,
   });
 
-/** The provider's metadata (OpenID Connect Discovery). */
 export async function discover(clock: Clock, issuer: string): Promise<Json> {
   const metadata = await getJson(
     clock,

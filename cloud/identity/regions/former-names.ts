@@ -18,7 +18,6 @@ export class FormerNames {
     this.ids = new Map(rows.map(({ kind, name, id }) => [`${kind} ${name}`, id]));
   }
 
-  /** This region's name in the catalog. */
   get region(): string {
     return this.find('region', regionId) ?? regionId;
   }

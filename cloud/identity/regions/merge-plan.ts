@@ -167,7 +167,6 @@ function sinceLeaving(
   });
 }
 
-/** For rows with user-chosen keys, which cannot be renamed. */
 function refuseConflicts(home: readonly RowChange[], rows: readonly RowChange[]): void {
   const refusal = (what: string) =>
     new Failure(

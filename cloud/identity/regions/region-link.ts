@@ -3,7 +3,6 @@ import type { RowChange } from './replicated-tables.ts';
 
 export interface RegionView {
   readonly self: string;
-  /** The name of the home region. */
   readonly home: string;
   readonly peers: readonly { readonly name: string; readonly isReachable: boolean }[];
   readonly removed: readonly string[];

@@ -18,10 +18,8 @@ export interface FeedParts {
 const urgentBytesMax = 64 * 1024;
 
 export class ReplicaFeed {
-  /** The error of the last attempt. */
   error: string | undefined;
   private readonly parts: FeedParts;
-  /** The epoch that the replica has confirmed. */
   private epoch: number | undefined;
   private confirmedUs = 0;
   private running: Promise<void> = Promise.resolve();

@@ -7,7 +7,6 @@ import type { Position, Receipt, Update } from './region-link.ts';
 import { addressOf, decodeChanges, difference, type RowChange } from './replicated-tables.ts';
 import { RowStore } from './row-store.ts';
 
-/** What a change would do to the local rows. */
 export interface Rehearsal<T> {
   readonly base: Position | undefined;
   readonly result: T;

@@ -105,7 +105,6 @@ export class IdentityReplication {
     return new IdentityReplication(core, link, catalog);
   }
 
-  /** The calls that the region `from` may make. */
   peer(from: string): IdentityPeer {
     return {
       receive: async (update) => {
@@ -154,7 +153,6 @@ export class IdentityReplication {
     return this.home;
   }
 
-  /** Defaults to this region. */
   private async requireHome(region?: string): Promise<RegionView> {
     for (const fresh of [false, true]) {
       const view = await this.link.view(fresh);

@@ -41,13 +41,11 @@ export interface Collection<
   readonly listing: Omit<ListingRules, 'table' | 'limitMax'>;
   /** Without links, which are added here. */
   readonly view: (row: R) => View;
-  /** Adds data from other tables to a whole page at once. */
   readonly enrich?: (views: readonly View[], request: Request) => Promise<readonly View[]>;
   /** The policy target; `row` is undefined if it does not exist. */
   readonly target?: (row: R | undefined, request: Request) => PolicyTarget | Promise<PolicyTarget>;
   readonly createTarget?: (input: Static<C>, request: Request) => PolicyTarget;
   readonly listTarget?: (request: Request) => PolicyTarget;
-  /** Restricts a listing to what the caller may see. */
   readonly where?: (request: Request) => readonly RawBuilder<boolean>[];
   readonly beforeList?: (request: Request) => Promise<void>;
   readonly keep?: (view: View, request: Request) => boolean;
@@ -66,7 +64,6 @@ export interface Collection<
   ) => Promise<void>;
   /** Deletes dependent rows, or rejects the deletion. */
   readonly removing?: (row: R, transaction: Tx) => Promise<void>;
-  /** Additional fields for `show`. */
   readonly detail?: (row: R, request: Request) => Promise<View>;
   readonly verbs?: readonly CollectionVerb[];
 }

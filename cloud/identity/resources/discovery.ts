@@ -2,7 +2,6 @@
 import type { Route } from '#cloud/api';
 import { type IdentityCaller, type Request, route } from '../caller.ts';
 
-// The version whose reference this API follows.
 function versionView(request: Request) {
   return {
     id: 'v3.14',

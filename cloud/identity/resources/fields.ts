@@ -27,7 +27,6 @@ export const changed = <T>(input: T | undefined, before: T): T =>
 export const changedFlag = (input: boolean | undefined, before: number): number =>
   input === undefined ? before : Number(input);
 
-/** Keystone's `extra`: all fields except the known ones. */
 export function extraOf(body: object, known: readonly string[]): Record<string, unknown> {
   const reserved = new Set([...known, 'id', 'links']);
   return Object.fromEntries(Object.entries(body).filter(([field]) => !reserved.has(field)));
@@ -46,7 +45,6 @@ export function parseExtra(stored: string): Record<string, unknown> {
   return typeof value === 'object' && value !== null ? { ...value } : {};
 }
 
-/** A resource cannot move to another domain. */
 export function refuseOtherDomain(before: string, input: string | null | undefined): void {
   if (input !== undefined && (input ?? '') !== before)
     throw identityFailure('schema-invalid', { detail: 'Cannot change Domain ID' });

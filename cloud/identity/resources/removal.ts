@@ -6,7 +6,6 @@ import type { Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';
 import type { ActorType } from '../tables.ts';
 
-/** Turns a unique constraint violation into Keystone's 409. */
 export async function onDuplicate<T>(
   what: string,
   name: string,
@@ -42,7 +41,6 @@ export async function removeTarget(
     .execute();
 }
 
-/** Turns a foreign key violation into the given failure. */
 export async function onForeignKey<T>(failure: () => Failure, work: () => Promise<T>): Promise<T> {
   try {
     return await work();

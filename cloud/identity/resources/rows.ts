@@ -15,7 +15,6 @@ type TableWithId = {
 
 export class Rows<R extends Identified> {
   readonly table: string;
-  /** The resource's name in error messages. */
   readonly what: string;
 
   constructor(table: string, what: string) {
@@ -30,7 +29,6 @@ export class Rows<R extends Identified> {
     return result.rows[0];
   }
 
-  /** Fails with Keystone's 404. */
   async get(db: Db, id: string): Promise<R> {
     const row = await this.find(db, id);
     if (row === undefined) throw notFound(this.what, id);
@@ -69,5 +67,4 @@ export const rowsOf = <T extends TableWithId>(
   what: string,
 ): Rows<IdentityTables[T] & Identified> => new Rows(table, what);
 
-/** Authentication and LDAP read users too, without the users' routes. */
 export const users = rowsOf('identity_user', 'user');

@@ -21,7 +21,6 @@ export function linked(request: Request, collection: string, view: View): View {
   return { ...view, links: { self: `${request.baseUrl}/v3/${collection}/${String(view.id)}` } };
 }
 
-/** The `links` of a listing. */
 export function listLinks(request: Request, next?: string): View {
   const [following] = nextLinks(request, next);
   const self = `${request.baseUrl}${request.url}`;
@@ -53,7 +52,6 @@ export async function listRows<R extends Identified>(
   });
 }
 
-/** Fails with Keystone's 404. */
 export function found<R>(row: R | undefined, what: string, id: string): R {
   if (row === undefined) throw notFound(what, id);
   return row;

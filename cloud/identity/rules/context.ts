@@ -124,7 +124,6 @@ export async function isProjectOpen(facts: Facts, projectId: string): Promise<bo
   return (await findScope(facts, { kind: 'project', projectId })) !== undefined;
 }
 
-/** The password expiry of each user whose password expires. */
 export async function expiriesOf(
   facts: Facts,
   userIds: readonly string[],

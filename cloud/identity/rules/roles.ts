@@ -34,7 +34,6 @@ export async function effectiveRoles(
   return expandImplied(facts, direct, also.withDomainRoles);
 }
 
-/** Every assignment that names the user or one of the user's groups. */
 export async function assignmentsOfUser(
   facts: Facts,
   userId: string,

@@ -14,7 +14,6 @@ export interface StoredKeyPair extends KeyPair {
   readonly applicationCredentialId: string | undefined;
 }
 
-/** An S3 key's secret with its user, project and roles. */
 export interface S3Access extends Context {
   readonly secretKey: string;
 }
@@ -54,7 +53,6 @@ export async function findS3Access(
 export const secretOf = ({ sealer }: Sealing, row: EncryptedCredential): string =>
   sealer.open(purposeOf(row.id), row.sealed_blob);
 
-/** Undefined if the blob is not a key pair. */
 export const keyPairOf = (sealing: Sealing, row: EncryptedCredential): StoredKeyPair | undefined =>
   pairIn(secretOf(sealing, row));
 

@@ -5,7 +5,6 @@ import type { TestCloud } from './cloud.ts';
 export interface Answer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
-  /** The parsed body; an empty object when there was none. */
   readonly body: Json;
   readonly text: string;
 }
@@ -74,7 +73,6 @@ export const inProject = (name: string, domain = 'Default') => ({
   project: { name, domain: { name: domain } },
 });
 
-/** Returns the token; throws if the login fails. */
 export async function logIn(cloud: TestCloud, who: LogIn): Promise<string> {
   const answer = await call(cloud, 'POST', '/v3/auth/tokens', { body: authBody(who) });
   const token = answer.headers['x-subject-token'];

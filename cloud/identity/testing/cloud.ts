@@ -43,7 +43,6 @@ export interface TestCloudOptions {
   readonly state?: StateSettings;
   readonly notify?: NonNullable<CoreOptions['notify']>;
   readonly copy?: NonNullable<CoreOptions['copy']>;
-  /** An alternative to `state`. */
   readonly engine?: EngineName;
 }
 

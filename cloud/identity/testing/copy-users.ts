@@ -8,7 +8,6 @@ export async function userIn({ cloud: { identity } }: Planes, name: string) {
   return { ...created, accessKey, secretKey, token: String(issued?.token) };
 }
 
-/** Whether the user's key and token are accepted. */
 export const accepts = async ({ follower }: Planes, user: { accessKey: string; token: string }) => [
   (await follower.s3Secret(user.accessKey)) !== undefined,
   (await follower.validateToken(user.token)) !== undefined,

@@ -23,7 +23,6 @@ export class OpenStackShell {
     return output;
   }
 
-  /** Returns the command's error output. */
   async fail(command: string): Promise<string> {
     const { output, errors } = await this.send(command);
     if (errors === '') throw new Error(`openstack ${command} did not fail: ${output}`);

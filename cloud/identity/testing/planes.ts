@@ -25,7 +25,6 @@ export class Planes {
   disk = new MemoryDisk();
   /** In both directions, calls over a cut link fail, and those over a frozen one hang. */
   link: 'up' | 'cut' | 'frozen' = 'up';
-  /** The calls that the follower has made. */
   readonly asked: string[] = [];
   sealingKey: Buffer = Buffer.alloc(0);
   follower: IdentityFollower;

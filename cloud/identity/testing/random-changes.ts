@@ -43,7 +43,6 @@ export class RandomChanges {
     this.clock = planes.clock;
   }
 
-  /** Creates one resource of each kind. */
   async begin(): Promise<void> {
     await this.logInAdmin();
     await this.create('domains', {});

@@ -12,7 +12,6 @@ import { Planes } from './planes.ts';
 export class TestRegions {
   home = 'paris';
   readonly joined = new Set(['paris']);
-  /** Regions that are cut off from all others. */
   readonly cut = new Set<string>();
   private readonly regions = new Map<
     string,

@@ -31,7 +31,6 @@ export interface FederatedClaims {
   readonly groupIds: readonly string[];
 }
 
-/** Longer texts are not even parsed. */
 export const tokenCharactersMax = 8192;
 
 export async function encodeToken(

@@ -5,7 +5,6 @@ import type { Context, Resolver } from '../rules/context.ts';
 import type { FederatedClaims, TokenClaims } from './claims.ts';
 import type { Revocations } from './revocations.ts';
 
-/** A valid token with its current authorization context. */
 export interface TokenInfo extends Context {
   readonly methods: readonly string[];
   readonly auditIds: readonly [string, string];
@@ -23,7 +22,6 @@ export interface SignedTokensParts {
   readonly verifiedMax: number;
 }
 
-/** The prefix of delegation tokens (`lent-tokens.ts`). */
 export const lentPrefix = 'lent.';
 
 export class SignedTokens {

@@ -37,7 +37,6 @@ export class Tokens {
     });
   }
 
-  /** Undefined if the user has no access to the scope. */
   async issue(request: IssueRequest): Promise<{ token: string; info: TokenInfo } | undefined> {
     const context = await this.contexts.resolve(request);
     if (context === undefined) return undefined;

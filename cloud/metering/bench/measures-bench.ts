@@ -14,7 +14,6 @@ const servers = Number(process.argv[2] ?? 500);
 const meters = 30;
 const minutes = Number(process.argv[3] ?? 180);
 const beginUs = 1_766_000_000_000_000;
-/** The overhead of a row: its key, version and metadata. */
 const rowBytes = 100;
 
 const random = seededRandom(1);

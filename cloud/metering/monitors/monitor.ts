@@ -7,7 +7,6 @@ export interface Meter {
   readonly value: number;
 }
 
-/** Meters of one resource at one moment. */
 export interface Sample {
   readonly type: string;
   /** An ID that is not a UUID is converted to one. */

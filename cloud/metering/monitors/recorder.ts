@@ -18,7 +18,6 @@ import { type Claim, isRightful, setAside } from './set-aside.ts';
 
 /** The creator of built-in metrics, which users cannot change. */
 export const cloudItself: Creator = { userId: 'pileus', projectId: '' };
-/** The archive policy of all built-in metrics. */
 const policyName = 'cloud';
 
 interface Known {
@@ -50,7 +49,6 @@ export class Recorder {
     this.core = core;
   }
 
-  /** Stores a current sample; returns the resource's ID. */
   async record(sample: Sample, timeUs: number): Promise<string> {
     const measures = sample.meters.map(({ value }) =>
       Number.isFinite(value) ? [{ timeUs, value }] : [],
@@ -204,7 +202,6 @@ export class Recorder {
     });
   }
 
-  /** Returns the resource's metrics, after creating missing ones. */
   private async metrics(
     tx: Tx,
     resourceId: string,

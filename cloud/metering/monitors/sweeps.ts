@@ -14,7 +14,6 @@ export interface RunningMonitors {
   stop(): Promise<void>;
 }
 
-/** The destination of samples. */
 export type Recording = Pick<Recorder, 'record' | 'end'>;
 
 export function startMonitors(core: MeteringCore, monitors: readonly Monitor[]): RunningMonitors {

@@ -20,7 +20,6 @@ import { type Given, limited, lookbackMs, spanMs, timeMs } from './parameters.ts
 export interface Question {
   readonly kind: keyof typeof answers;
   readonly parameters: [name: string, value: string][];
-  /** The label whose values are requested. */
   readonly label: string;
   readonly nowMs: number;
   readonly scope: Scope;

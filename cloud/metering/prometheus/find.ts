@@ -32,7 +32,6 @@ export interface MetricSource extends PartSource {
 }
 
 export interface Scope {
-  /** The caller's project. */
   readonly projectId: string;
   readonly seriesMax: number;
 }
@@ -42,7 +41,6 @@ export interface LabelledMetric {
   readonly metric: Metric;
 }
 
-/** The labels that all metrics of a resource share. */
 interface Common {
   readonly labels: Labels;
   /** For remote write resources, whose metric names are not translated. */

@@ -3,7 +3,6 @@ import type { Labels } from '../promql/series.ts';
 
 export const labelledType = 'prometheus';
 
-/** Undefined unless the text is a JSON object of strings. */
 export function parseLabels(text: string): Labels | undefined {
   let parsed: unknown;
   try {

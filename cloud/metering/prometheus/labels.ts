@@ -79,7 +79,6 @@ async function matchingKeys(
   return keys;
 }
 
-/** The metrics that match any selector; all metrics without one. */
 async function matching({ finder, query, budget }: Given): Promise<readonly LabelledMetric[]> {
   const selectors = query.getAll('match[]').map((text) => {
     const node = parseQuery(text, budget);

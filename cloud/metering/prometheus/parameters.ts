@@ -11,7 +11,6 @@ export interface Given {
   readonly nowMs: number;
   readonly finder: Finder;
   readonly budget: Budget;
-  /** Returned with the result. */
   readonly warnings: string[];
 }
 

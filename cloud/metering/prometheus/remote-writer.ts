@@ -80,7 +80,6 @@ export class RemoteWriter {
     return startWorker(this, { clock, log, restRatio: 0, idleMs: pollMs });
   }
 
-  /** Sends one batch. */
   async step(signal: AbortSignal): Promise<'busy' | 'idle'> {
     const { clock, log } = this.parts;
     if (this.waiting.length === 0 || clock.monotonicMs() < this.notBeforeMs) return 'idle';

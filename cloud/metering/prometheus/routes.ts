@@ -12,7 +12,6 @@ import { spanMs } from './parameters.ts';
 const formBytesMax = 65_536;
 const root = '/prometheus/api/v1';
 
-/** Requires the right to read the project's measures. */
 const reading = {
   policy: 'get measures',
   target: (request: Request) => ({

@@ -21,12 +21,10 @@ export interface WrittenGroup {
 
 export interface WritePlan {
   readonly groups: readonly WrittenGroup[];
-  /** Why some samples were rejected. */
   readonly refusal: string | undefined;
 }
 
 const labelsMax = 4_096;
-/** The cost of storing one sample. */
 const sampleCost = 60;
 
 export function planWrite(body: Uint8Array, { budget }: TaskContext): WritePlan {
@@ -63,7 +61,6 @@ interface Checked extends WrittenSeries {
   readonly problem: string | undefined;
 }
 
-/** Removes the samples that cannot be stored. */
 function check(series: WrittenSeries): Checked {
   const { labels } = series;
   const key = keyOf(nameless(labels));

@@ -41,7 +41,6 @@ export function writtenIn(packed: Buffer, budget: Budget): readonly WrittenSerie
   return only(fields, 1, delimited).map((one) => {
     const before = budget.used.bytes;
     const series = seriesIn(fieldsIn(one.bytes, budget), budget);
-    // The parsed fields are discarded.
     budget.release(budget.used.bytes - before);
     budget.charge(
       costs.row / 2,
@@ -83,7 +82,6 @@ function seriesIn(fields: readonly Field[], budget: Budget): WrittenSeries {
 
 interface Field {
   readonly number: number;
-  /** Protobuf's wire type. */
   readonly kind: number;
   /** Unsigned, so a negative number is 2^63 or more. */
   readonly value: number;

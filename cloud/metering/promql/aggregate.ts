@@ -81,7 +81,6 @@ function* counted(group: readonly Sample[], own: Sample['labels'], name: string)
     yield { labels: { ...own, [name]: value }, value: some.length };
 }
 
-/** Formats a number as Prometheus does. */
 export function numberText(value: number): string {
   if (Number.isNaN(value)) return 'NaN';
   if (!Number.isFinite(value)) return value > 0 ? '+Inf' : '-Inf';

@@ -57,13 +57,11 @@ export function scalar(name: string, value: Result | undefined): number {
   throw invalid(`expected type scalar in call to function "${name}"`);
 }
 
-/** The result of `absent` and `absent_over_time` for an empty input. */
 export function absence(call: Call, sets: LabelSets): readonly Sample[] {
   const relabel = sets.relabel(call, 0, () => () => namedBy(call.of[0]));
   return [{ labels: relabel(sets.none), value: 1 }];
 }
 
-/** The labels of a selector's equality matchers. */
 function namedBy(node: Node | undefined): Labels {
   const selector = node?.kind === 'window' ? node.of : node;
   if (selector?.kind !== 'selector') return {};

@@ -35,7 +35,6 @@ const stepsMax = 11_000;
 const usualStepMs = 60_000;
 const pointBytes = 16;
 
-/** Evaluates at `endMs`. */
 export async function evaluateInstant(node: Node, options: EvaluateOptions): Promise<Result> {
   return (await loaded(node, options)).result(node, options.endMs);
 }

@@ -140,7 +140,6 @@ function matched(
   return results;
 }
 
-/** Builds the result's labels from those of a sample and its match. */
 function resultLabels(node: Binary, sets: LabelSets): (own: Labels, other: Labels) => Labels {
   const { on, labels: names, many, included } = node.matching;
   const named = (labels: Labels) => (keepsName(node) ? labels : nameless(labels));

@@ -46,7 +46,6 @@ const unitMs: Readonly<Record<string, number>> = {
   y: 31_536_000_000,
 };
 
-/** `5m`, `1h30m`, or plain seconds. */
 export function durationMs(text: string): number | undefined {
   const parts = [...text.matchAll(/(\d+)(ms|[smhdwy])/gy)];
   if (parts.length > 0 && parts.map(([all]) => all).join('') === text)

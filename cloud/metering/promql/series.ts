@@ -20,7 +20,6 @@ export interface Sample {
 
 export const nameLabel = '__name__';
 
-/** A missing label reads as the empty string. */
 export const labelOf = (labels: Labels, name: string): string =>
   (Object.hasOwn(labels, name) ? labels[name] : undefined) ?? '';
 

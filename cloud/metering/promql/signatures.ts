@@ -32,7 +32,6 @@ const signatures: ReadonlyMap<string, string> = new Map([
   }),
 ]);
 
-/** For a function or an aggregation. */
 export function checkArguments(name: string, args: readonly Node[]): void {
   const signature = signatures.get(name);
   if (signature === undefined)
@@ -56,7 +55,6 @@ export function checkArguments(name: string, args: readonly Node[]): void {
   }
 }
 
-/** Rejects modifiers that would have no effect on this operation. */
 export function checkModifiers({ op, left, right, bool, matching }: Binary): void {
   if (bool && !['==', '!=', '<', '<=', '>', '>='].includes(op))
     throw invalid('parse error: bool modifier can only be used on comparison operators');

@@ -2,7 +2,6 @@
 import type { Series } from './series.ts';
 
 export interface Stretch extends Series {
-  /** The evaluation time. */
   readonly nowMs: number;
   readonly fromMs: number;
   readonly toMs: number;
@@ -34,7 +33,6 @@ export function variance(values: readonly number[]): number {
   return squares / values.length;
 }
 
-/** Compensates for counter resets. */
 function growth({ values }: Series, isCounter: boolean): number {
   let resets = 0;
   if (isCounter)
@@ -105,7 +103,6 @@ const pointCosts: Readonly<Record<string, number>> = {
   predict_linear: 3,
 };
 
-/** What a function costs for each point of its range. */
 export const pointCostOf = (name: string): number => pointCosts[name] ?? 0.5;
 
 export const overTime: Readonly<Record<string, Over>> = {

@@ -46,7 +46,6 @@ export function aboutRoutes(): Route<MeteringCaller>[] {
     }),
     route.get('/v1/status', {
       policy: 'get status',
-      // Measures are stored at once, so there is never a backlog.
       handle: ({ query }) => ({
         body: {
           storage: {

@@ -156,7 +156,6 @@ const noneNamed = (refs: readonly MetricRef[]) =>
     detail: [...new Set(refs.map(([name]) => name))].sort(),
   });
 
-/** The distinct metrics, in listing format. */
 async function metricsIn(core: MeteringCore, references: readonly Reference[]) {
   const policies = await archivePolicies(core.db);
   const metrics = new Map(references.map(({ metric }) => [metric.id, metric]));
@@ -271,7 +270,6 @@ interface Group {
   readonly resources: readonly ResourceRow[];
 }
 
-/** Groups by the `groupby` attributes; undefined if there are none. */
 async function groupsOf(
   core: MeteringCore,
   request: Asking,

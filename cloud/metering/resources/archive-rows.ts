@@ -46,7 +46,6 @@ export async function keepUsOfGroup(db: Db, group: string): Promise<number> {
     : Math.max(...rows.map((row) => keepUsOf(policyOfRow(row))));
 }
 
-/** The policy of the longest matching pattern. */
 export async function policyByRule(db: Db | Tx, metricName: string | null): Promise<string> {
   const rules = await db.selectFrom('metering_archive_rule').selectAll().execute();
   const [rule] = rules

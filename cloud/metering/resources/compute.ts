@@ -25,7 +25,6 @@ export interface Wanted {
 
 export interface Manner {
   readonly work: RequestWork;
-  /** The default handling of missing values. */
   readonly usualFill: 'dropna' | 'overlap';
   /** Returns only the measures, as for a single metric. */
   readonly flat?: boolean;
@@ -33,7 +32,6 @@ export interface Manner {
 
 type Policies = ReadonlyMap<string, ArchivePolicy & { readonly known: ReadonlySet<string> }>;
 
-/** The JSON of the measures for each of `all`. */
 export async function computed(
   core: MeteringCore,
   request: Asking,
@@ -74,7 +72,6 @@ export async function computed(
   return await work.run(tasks.computeAggregates, question, core.measures.source);
 }
 
-/** The requested granularities, or else those that all metrics share. */
 function periodsOf(
   policies: Policies,
   requested: readonly number[] | undefined,

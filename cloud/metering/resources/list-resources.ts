@@ -31,7 +31,6 @@ export function allowedBy(request: Asking, rule: string, alias: string): Conditi
 export interface Search {
   readonly type: ResourceType;
   readonly rule: string;
-  /** A JSON filter or a filter expression. */
   readonly filter?: unknown;
   readonly history: boolean;
 }

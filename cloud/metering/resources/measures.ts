@@ -247,7 +247,6 @@ async function newMetric(
   });
 }
 
-/** Parses `start` and `stop`. */
 export function rangeOf(core: MeteringCore, { query }: Pick<Request, 'query'>): Range {
   const time = (name: 'start' | 'stop') => {
     const text = query.get(name);
@@ -297,7 +296,6 @@ export const noMethod = (metric: string, method: string) =>
     detail: { metric, aggregation_method: method.slice(0, 64) },
   });
 
-/** The requested granularities that the metric's archive policy has. */
 export async function seriesWanted(
   core: MeteringCore,
   metric: MetricRow,

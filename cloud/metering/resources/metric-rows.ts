@@ -82,7 +82,6 @@ export async function metricOf(core: MeteringCore, request: Asking): Promise<Fou
   throw noMetric(metric_id ?? metric_name ?? '');
 }
 
-/** The visible metrics among these IDs, with their resources. */
 export async function visibleMetrics(
   core: MeteringCore,
   request: Asking,
@@ -127,7 +126,6 @@ const fieldsOf = (row: MetricRow) => ({
   unit: row.unit,
 });
 
-/** The view after creation and in a resource's list of metrics. */
 export const shortMetricView = (row: MetricRow) => ({
   ...fieldsOf(row),
   resource_id: row.resource_id,

@@ -88,7 +88,6 @@ export async function findResource(
   return request.may('get resource', resourceTarget(row)) ? row : undefined;
 }
 
-/** The `target` of routes below a resource. */
 export const targetOfResource =
   (core: MeteringCore) =>
   async (request: Request): Promise<PolicyTarget> => {
@@ -110,7 +109,6 @@ export async function resourceOf(
 export const attributesOf = (row: Pick<ResourceRow, 'attributes'>) =>
   JSON.parse(row.attributes) as Readonly<Record<string, KeptValue>>;
 
-/** A resource's metric IDs by name. */
 export type MetricIds = Readonly<Record<string, string>>;
 
 export async function metricsOf(

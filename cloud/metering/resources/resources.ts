@@ -140,7 +140,6 @@ function checkProject(request: Request, projectId: string | null | undefined): v
   throw meteringFailure('forbidden-action');
 }
 
-/** A JSON filter in the body, or a filter expression in the query. */
 export const filterIn = (request: Pick<Request, 'query'>, body: unknown): unknown =>
   body ?? (request.query.get('filter') || undefined);
 

@@ -15,7 +15,6 @@ export type GivenMetrics = Readonly<
   Record<string, string | { readonly archive_policy_name?: string; readonly unit?: string | null }>
 >;
 
-/** The generic attributes, which resources of every type have. */
 interface CommonFields {
   readonly started_at?: unknown;
   readonly ended_at?: unknown;
@@ -38,7 +37,6 @@ type Changing = Pick<
   'started_at_us' | 'ended_at_us' | 'user_id' | 'project_id' | 'attributes'
 >;
 
-/** Validates the input and merges it into the stored row. */
 function changed(
   type: ResourceType,
   input: GivenResource,

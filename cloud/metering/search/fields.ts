@@ -6,7 +6,6 @@ export type FieldKind = 'text' | 'id' | 'uuid' | 'number' | 'time' | 'span' | 'f
 
 export interface Field {
   readonly kind: FieldKind;
-  /** The field's SQL expression for the table alias. */
   readonly of: (alias: string) => RawBuilder<unknown>;
 }
 

@@ -12,7 +12,6 @@ export interface FilterContext {
   readonly fields: ResourceFields;
   readonly alias: string;
   readonly nowUs: number;
-  /** Converts an ID that is not a UUID, as at creation. */
   readonly resourceId: (text: string) => string;
 }
 
@@ -46,7 +45,6 @@ const conditionsMax = 500;
 /** Across all lists of a filter, since each item is a parameter of one statement. */
 const listedMax = 10_000;
 
-/** `{}` matches everything. */
 export function filterOf(tree: unknown, context: FilterContext): Condition {
   let count = 0;
   let listed = 0;

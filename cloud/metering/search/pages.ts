@@ -45,7 +45,6 @@ function keysOf(text: string, rules: PagingRules): Sort[] {
   return [[isNull, nulls === 'nullsfirst' ? 'desc' : 'asc'], value];
 }
 
-/** The `Link` header for the next page. */
 export function nextLink(
   request: Pick<Request, 'baseUrl' | 'url' | 'query'>,
   { limit, sort }: ReturnType<typeof pagingOf>,

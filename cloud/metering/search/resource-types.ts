@@ -29,7 +29,6 @@ export async function resourceTypeOf(db: Db | Tx, name: string): Promise<Resourc
   return { name, attributes: JSON.parse(row.attributes) as ResourceType['attributes'] };
 }
 
-/** Validates a value and returns its stored form. */
 export function keptValue(
   name: string,
   attribute: Attribute,

@@ -67,7 +67,6 @@ function reducerOf(method: string): Reduce {
 /** The cost per value; quantiles need a sort. */
 export const costOf = (method: string): number => (/median$|pct$/.test(method) ? 4 : 1);
 
-/** Maps a time to the start of its period. */
 export type Periods = (timeUs: number) => number;
 
 export const every =
@@ -86,7 +85,6 @@ const weekUs = 7 * 86_400_000_000;
 /** 1970 began on a Thursday, and weeks begin on Sundays. */
 const firstSundayUs = 3 * 86_400_000_000;
 
-/** Calendar periods: year, half-year, quarter, month and week. */
 export const calendar: Readonly<Record<string, Periods>> = {
   Y: inYear(12),
   H: inYear(6),
@@ -99,7 +97,6 @@ export const calendar: Readonly<Record<string, Periods>> = {
 export class Aggregator {
   readonly times: number[] = [];
   readonly values: number[] = [];
-  /** The budget cost per measure. */
   readonly cost: number;
   private readonly periods: Periods;
   private readonly reduce: Reduce;
@@ -125,7 +122,6 @@ export class Aggregator {
     this.held.push(this.ofRates ? value - (before ?? 0) : value);
   }
 
-  /** Emits the last period's value. */
   end(): void {
     if (this.period === undefined || this.held.length === 0) return;
     const value = this.reduce(this.held);

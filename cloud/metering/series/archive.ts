@@ -26,7 +26,6 @@ export interface GivenPeriod {
 
 const pointsMax = 1_000_000_000;
 
-/** Builds the error for a message and the path of the invalid value. */
 type Refuse = (why: string, ...at: readonly string[]) => Error;
 
 export function periodsOf(input: readonly GivenPeriod[], refuse: Refuse): Period[] {
@@ -95,7 +94,6 @@ export function methodsOf({ methods: named }: Pick<ArchivePolicy, 'methods'>): R
 export const unknownMethod = (named: readonly string[]): string | undefined =>
   named.find((name) => name !== '*' && !methods.has(name.replace(/^[+-]/, '')));
 
-/** The retention: the longest timespan of the definition. */
 export function keepUsOf({ definition }: Pick<ArchivePolicy, 'definition'>): number {
   return Math.max(
     ...definition.map(({ granularityUs, points }) =>

@@ -21,7 +21,6 @@ export interface Computation {
 }
 
 export interface AggregatesQuestion extends Pick<ReadOptions, 'range' | 'pointsMax' | 'nowUs'> {
-  /** One for each group of resources. */
   readonly computations: readonly Computation[];
   readonly fill: Fill;
   /** Gnocchi's `needed_overlap`, in percent. */
@@ -34,7 +33,6 @@ type Row = readonly [time: string, seconds: number, value: number | null];
 
 const readsAtOnce = 8;
 
-/** Returns the JSON of each computation. */
 export async function computeAggregates(
   question: AggregatesQuestion,
   { host, budget }: TaskContext<PartSource>,

@@ -15,7 +15,6 @@ export function evaluate(node: Node, grid: Grid, budget: Budget): Grid {
   return result;
 }
 
-/** Includes the overhead of each column and each timestamp. */
 const cellsOf = (result: Result): number =>
   typeof result === 'number' ? 1 : (result.times.length + 8) * (result.columns.length + 1);
 

@@ -7,12 +7,10 @@ export interface Grid {
   readonly granularityUs: number;
   readonly times: readonly number[];
   readonly columns: readonly Column[];
-  /** Whether several series were combined into one. */
   readonly aggregated: boolean;
 }
 
 export interface Column {
-  /** The index of its source series. */
   readonly source: number;
   readonly ref: MetricRef;
   readonly values: readonly number[];
@@ -48,12 +46,10 @@ export interface GridSource {
   readonly values: readonly number[];
 }
 
-/** Charges for a grid before it is allocated. */
 export const chargeCells = (cells: number, budget: Budget): void => budget.charge(cells, cells * 8);
 
 export interface Period {
   readonly granularityUs: number;
-  /** The timestamps of all sources. */
   readonly times: ReadonlySet<number>;
   readonly sources: readonly GridSource[];
 }

@@ -23,7 +23,6 @@ export type Node =
       readonly of: Node;
     };
 
-/** The allowed operand counts of each operation. */
 const calls: ReadonlyMap<string, readonly number[]> = new Map<string, readonly number[]>([
   ...'= == eq < lt > gt <= ≤ le >= ≥ ge != ≠ ne % mod + add - sub * × mul / ÷ div ** ^ pow clip_min clip_max max'
     .split(' ')
@@ -137,7 +136,6 @@ function listsOf(text: string): unknown {
   return whole;
 }
 
-/** The distinct metric references. */
 export function refsIn(node: Node): MetricRef[] {
   const refs = new Map<string, MetricRef>();
   const visit = (one: Node): void => {

@@ -6,7 +6,6 @@ import { type ReadOptions, readSeries, resamplingOf, type Series } from './read.
 import { measureTime } from './times.ts';
 
 export interface MetricQuestion extends Omit<ReadOptions, 'resampling'> {
-  /** Unparsed. */
   readonly resample?: string | undefined;
 }
 

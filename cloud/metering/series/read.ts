@@ -81,11 +81,9 @@ export async function readSeries(reader: MeasureReader, options: ReadOptions): P
   return parts.map((part) => finished(part, range, resampling));
 }
 
-/** The state of one method and granularity during the read. */
 interface Part {
   readonly wanted: WantedSeries;
   readonly aggregator: Aggregator;
-  /** The start of the first returned period. */
   readonly oldestUs: number;
   readonly readFromUs: number;
   readonly readToUs: number;

@@ -75,7 +75,6 @@ export function timeOf(value: unknown, nowUs: number): number | undefined {
   return parseIsoTime(text) ?? (span === undefined ? undefined : nowUs + span);
 }
 
-/** Measure timestamps have whole seconds. */
 export const measureTime = (us: number): string => isoSeconds(us, '+00:00');
 
 /** Resource timestamps include microseconds unless they are zero. */

@@ -18,7 +18,6 @@ import {
 import { ByteReader, ByteWriter, damaged, type Value } from './varints.ts';
 
 export interface Measure {
-  /** The series' index within its group. */
   readonly series: number;
   readonly timeUs: number;
   readonly value: Value;

@@ -104,7 +104,6 @@ export class MeasureReader {
     return new Set([...series].filter((id) => !unseen.has(id)));
   }
 
-  /** The parts of the days that the range touches. */
   private async *names(
     group: string,
     { fromUs, toUs }: MeasureRange,

@@ -24,7 +24,6 @@ const partsKnownMax = 20_000;
 export class MeasureStore {
   private readonly tables: Rows;
   private readonly retention: Retention | undefined;
-  /** The last known part of each group and day. */
   private readonly parts = new LRUCache<string, number>({ max: partsKnownMax });
 
   /** Without `retention`, measures never expire. */

@@ -9,7 +9,6 @@ import { dayOf, lastPart, nameOf, pageRows, placeOf, table } from './parts.ts';
 
 export interface Retention {
   nowUs(): number;
-  /** The group's retention under its current archive policies. */
   keepUs(group: string): Promise<number>;
 }
 
@@ -35,7 +34,6 @@ export async function expire(tables: Rows, group: string, retention: Retention):
   }
 }
 
-/** Deletes all rows of a group, or those before a key. */
 export async function deleteRows(
   tables: Rows,
   group: string,

@@ -25,10 +25,8 @@ export interface MeteringCloud {
   readonly operations: Operations;
   /** The path is relative to `/v1`. */
   call(token: string, method: string, path: string, body?: unknown, type?: string): Promise<Answer>;
-  /** Returns the body; throws unless the request succeeds. */
   // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
   get(token: string, path: string): Promise<any>;
-  /** Posts a form to an endpoint below `/prometheus/api/v1/`. */
   prometheus(
     token: string,
     end: string,

@@ -10,11 +10,9 @@ export interface ExamSubject {
   close(): Promise<void>;
 }
 
-/** The fixture of one run. */
 export interface ExamWorld {
   /** Must always use the same owner, and pass `reached` to the operations. */
   open(reached: (point: string) => void): Promise<ExamSubject>;
-  /** Returns the operation's ID. */
   start(operations: Operations): Promise<string>;
   /** Asserts the final state, wherever the crash happened. */
   check(operation: Operation, diedAt: string): Promise<void>;

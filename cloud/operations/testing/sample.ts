@@ -27,7 +27,6 @@ import type { OperationSettings } from '../settings.ts';
 
 const Input = Type.Object({ folder: Type.String(), fails: Type.Boolean() });
 
-/** Creates or adopts a file, and deletes it on undo. */
 function fileStep(name: string): Step<{ folder: string }> {
   const pathOf = (folder: string) => join(folder, `${name}.made`);
   return {

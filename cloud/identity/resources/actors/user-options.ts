@@ -39,7 +39,6 @@ export function factorRulesOf(user: Pick<UserRow, 'options'>): readonly (readonl
 
 const dayUs = 86_400 * 1e6;
 
-/** A user who has been inactive for too long counts as disabled. */
 export function isInactive(core: IdentityCore, user: UserRow): boolean {
   const { inactiveDaysMax } = core.settings;
   if (inactiveDaysMax === 0 || hasOption(user, 'ignore_user_inactivity')) return false;

@@ -23,7 +23,6 @@ export function refuseWeak(core: IdentityCore, password: string): void {
   throw identityFailure('password-weak', { detail: passwordRegexDescription });
 }
 
-/** Enforces the restrictions on self-service password changes. */
 export async function refuseOwnChange(
   core: IdentityCore,
   user: UserRow,

@@ -86,7 +86,6 @@ const userView =
     ...(row.default_project_id === null ? {} : { default_project_id: row.default_project_id }),
   });
 
-/** Adds password expiry and federated identities from other tables. */
 async function enrichUsers(core: IdentityCore, views: readonly View[]): Promise<View[]> {
   const ids = views.map((view) => String(view.id));
   const expiries = await expiriesOf(core.facts, ids);
@@ -227,7 +226,6 @@ function confinement(request: Request): RawBuilder<boolean>[] {
   return confinedTo === undefined ? [] : [sql<boolean>`domain_id = ${confinedTo}`];
 }
 
-/** Filters on password expiry and federated identities. */
 function filters(request: Request): RawBuilder<boolean>[] {
   const conditions: RawBuilder<boolean>[] = [];
   for (const [name, value] of request.query) {
@@ -249,7 +247,6 @@ const comparators = new Map([
   ['neq', '<>'],
 ]);
 
-/** Parses a value such as `lt:2026-01-31T00:00:00Z`. */
 function expiryFilter(value: string): RawBuilder<boolean> {
   const colon = value.indexOf(':');
   const named = comparators.get(value.slice(0, colon));

@@ -68,7 +68,6 @@ const pathOf = (url: string): string => url.replace(/^https?:\/\/[^/]*/, '');
 
 const placeholder = /[%$]\((?:project_id|tenant_id)\)s/g;
 
-/** Undefined if the template needs a project and there is none. */
 export function fillUrl(template: string, projectId: string | undefined): string | undefined {
   if (projectId !== undefined) return template.replaceAll(placeholder, projectId);
   return template.search(placeholder) < 0 ? template : undefined;

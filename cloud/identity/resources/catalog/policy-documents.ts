@@ -33,7 +33,6 @@ const kinds = [
 
 type PolicyScope = Omit<PolicyAssociationRow, 'policy_id'>;
 
-/** Fails unless the endpoint, service and region in the URL exist. */
 async function scopeOf(request: Request, db: Db): Promise<PolicyScope> {
   const { endpoint_id: endpointId, service_id: serviceId, region_id: regionId } = request.params;
   if (endpointId !== undefined) await endpoints.get(db, endpointId);

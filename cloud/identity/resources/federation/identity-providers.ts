@@ -112,7 +112,6 @@ export function providerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   ];
 }
 
-/** The requested domain, or one that is created for the provider. */
 async function domainOfProvider(
   core: IdentityCore,
   transaction: Tx,

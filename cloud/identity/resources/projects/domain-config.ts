@@ -124,7 +124,6 @@ function defaultRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   return [one('', () => defaults), one('/:group', named), one('/:group/:option', named)];
 }
 
-/** Every user may read the password rules. */
 function authorizeRead(request: Request): void {
   const action =
     request.params.group === 'security_compliance'

@@ -13,7 +13,6 @@ import { removeProject } from './project-rows.ts';
 
 export const defaultDomainId = 'default';
 
-/** Finds only rows with `is_domain`. */
 export class DomainRows extends Rows<ProjectRow> {
   override async find(db: Db, id: string): Promise<ProjectRow | undefined> {
     const row = await projects.find(db, id);
@@ -78,10 +77,8 @@ export function domainView(row: ProjectRow): View {
   };
 }
 
-/** Deletes everything that the domain owns, as Keystone does. */
 export async function emptyDomain(transaction: Tx, row: ProjectRow): Promise<void> {
   const owned = await findRows(transaction, 'identity_project', { domain_id: row.id });
-  // Projects are deleted leaves first.
   let left = owned;
   while (left.length > 0) {
     const parents = new Set(left.map((project) => project.parent_id));

@@ -34,7 +34,6 @@ const impliedBy = (db: Db, priorId: string): Promise<RoleRow[]> =>
     .orderBy('identity_role.name')
     .execute();
 
-/** Fails unless both roles and the inference rule exist. */
 async function thePair(request: Request, db: Db): Promise<Pair> {
   const pair = await theRoles(request, db);
   const rows = await impliedBy(db, pair.prior.id);

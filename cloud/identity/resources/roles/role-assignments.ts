@@ -101,7 +101,6 @@ function isInherited(row: Effect, filter: string | null): boolean {
   return inherited === (filter === 'projects');
 }
 
-/** Rejects filter combinations that no assignment can match. */
 function refuseContradictions(query: URLSearchParams, effective: boolean): void {
   const refuse = (detail: string) => identityFailure('schema-invalid', { detail });
   const both = (one: string, other: string) =>
@@ -129,7 +128,6 @@ async function projectsOfDomain(core: IdentityCore, domainId: string | undefined
   return new Set([domainId, ...rows.map((row) => row.id)]);
 }
 
-/** An inherited assignment takes effect on every project below. */
 async function perProject(core: IdentityCore, effects: readonly Effect[]): Promise<Effect[]> {
   const result: Effect[] = [];
   for (const effect of effects) {
@@ -150,7 +148,6 @@ async function perProject(core: IdentityCore, effects: readonly Effect[]): Promi
   return result;
 }
 
-/** A group's assignment takes effect for every member. */
 async function perUser(core: IdentityCore, effects: readonly Effect[]): Promise<Effect[]> {
   const members = await core.db.selectFrom('identity_membership').selectAll().execute();
   return effects.flatMap((effect) =>

@@ -4,7 +4,6 @@ import { rowsOf } from '../rows.ts';
 
 export const trusts = rowsOf('identity_trust', 'trust');
 
-/** Decrements `remaining_uses`; returns false if none is left. */
 export async function consumeTrust(core: IdentityCore, id: string): Promise<boolean> {
   if (!core.formerNames.isJoined) return countUse(core.db, id);
   // Uses are counted in the home region, or each region would grant them all.

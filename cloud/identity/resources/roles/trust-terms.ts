@@ -35,7 +35,6 @@ export const forbid = (why: string) => identityFailure('forbidden', { why });
 
 type Terms = Pick<TrustRow, 'expires_at_us' | 'remaining_uses' | 'redelegation_count'>;
 
-/** Validates a new trust's expiry, uses and redelegation depth. */
 export async function termsOf(
   core: IdentityCore,
   trust: Given,

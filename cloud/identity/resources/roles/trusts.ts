@@ -22,7 +22,6 @@ import { forbid, type Given, given, termsOf } from './trust-terms.ts';
 const known = Object.keys(given.properties);
 const forbidAction = (action: string) => identityFailure('forbidden-action', { action });
 
-/** Omits the roles, as listings do. */
 function trustView(row: TrustRow): View {
   return {
     ...fields.parseExtra(row.extra),
@@ -135,7 +134,6 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   ];
 }
 
-/** An expired or used-up trust counts as missing. */
 const isThere = (row: TrustRow, nowUs: number): boolean =>
   (row.expires_at_us === null || row.expires_at_us > nowUs) && row.remaining_uses !== 0;
 

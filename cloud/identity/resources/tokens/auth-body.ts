@@ -46,7 +46,6 @@ export const authBody = Type.Object({
   auth: Type.Object({ identity, scope: Type.Optional(scope) }),
 });
 
-/** Every listed method must have its section in the body. */
 export function proofsOf(input: Static<typeof identity>): Proof[] {
   const missing = (method: string) =>
     identityFailure('schema-invalid', { detail: `Expecting to find ${method} in identity.` });
