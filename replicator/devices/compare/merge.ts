@@ -29,10 +29,8 @@ export async function* merged<T>(
   const heads = await Promise.all(sources.map(headOf));
   for (;;) {
     const least = heads.reduce(
-      (entries, head) =>
-        head !== undefined && (entries === undefined || compare(head, entries) < 0)
-          ? head
-          : entries,
+      (least, head) =>
+        head !== undefined && (least === undefined || compare(head, least) < 0) ? head : least,
       undefined,
     );
     if (least === undefined) return;
