@@ -125,7 +125,7 @@ async function checkFacts(
     if (
       !steady.includes(fact) &&
       !listed.has(fact.etag) &&
-      (fact.bucket !== 'changing' || world.removed.length === 0)
+      (fact.bucket !== 'changing' || world.regions.length === world.all.length)
     )
       world.violate(`${keyText(fact)} was stored in ${fact.origin.name}, and no region has it`);
 }

@@ -10,9 +10,9 @@ export const faults: Readonly<Record<string, Fault>> = {
   isolate: (world, region) => {
     for (const other of world.regions) world.cut(region, other);
   },
-  reconnect: (world) => world.cuts.clear(),
+  reconnect: (world) => world.network.cuts.clear(),
   'lossy-links': (world) => {
-    world.loss = world.pick([0, 0.02, 0.1]);
+    world.network.loss = world.pick([0, 0.1, 0.3]);
   },
   'lossy-devices': (world, region) => {
     region.loss = world.pick([0, 0.01, 0.05]);
@@ -27,7 +27,6 @@ export const faults: Readonly<Record<string, Fault>> = {
   kill: (world, region) => region.restart(world.random.below(region.size)),
   'sender-moves': (_world, region) => {
     region.sender = (region.sender + 1) % region.size;
-    region.update();
   },
   stall: async (world, region) => {
     const { clock } = region.member();
@@ -56,8 +55,8 @@ export const faults: Readonly<Record<string, Fault>> = {
 };
 
 export function heal(world: RegionsWorld): void {
-  world.cuts.clear();
-  world.loss = 0;
+  world.network.cuts.clear();
+  world.network.loss = 0;
   for (const region of world.regions) [region.loss, region.deviceDown] = [0, undefined];
 }
 
@@ -65,9 +64,9 @@ export function heal(world: RegionsWorld): void {
 export async function loseRegion(world: RegionsWorld): Promise<void> {
   const lost = world.pick(world.regions);
   world.note(`${lost.name} is lost`);
-  for (const { clock } of lost.members) clock.isAlive = false;
+  for (const clock of lost.clocks) clock.isAlive = false;
   world.regions = world.regions.filter((region) => region !== lost);
   await world.time.sleep(5_000);
-  world.removed.push({ name: lost.name, id: lost.id, successor: world.pick(world.regions).name });
-  for (const region of world.regions) region.update();
+  const { link } = world.pick(world.regions).member();
+  await link.commands['region-remove']({ name: lost.name, lost: true }, () => {});
 }

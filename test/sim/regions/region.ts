@@ -2,8 +2,9 @@
  * One simulated region: three devices in memory, and one or two members that run the real cluster
  * client, object service and follower.
  */
-import { type Cluster, clusterSettings, createCluster, fixedPlacement } from '#cluster';
+import { type Cluster, clusterSettings, createCluster, fixedPlacement, type Rows } from '#cluster';
 import {
+  assert,
   createMetrics,
   defaultsOf,
   Failure,
@@ -13,30 +14,39 @@ import {
 } from '#common';
 import {
   type AsyncBuckets,
+  type BucketCalls,
   createObjectService,
   type ObjectService,
   objectSettings,
-  type RegionLink,
 } from '#objects';
+import type { LinkEndpoint } from '#replicator/regions/link-endpoint';
+import type { Regions } from '#replicator/regions/region-interfaces';
+import { RegionStore } from '#replicator/regions/region-store';
 import { createMemoryDevice } from '#storage-node';
 import { type DeviceService, sameVersion } from '#wire';
+import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
 import { copyOf, newestOf } from '../../../cluster/rows/row-key.ts';
 import { FilteredDevice } from '../../../cluster/testing/filtered-device.ts';
 import { decodeSummary } from '../../../objects/rows/object-row.ts';
 import { HostClock } from '../simulation/host-clock.ts';
+import type { RegionNetwork } from './link/network.ts';
+import { type LinkHostParts, openLinkHost } from './link-host.ts';
 
 export interface Member {
   readonly clock: HostClock;
   readonly cluster: Cluster;
   readonly objects: ObjectService;
   readonly buckets: AsyncBuckets;
+  readonly link: LinkEndpoint;
 }
 
 export interface Surroundings {
   readonly time: VirtualClock;
   readonly random: Random;
   logOf(region: string): Logger;
-  linkOf(region: Region, clock: HostClock): RegionLink;
+  readonly network: RegionNetwork;
+  /** Wraps the calls that `to` serves, to record them. */
+  observe(from: { name: string; id: string }, to: Region, calls: BucketCalls): BucketCalls;
 }
 
 const settings = {
@@ -48,26 +58,30 @@ const settings = {
 
 export class Region {
   readonly name: string;
-  readonly id: string;
   readonly skew = { us: 0 };
   /** The greatest skew that its clock has had. */
   skewUsMax = Number.NEGATIVE_INFINITY;
   readonly devices = [0, 1, 2].map(() => createMemoryDevice());
   readonly members: Member[] = [];
+  /** One for each member, including a member that is still starting. */
+  readonly clocks: HostClock[] = [];
   /** The ETags of all versions that it has stored as losers of conflicts. */
   readonly conflicts = new Set<string>();
   /** One member, which is the sole coordinator, or two. */
   readonly size: number;
+  /** The member that acts as the controller, and so claims the sender's lease. */
   sender = 0;
   deviceDown: number | undefined;
   /** The probability that a device call or its response is lost. */
   loss = 0;
   private readonly around: Surroundings;
+  private readonly salt: Buffer;
+  private readonly linkTables: Rows = new MemoryStore().tables;
   private starts = 0;
 
   constructor(name: string, around: Surroundings) {
     this.name = name;
-    this.id = `id-${name}`;
+    this.salt = Buffer.from(name.padEnd(32));
     this.around = around;
     this.size = 1 + around.random.below(2);
     for (const device of this.devices) {
@@ -91,13 +105,27 @@ export class Region {
     this.skewUsMax = Math.max(this.skewUsMax, us);
   }
 
+  /** Generating a key takes real time, so this must finish before virtual time starts. */
+  async createRecord(): Promise<void> {
+    const { time: clock, random } = this.around;
+    await RegionStore.open({ tables: this.linkTables, salt: this.salt, clock, random });
+  }
+
+  openLink(index: number, clock: HostClock, roles: LinkHostParts['roles'] = []) {
+    const { name: region, linkTables: tables, salt, around } = this;
+    const { random, network } = around;
+    const log = around.logOf(region);
+    return openLinkHost({ region, index, tables, salt, clock, random, log, network, roles });
+  }
+
   /** Kills the member, if it runs, and starts it. */
   async restart(index: number): Promise<void> {
     const { time, random } = this.around;
-    const old = this.members[index];
-    if (old !== undefined) old.clock.isAlive = false;
+    const old = this.clocks[index];
+    if (old !== undefined) old.isAlive = false;
     const clock = new HostClock(time, this.skew);
-    const salt = Buffer.from(this.name.padEnd(32));
+    this.clocks[index] = clock;
+    const { salt } = this;
     const common = { clock, random, log: this.around.logOf(this.name) };
     const cluster = createCluster({
       ...common,
@@ -118,18 +146,36 @@ export class Region {
       soleCoordinator: this.size === 1,
       mapLifeMs: 5_000,
     });
+    let buckets: AsyncBuckets | undefined;
+    const role = async (regions: Regions) => {
+      buckets = await this.openBuckets(objects, regions);
+    };
+    const link = await this.openLink(index, clock, [role]);
+    assert(buckets !== undefined, 'the region has joined');
+    this.members[index] = { clock, cluster, objects, buckets, link };
+    const claim = () => {
+      if (index === this.sender) link.regions.lag.claim();
+      clock.after(1_000, claim);
+    };
+    claim();
+  }
+
+  private async openBuckets(objects: ObjectService, regions: Regions): Promise<AsyncBuckets> {
     const buckets = await objects.joinRegions({
-      link: this.around.linkOf(this, clock),
+      link: {
+        self: () => regions.self,
+        peers: () => regions.list(),
+        removed: () => regions.removed(),
+        isReachable: (region) => regions.isReachable(region),
+        call: (region, urgent) => regions.of<BucketCalls>(region, 'buckets', { urgent }),
+      },
       pieceBytes: 1_000,
       pollMs: 2_000,
     });
-    this.members[index] = { clock, cluster, objects, buckets };
-    this.update();
-  }
-
-  update(): void {
-    for (const [index, { buckets }] of this.members.entries())
-      void buckets.update(index === this.sender);
+    regions.follow(() => void buckets.update(regions.isSender()));
+    regions.offer('buckets', (from) => this.around.observe(from, this, buckets.calls(from)));
+    void buckets.update(regions.isSender());
+    return buckets;
   }
 
   /** Models repair: copies the newest version of each row to all devices. */

@@ -1,42 +1,39 @@
-/** Three regions and the links between them, which delay, lose and much later repeat calls. */
+/** Three regions joined by the real link, whose offers are also repeated much later. */
 import { createHash } from 'node:crypto';
 import { deserialize, serialize } from 'node:v8';
 import {
-  Failure,
   isFailure,
   type Logger,
+  pollUntil,
   type Random,
   seededRandom,
   silentLogger,
   VirtualClock,
 } from '#common';
-import type { BucketCalls, RegionLink } from '#objects';
-import type { HostClock } from '../simulation/host-clock.ts';
+import type { BucketCalls } from '#objects';
+import { HostClock } from '../simulation/host-clock.ts';
+import { RegionNetwork } from './link/network.ts';
 import { Region, type Surroundings } from './region.ts';
 
 export interface Call {
-  readonly from: Region;
+  readonly from: { readonly name: string; readonly id: string };
   readonly to: Region;
   readonly method: string;
   readonly args: Buffer;
 }
 
-const callMsMax = 60_000;
 export const stallMsMax = 20_000;
 
 export class RegionsWorld implements Surroundings {
   readonly time = new VirtualClock();
   readonly random: Random;
   readonly all: readonly Region[];
-  readonly removed: { name: string; id: string; successor: string }[] = [];
-  /** Pairs of region names, in both directions. */
-  readonly cuts = new Set<string>();
+  readonly network: RegionNetwork;
   readonly violations: string[] = [];
   readonly trace = createHash('sha256');
-  readonly counts = { messages: 0, operations: 0, faults: 0 };
+  readonly counts = { operations: 0, faults: 0 };
   /** The regions that have not been lost. */
   regions: readonly Region[];
-  loss = 0;
   failure: unknown;
   onCall: (call: Call) => void = () => undefined;
   private readonly delayed: Call[] = [];
@@ -45,6 +42,7 @@ export class RegionsWorld implements Surroundings {
   constructor(seed: number, onEvent?: (line: string) => void) {
     this.random = seededRandom(seed);
     this.onEvent = onEvent;
+    this.network = new RegionNetwork({ clock: this.time, random: this.random, messages: 0 });
     this.all = ['paris', 'oslo', 'rome'].map((name) => new Region(name, this));
     this.regions = this.all;
   }
@@ -54,8 +52,14 @@ export class RegionsWorld implements Surroundings {
   }
 
   async start(): Promise<void> {
+    await this.join();
     for (const region of this.all)
       for (let index = 0; index < region.size; index++) await region.restart(index);
+    const links = this.all.flatMap(({ members }) => members.map(({ link }) => link.regions));
+    const isConnected = await pollUntil({ clock: this.time, everyMs: 500, limitMs: 20_000 }, () =>
+      links.every((link) => link.list().every(({ name }) => link.isReachable(name))),
+    );
+    if (!isConnected) this.violate('the regions do not connect');
   }
 
   /**
@@ -63,7 +67,7 @@ export class RegionsWorld implements Surroundings {
    * listens to it.
    */
   stop(): void {
-    for (const { members } of this.all) for (const { clock } of members) clock.isAlive = false;
+    for (const { clocks } of this.all) for (const clock of clocks) clock.isAlive = false;
     while (this.time.step());
   }
 
@@ -96,31 +100,24 @@ export class RegionsWorld implements Surroundings {
   }
 
   cut(one: Region, other: Region): void {
-    this.cuts.add(`${one.name} ${other.name}`).add(`${other.name} ${one.name}`);
+    this.network.cuts.add(`${one.name} ${other.name}`).add(`${other.name} ${one.name}`);
   }
 
-  linkOf(from: Region, clock: HostClock): RegionLink {
-    const calls = (name: string) => {
-      const to = this.all.find((region) => region.name === name) ?? from;
-      const get =
-        (_: object, method: string) =>
-        (...args: unknown[]) =>
-          this.call({ from, to, method, args: serialize(args) }, clock);
-      return new Proxy({}, { get }) as BucketCalls;
-    };
-    return {
-      self: () => from,
-      peers: () =>
-        this.all.filter((peer) => peer !== from && !this.removed.some(({ id }) => id === peer.id)),
-      removed: () => this.removed,
-      isReachable: (name) => this.isLinked(from.name, name),
-      call: calls,
-    };
+  observe(from: Call['from'], to: Region, calls: BucketCalls): BucketCalls {
+    const get =
+      (_: object, method: string) =>
+      (...args: unknown[]) => {
+        const call = { from, to, method, args: serialize(args) };
+        if (method === 'merge' && this.random.below(5) === 0) this.delayed.push(call);
+        this.onCall(call);
+        return Reflect.get(calls, method)(...args);
+      };
+    return new Proxy<BucketCalls>(calls, { get });
   }
 
   /** Skips time with all processes paused, to save the cost of their polls. */
   async skip(ms: number): Promise<void> {
-    const clocks = () => this.regions.flatMap(({ members }) => members.map(({ clock }) => clock));
+    const clocks = () => this.regions.flatMap((region) => region.clocks);
     // Twice, because a fault that is under way may wake or start a member.
     for (const partMs of [stallMsMax, ms - stallMsMax]) {
       for (const clock of clocks()) clock.stall();
@@ -140,27 +137,21 @@ export class RegionsWorld implements Surroundings {
 
   private isLinked(from: string, to: string): boolean {
     const isAlive = (name: string) => this.regions.some((region) => region.name === name);
-    return isAlive(from) && isAlive(to) && !this.cuts.has(`${from} ${to}`);
+    return isAlive(from) && isAlive(to) && !this.network.cuts.has(`${from} ${to}`);
   }
 
-  private async call(call: Call, clock: HostClock): Promise<unknown> {
-    const { random } = this;
-    const away = () => new Failure('unreachable', 'region-unreachable', `${call.to.name} is away`);
-    const travel = async () => {
-      await clock.sleep(50 + random.unit() * (random.unit() < this.loss ? 5_000 : 20));
-      if (!this.isLinked(call.from.name, call.to.name) || random.unit() < this.loss) throw away();
-    };
-    this.counts.messages += 1;
-    await travel();
-    if (call.method === 'merge' && random.below(5) === 0) this.delayed.push(call);
-    const silence = Promise.withResolvers<never>();
-    const timer = clock.after(callMsMax, () => silence.reject(away()));
-    try {
-      return deserialize(serialize(await Promise.race([this.deliver(call), silence.promise])));
-    } finally {
-      timer.cancel();
-      await travel();
+  /** Joins the regions through temporary processes, so that members start in a joined region. */
+  private async join(): Promise<void> {
+    const clock = new HostClock(this.time, { us: 0 });
+    const quiet = () => {};
+    let invite: (() => Promise<{ token: string }> | { token: string }) | undefined;
+    for (const region of this.all) {
+      const { name } = region;
+      const { commands } = await region.openLink(0, clock);
+      if (invite === undefined) invite = () => commands['region-invite']({ name }, quiet);
+      else await commands['region-join']({ name, token: (await invite()).token }, quiet);
     }
+    clock.isAlive = false;
   }
 
   private async deliver(call: Call): Promise<unknown> {

@@ -35,6 +35,7 @@ export async function simulateRegions({
     )
       await episode(world, history, without);
   };
+  for (const region of world.all) await region.createRecord();
   await drive(world.time, world, run());
   const trace = world.trace.copy().digest('hex').slice(0, 16);
   const violations = [...new Set(world.violations)].slice(0, 10);
@@ -43,6 +44,7 @@ export async function simulateRegions({
     violations,
     days: world.nowMs / (24 * hourMs),
     ...world.counts,
+    messages: world.network.scene.messages,
     reclaimedBlobs: 0,
     verdicts: new Verdicts(),
     trace,

@@ -22,6 +22,8 @@ interface Server extends NetworkHost {
   serve(request: IncomingRequest): Promise<void>;
 }
 
+type NetworkScene = Pick<Scene, 'clock' | 'random' | 'messages'>;
+
 const retransmitMs = 1_000;
 
 export class RegionNetwork {
@@ -29,12 +31,12 @@ export class RegionNetwork {
   readonly cuts = new Set<string>();
   /** The probability that a packet is lost. Every tenth loss resets the connection. */
   loss = 0;
-  readonly scene: Scene;
+  readonly scene: NetworkScene;
   private readonly servers = new Map<string, Server>();
   private readonly fingerprints = new Map<string, string>();
   private readonly responses = new Map<string, number>();
 
-  constructor(scene: Scene) {
+  constructor(scene: NetworkScene) {
     this.scene = scene;
   }
 

@@ -1,0 +1,46 @@
+/** Opens the real link for a member of the bucket simulation. The link's rows are in memory. */
+import type { Rows } from '#cluster';
+import type { Logger, Random } from '#common';
+import { type LinkEndpoint, openLinkEndpoint } from '#replicator/regions/link-endpoint';
+import type { Regions } from '#replicator/regions/region-interfaces';
+import type { HostClock } from '../simulation/host-clock.ts';
+import type { RegionNetwork } from './link/network.ts';
+
+export interface LinkHostParts {
+  readonly region: string;
+  readonly index: number;
+  readonly tables: Rows;
+  readonly salt: Buffer;
+  readonly clock: HostClock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly network: RegionNetwork;
+  readonly roles: readonly ((regions: Regions) => Promise<void>)[];
+}
+
+const port = 8096;
+const none = async () => [];
+const done = async () => {};
+
+export function openLinkHost(parts: LinkHostParts): Promise<LinkEndpoint> {
+  const { region, index, clock, network } = parts;
+  const host = `${region}-${index}`;
+  const address = `${host}:${port}`;
+  return openLinkEndpoint({
+    ...parts,
+    transport: network.transportOf({ region, address, clock }),
+    member: address,
+    listenAddress: { host, port },
+    advertisedAddress: address,
+    endpoints: { api: '', dashboard: '' },
+    identity: {
+      beginJoin: async () => Buffer.alloc(0),
+      completeJoin: done,
+      endJoin: done,
+      isFollowing: async () => true,
+      admit: none,
+      handOver: done,
+    },
+    controlPlane: { answer: done, identityLag: none, volumeLag: none },
+  });
+}
