@@ -1,4 +1,4 @@
-/** The alarm service through its API. */
+/** Tests of the alarm rules, and of the alarm service through its API. */
 // @also postgresql
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -44,7 +44,7 @@ const cpu = {
 };
 
 describe('rules', () => {
-  it('judge as the original does', () => {
+  it('give the same states and reasons as Aodh', () => {
     const rule = { type: 'gnocchi_resources_threshold', ...cpu } as ThresholdRule;
     const verdict = (state: string, values: readonly number[], repeats = false) =>
       judged({ state, repeats }, see(rule, values));
@@ -55,7 +55,7 @@ describe('rules', () => {
     });
     expect(verdict('alarm', [90, 91])).toBeUndefined();
     expect(verdict('alarm', [90, 91], true)?.reason).toMatch(/^Remaining as alarm/);
-    // Once something is known, one period alone changes nothing.
+    // Once the state is known, a single deviating period does not change it.
     expect(verdict('ok', [10, 91])).toBeUndefined();
     expect(verdict('insufficient data', [10, 91])?.state).toBe('alarm');
     expect(verdict('ok', [91])).toMatchObject({
@@ -64,7 +64,7 @@ describe('rules', () => {
     });
   });
 
-  it('are taken as clients write them, or refused with a reason', () => {
+  it('are accepted in the form that clients send, or refused with a reason', () => {
     const { threshold, granularity, ...rest } = cpu;
     const loose = { ...rest, threshold: String(threshold), granularity: String(granularity) };
     expect(ruleOf('gnocchi_resources_threshold', loose, methods)).toEqual(cpu);
@@ -83,7 +83,7 @@ describe('rules', () => {
       expect(() => ruleOf(type, rule, methods)).toThrow(why);
   });
 
-  it('ask for whole periods, and look when the next one has been measured', () => {
+  it('query whole periods, and are evaluated after the next period ends', () => {
     const now = us('2026-12-01T10:00:30');
     expect(windowsOf({ granularity: 60, evaluation_periods: 2 }, now)).toEqual({
       fromUs: us('2026-12-01T09:57:00'),
@@ -93,7 +93,7 @@ describe('rules', () => {
     expect(nextLookUs(60, us('2026-12-01T10:01:01'), 2_000)).toBe(us('2026-12-01T10:01:02'));
   });
 
-  it('hold within their times only', () => {
+  it('apply only within their time constraints', () => {
     const night = {
       name: 'night',
       start: '0 23 * * *',
@@ -111,7 +111,7 @@ describe('rules', () => {
       expect([time, isWithin([night], us(time))]).toEqual([time, holds]);
   });
 
-  it('know events by both names', () => {
+  it('match events by their native and their OpenStack names', () => {
     expect(namesOf('server.create.end')).toEqual([
       'server.create.end',
       'compute.instance.create.end',
@@ -144,11 +144,11 @@ describe.each(engines)('the alarm service on %s', (engine) => {
   let core: AlarmCore;
   let nowUs: number;
   let values: readonly number[] | undefined;
-  let asked: Question[];
+  let queries: Question[];
   let calls: Omit<ActionCall, 'signal'>[];
   beforeEach(async () => {
     nowUs = us('2026-12-01T10:00:30');
-    [values, asked, calls] = [undefined, [], []];
+    [values, queries, calls] = [undefined, [], []];
     const clock: Clock = Object.assign(Object.create(systemClock), { nowUs: () => nowUs });
     let isDown = true;
     cloud = await startServiceCloud({
@@ -156,7 +156,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       migrations: [journalMigrations, alarmMigrations],
       start: async (parts) => {
         const events = new Events(parts.state, parts.clock, parts.random);
-        const made = new AlarmCore({
+        const created = new AlarmCore({
           ...parts,
           events,
           clock,
@@ -168,23 +168,23 @@ describe.each(engines)('the alarm service on %s', (engine) => {
                 throw new Failure('invalid', 'invalid', 'no typo attribute');
             },
             read: async (projectId, question) => {
-              asked.push(question);
+              queries.push(question);
               if (values === undefined || projectId !== one)
                 throw new Failure('missing', 'no-metric', 'There is no such metric');
               return values.map((value, at) => ({ atUs: at, value }));
             },
           },
           callAction: async ({ signal: _, ...call }) => {
-            // Whoever is told is away at first.
+            // Every other call fails, starting with the first.
             isDown = !isDown;
             if (!isDown) throw new Failure('unreachable', 'away', 'Nobody is there');
             calls.push(call);
           },
           delegations: memoryDelegations(),
         });
-        parts.operations.add([actWorkflow(made)]);
-        const service = alarmService(made, async (token) => personOf(token));
-        return { core: made, events, services: { '': service } };
+        parts.operations.add([actWorkflow(created)]);
+        const service = alarmService(created, async (token) => personOf(token));
+        return { core: created, events, services: { '': service } };
       },
     });
     core = cloud.made.core;
@@ -203,13 +203,13 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       gnocchi_resources_threshold_rule: cpu,
       ...more,
     };
-    const made = await call('member', 'POST', '/alarms', alarm);
-    expect(made.status, JSON.stringify(made.body)).toBe(201);
-    return made.body;
+    const created = await call('member', 'POST', '/alarms', alarm);
+    expect(created.status, JSON.stringify(created.body)).toBe(201);
+    return created.body;
   };
-  const look = (watch: typeof thresholdWatch) => watch(core).step(new AbortController().signal);
+  const runOnce = (watch: typeof thresholdWatch) => watch(core).step(new AbortController().signal);
 
-  it('sends a kept trust action with no more rights than its author has', async () => {
+  it('sends an unchanged trust action with no more roles than its author has', async () => {
     const tokenAfter = async (alarm: { alarm_id: string }, change: object) => {
       await call('admin', 'PUT', `/alarms/${alarm.alarm_id}`, { ...alarm, ...change, state: 'ok' });
       const row = await core.db.selectFrom('alarm').selectAll().executeTakeFirstOrThrow();
@@ -243,16 +243,16 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     expect((await call('reader', 'POST', '/query/alarms/history', { filter })).status).toBe(400);
   });
 
-  it('looks when a period has ended, and tells until it is taken', async () => {
+  it('evaluates after each period, and retries an action until it is accepted', async () => {
     const actions = { alarm_actions: ['trust+http://heat/signal'], ok_actions: ['http://x/ok'] };
     const alarm = await create(actions);
     expect(alarm).toMatchObject({ state: 'insufficient data', state_reason: 'Not evaluated yet' });
     values = [85, 95];
-    await look(thresholdWatch);
-    expect(asked).toEqual([]);
+    await runOnce(thresholdWatch);
+    expect(queries).toEqual([]);
     nowUs = us('2026-12-01T10:01:02');
-    await look(thresholdWatch);
-    expect(asked).toMatchObject([{ granularitySeconds: 60, toUs: us('2026-12-01T10:01:00') }]);
+    await runOnce(thresholdWatch);
+    expect(queries).toMatchObject([{ granularitySeconds: 60, toUs: us('2026-12-01T10:01:00') }]);
     await until(() => expect(calls.length).toBe(1));
     expect(calls[0]).toMatchObject({ url: 'http://heat/signal', token: 'member' });
     expect(JSON.parse(calls[0]?.body ?? '')).toMatchObject({
@@ -262,19 +262,19 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       previous: 'insufficient data',
       current: 'alarm',
     });
-    // Nothing is new within the same period, nor after the next one.
-    await look(thresholdWatch);
+    // The state changes neither within the same period nor after the next one.
+    await runOnce(thresholdWatch);
     nowUs += 60_000_000;
-    await look(thresholdWatch);
-    expect(asked).toHaveLength(2);
+    await runOnce(thresholdWatch);
+    expect(queries).toHaveLength(2);
     values = [5, 6];
     nowUs += 60_000_000;
-    await look(thresholdWatch);
+    await runOnce(thresholdWatch);
     await until(() => expect(calls.length).toBe(2));
     expect(calls[1]).toMatchObject({ url: 'http://x/ok', token: undefined });
     values = undefined;
     nowUs += 60_000_000;
-    await look(thresholdWatch);
+    await runOnce(thresholdWatch);
     const { body } = await call('reader', 'GET', `/alarms/${alarm.alarm_id}`);
     expect(body).toMatchObject({
       state: 'insufficient data',
@@ -292,7 +292,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     ]);
   });
 
-  it('hears of events once, by either name', async () => {
+  it('triggers once for each event, under either event name', async () => {
     const emit = (type: string, projectId: string) =>
       cloud.state.transaction((tx) =>
         cloud.made.events.emit(tx, { type, projectId, payload: { name: 'web' } }),
@@ -305,34 +305,34 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       alarm_actions: ['http://x/'],
       gnocchi_resources_threshold_rule: null,
     });
-    await look(eventWatch);
+    await runOnce(eventWatch);
     expect((await call('member', 'GET', `/alarms/${alarm.alarm_id}/state`)).body).toBe(
       'insufficient data',
     );
     await emit('server.create.end', two);
     await emit('server.create.end', one);
     await emit('server.create.end', one);
-    await look(eventWatch);
-    await look(eventWatch);
+    await runOnce(eventWatch);
+    await runOnce(eventWatch);
     expect((await call('member', 'GET', `/alarms/${alarm.alarm_id}/state`)).body).toBe('alarm');
     await until(() => expect(calls.length).toBe(1));
     const { reason_data: data } = JSON.parse(calls[0]?.body ?? '');
     expect(data.event.event_type).toBe('compute.instance.create.end');
     await call('member', 'DELETE', `/alarms/${alarm.alarm_id}`);
     await emit('server.create.end', one);
-    await look(eventWatch);
+    await runOnce(eventWatch);
     expect(await core.db.selectFrom('alarm_feed').selectAll().execute()).toEqual([]);
   });
 
-  it('drops the calls of a project that has too many waiting, and goes on for the others', async () => {
+  it('drops the actions of a project with too many pending, and serves other projects', async () => {
     const alarm = { name: 'any', type: 'event', event_rule: { event_type: 'volume.*' } };
     const more = { repeat_actions: true, alarm_actions: ['http://x/'] };
     await call('member', 'POST', '/alarms', { ...alarm, ...more });
     await call('other', 'POST', '/alarms', { ...alarm, ...more });
     const start = core.operations.start.bind(core.operations);
-    const asked: unknown[] = [];
+    const searches: unknown[] = [];
     vi.spyOn(core.operations, 'start').mockImplementation(async (operation, tx) => {
-      asked.push(operation.projectId);
+      searches.push(operation.projectId);
       if (operation.projectId === one) throw new Failure('busy', 'too-many-operations', 'Full');
       return await start(operation, tx);
     });
@@ -340,12 +340,12 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       for (const projectId of [one, one, two])
         await cloud.made.events.emit(tx, { type: 'volume.create.end', projectId });
     });
-    await look(eventWatch);
-    expect(asked).toEqual([one, two]);
+    await runOnce(eventWatch);
+    expect(searches).toEqual([one, two]);
     await until(async () => expect(await calls.map(({ projectId }) => projectId)).toEqual([two]));
   });
 
-  it('puts several rules together', async () => {
+  it('evaluates composite rules', async () => {
     const part = { type: 'gnocchi_resources_threshold', ...cpu };
     const composite = { and: [part, { or: [{ ...part, threshold: 5 }, part] }] };
     const alarm = await create({
@@ -355,7 +355,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     });
     values = [50, 50];
     nowUs += 60_000_000;
-    await look(thresholdWatch);
+    await runOnce(thresholdWatch);
     const { body } = await call('member', 'GET', `/alarms/${alarm.alarm_id}`);
     expect([body.state, body.state_reason]).toEqual([
       'ok',
@@ -403,19 +403,19 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     nowUs += yearsUs;
     await expiry.step(new AbortController().signal);
     expect((await call('member', 'GET', path)).body).toHaveLength(1);
-    await look(thresholdWatch);
+    await runOnce(thresholdWatch);
     nowUs -= yearsUs;
-    await look(thresholdWatch);
-    await look(thresholdWatch);
-    expect(asked).toHaveLength(2);
+    await runOnce(thresholdWatch);
+    await runOnce(thresholdWatch);
+    expect(queries).toHaveLength(2);
     // A process that starts two years later.
     nowUs += yearsUs;
-    await look(historyExpiry);
+    await runOnce(historyExpiry);
     const left = (await call('member', 'GET', path)).body;
     expect(left.map(({ type }: { type: string }) => type)).not.toContain('creation');
   });
 
-  it('finds, changes and counts alarms, each project its own', async () => {
+  it('lists, updates and counts alarms separately for each project', async () => {
     const first = await create();
     const second = await create({ name: 'böse “Ä”', severity: 'critical', enabled: false });
     const named = async (token: string, path: string) =>
@@ -435,11 +435,11 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       and: [{ '=': { name: second.name } }, { not: { in: { state: ['ok'] } } }],
     });
     const query = { filter, orderby: '[{"name": "DESC"}]', limit: 5 };
-    const found = await call('reader', 'POST', '/query/alarms', query);
-    expect(found.body).toMatchObject([{ alarm_id: second.alarm_id }]);
+    const matches = await call('reader', 'POST', '/query/alarms', query);
+    expect(matches.body).toMatchObject([{ alarm_id: second.alarm_id }]);
     expect((await call('other', 'POST', '/query/alarms', query)).body).toEqual([]);
 
-    // What a GET shows, a PUT takes.
+    // PUT accepts the body that GET returns.
     const path = `/alarms/${first.alarm_id}`;
     const changed = await call('member', 'PUT', path, { ...first, name: 'new', state: 'ok' });
     expect(changed.body).toMatchObject({ name: 'new', state_reason: 'Manually set via API' });

@@ -16,13 +16,13 @@ export interface AlarmsOptions extends AlarmCoreOptions {
 export interface Alarms {
   readonly service: MountableService;
   readonly doubtfulAlarms: DoubtfulSource;
-  /** Begins to watch; once, when all that is watched is there. */
+  /** Starts evaluation. Call it once, after the services that alarms read have started. */
   watch(): void;
   close(): Promise<void>;
 }
 
-const lookEveryMs = 1_000;
-const forgetEveryMs = 3_600_000;
+const evaluateEveryMs = 1_000;
+const expireEveryMs = 3_600_000;
 
 export function createAlarms({ authenticate, ...options }: AlarmsOptions): Alarms {
   const core = new AlarmCore(options);
@@ -35,9 +35,9 @@ export function createAlarms({ authenticate, ...options }: AlarmsOptions): Alarm
     service: alarmService(core, authenticate),
     doubtfulAlarms: (signal) => doubtfulAlarms(core, signal),
     watch: () => {
-      start(thresholdWatch(core), lookEveryMs);
-      start(eventWatch(core), lookEveryMs);
-      start(historyExpiry(core), forgetEveryMs);
+      start(thresholdWatch(core), evaluateEveryMs);
+      start(eventWatch(core), evaluateEveryMs);
+      start(historyExpiry(core), expireEveryMs);
     },
     close: async () => {
       for (const one of running.toReversed()) await one.stop();

@@ -1,10 +1,10 @@
-/** The caller of the alarm service, and how its routes are declared. */
+/** The alarm service's caller type and route declarations. */
 import { type ApiRequest, type Caller, callerOf, routesFor } from '#cloud/api';
 
 export { parameter } from '#cloud/api';
 
 export interface AlarmCaller extends Caller {
-  /** What a delegation is made of, for actions that need a token. */
+  /** The source of the delegation for `trust+` actions. */
   readonly token: string;
 }
 
@@ -25,5 +25,5 @@ export function askerOf(request: Pick<Request, 'caller'>): Asker {
   return { userId, projectId, token };
 }
 
-/** Whether the caller may do this with everybody's alarms. */
+/** Administrators may access the alarms of all projects. */
 export const isAdmin = (request: Pick<Request, 'may'>): boolean => request.may('context_is_admin');

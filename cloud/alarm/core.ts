@@ -1,4 +1,4 @@
-/** What every part of the alarm service shares. */
+/** The dependencies that all parts of the alarm service share. */
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { CloudEvent, EventFilter, NewEvent } from '#cloud/journal';
@@ -12,34 +12,37 @@ import type { AlarmTables } from './tables.ts';
 export type Db = Kysely<AlarmTables>;
 export type Tx = Transaction<AlarmTables>;
 
-/** Measures, as far as a project may see them. */
+/** Reads the measures that a project may see. */
 export interface Readings {
   readonly methods: ReadonlySet<string>;
-  /** One value a period, oldest first. Fails with `missing` when there is no such metric, with `invalid` when it cannot be asked. */
+  /**
+   * Returns one value for each period, oldest first. Fails with `missing` for an unknown metric,
+   * and with `invalid` for a query that cannot be run.
+   */
   read(projectId: string, question: Question): Promise<readonly Value[]>;
-  /** Fails with `invalid` when resources of that type cannot be searched so. */
+  /** Fails with `invalid` if the query is not valid for that resource type. */
   checkSearch(search: { readonly resourceType: string; readonly query: unknown }): Promise<void>;
 }
 
 export interface ActionCall {
   readonly url: string;
   readonly projectId: string;
-  /** For addresses of this cloud that want one. */
+  /** For this cloud's own URLs that require a token. */
   readonly token: string | undefined;
   readonly body: string;
   readonly signal: AbortSignal;
 }
 
-/** Tells whoever is at the address. Fails with `unreachable` or `busy` when it is worth trying again. */
+/** Calls an action's URL. Failures of kind `unreachable` or `busy` can be retried. */
 export type CallAction = (call: ActionCall) => Promise<void>;
 
-/** Acting for a user later. */
+/** Stored credentials that act for a user after the request has ended. */
 export interface Delegations {
   delegate(token: string): Promise<string>;
   tokenOf(delegation: string): Promise<string | undefined>;
-  /** Without the roles that `bound` lacks; the same text if there are none. */
+  /** Removes the roles that `bound` does not have. Returns the same text if there are none. */
   limitDelegation(delegation: string, bound: string): string;
-  /** With a member's roles at most. */
+  /** Limits the delegation to the roles of a project member. */
   memberDelegation(delegation: string): string;
   userOfDelegation(delegation: string): string;
 }

@@ -1,4 +1,4 @@
-/** Every failure the alarm service can answer with, in Aodh's form. */
+/** The alarm service's errors, in Aodh's format. */
 import {
   type Dialect,
   type FailureTable,

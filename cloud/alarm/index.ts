@@ -1,4 +1,4 @@
-/** Alarms over measures and events, by Aodh's API. */
+/** The alarm service: threshold and event alarms with the Aodh v2 API. */
 export { type Alarms, type AlarmsOptions, createAlarms } from './alarms.ts';
 export type { AlarmCaller } from './caller.ts';
 export type { ActionCall, CallAction, Delegations, Readings } from './core.ts';

@@ -1,4 +1,4 @@
-/** Who may do what: upstream's rules. */
+/** Policy rules, as in Aodh. */
 import type { PolicyRules } from '#cloud/api';
 
 const mayRead = 'rule:project_reader_or_admin';

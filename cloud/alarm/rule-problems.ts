@@ -1,4 +1,6 @@
-/** Rules that are well-formed but can never be evaluated. New ones are refused; stored ones are listed for `pileus doctor`. */
+/**
+ * Finds rules that can never be evaluated: new ones are refused, and `doctor` lists stored ones.
+ */
 import { type DoubtfulDocument, isFailure } from '#common';
 import type { AlarmCore } from './core.ts';
 import { conditionProblem } from './rules/events.ts';

@@ -1,4 +1,4 @@
-/** The alarm service's HTTP API: every route, the policy, the dialect. */
+/** The alarm service's HTTP API: routes, policy and error format. */
 import {
   apiService,
   type MountableService,

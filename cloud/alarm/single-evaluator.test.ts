@@ -1,4 +1,4 @@
-/** Several processes look after the same alarms. */
+/** Several processes evaluate the same alarms. */
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Events, journalMigrations } from '#cloud/journal';
@@ -15,11 +15,11 @@ import { thresholdWatch } from './watch/thresholds.ts';
 const url = 'http://pager.example/?key=hush';
 let cloud: ServiceCloud<{ readonly core: AlarmCore }>;
 let nowUs: number;
-let looks: number;
+let evaluations: number;
 let called: string[];
 
 beforeEach(async () => {
-  [nowUs, looks, called] = [Date.parse('2026-12-01T10:00:30Z') * 1_000, 0, []];
+  [nowUs, evaluations, called] = [Date.parse('2026-12-01T10:00:30Z') * 1_000, 0, []];
   const clock: Clock = Object.assign(Object.create(systemClock), { nowUs: () => nowUs });
   cloud = await startServiceCloud({
     migrations: [journalMigrations, alarmMigrations],
@@ -33,7 +33,7 @@ beforeEach(async () => {
           methods: new Set(['mean']),
           checkSearch: async () => undefined,
           read: async () => {
-            looks++;
+            evaluations++;
             return [{ atUs: 0, value: 95 }];
           },
         },
@@ -54,24 +54,24 @@ beforeEach(async () => {
     evaluation_periods: 1,
     granularity: 60,
   };
-  const made = await cloud.call('member', 'POST', '/v2/alarms', {
+  const created = await cloud.call('member', 'POST', '/v2/alarms', {
     name: 'busy',
     type: 'gnocchi_resources_threshold',
     alarm_actions: [url],
     gnocchi_resources_threshold_rule: rule,
   });
-  expect(made.status).toBe(201);
+  expect(created.status).toBe(201);
 });
 afterEach(() => cloud.close());
 
-it('each period is looked at by one of them, and no operation holds an address', async () => {
+it('exactly one process evaluates each period, and no operation stores an action URL', async () => {
   const { core } = cloud.made;
   const all = () =>
     Promise.all([1, 2, 3].map(() => thresholdWatch(core).step(new AbortController().signal)));
   for (const period of [1, 2]) {
     nowUs += 60_000_000;
     await all();
-    expect(looks).toBe(period);
+    expect(evaluations).toBe(period);
   }
   await cloud.settled();
   expect(called).toEqual([url]);

@@ -20,9 +20,9 @@ export type AlarmRow = {
   readonly state_at_us: number;
   readonly changed_at_us: number;
   readonly evaluated_at_us: number;
-  /** When its newest window closes; null while nobody has to look. */
+  /** The next evaluation time; null for disabled alarms and event alarms. */
   readonly next_at_us: number | null;
-  /** What actions that need a token act by; encrypted by the identity service. */
+  /** The credential for `trust+` actions, encrypted by the identity service. */
   readonly delegation: string | null;
 };
 
@@ -39,7 +39,7 @@ export type AlarmChangeRow = {
   readonly at_us: number;
 };
 
-/** How far the feed of events has been looked at; one row, while there are alarms on events. */
+/** The cursor in the event feed. The single row exists while there are event alarms. */
 export type AlarmFeedRow = { readonly id: number; readonly cursor: string };
 
 export type AlarmTables = {

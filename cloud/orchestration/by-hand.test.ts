@@ -1,4 +1,4 @@
-/** What people make by hand, for a stack to take over; and what they change of one. */
+/** Adopting manually created resources, and detecting and repairing drift. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
@@ -12,16 +12,20 @@ afterAll(() => cloud.close());
 
 const head = 'heat_template_version: 2021-04-16\n';
 
-test('what a project has becomes a template, and a stack adopts it', async () => {
+test("a template is generated from a project's resources, and a stack adopts them", async () => {
   let count = 0;
-  const make = async (service: 'network' | 'volume' | 'compute', path: string, thing: object) => {
-    const [entity = ''] = Object.keys(thing);
+  const make = async (
+    service: 'network' | 'volume' | 'compute',
+    path: string,
+    resource: object,
+  ) => {
+    const [entity = ''] = Object.keys(resource);
     const { body } = await cloud.services.call({
       token: '',
       service,
       method: 'POST',
       path,
-      body: thing,
+      body: resource,
       headers: { 'idempotency-key': `by hand ${++count}` },
     });
     return (body as Record<string, { id: string }>)[entity]?.id ?? '';
@@ -86,7 +90,7 @@ test('what a project has becomes a template, and a stack adopts it', async () =>
   expect((await cloud.call('reader', 'GET', '/template')).status).toBe(403);
 });
 
-test('a check finds what others have changed, and an update changes it back', async () => {
+test('a check detects drift, and an update repairs it', async () => {
   const resources = `
   net: {type: OS::Neutron::Net, properties: {name: mine}}
   group: {type: OS::Neutron::SecurityGroup, properties: {rules: [{protocol: tcp}]}}
@@ -103,10 +107,10 @@ test('a check finds what others have changed, and an update changes it back', as
   const all = async () =>
     (await cloud.call('member', 'GET', `${path}/resources?nested_depth=5`)).body.resources;
   const pathOf = async (kind: string, name: string) => {
-    const found = (await all()).find(
+    const match = (await all()).find(
       (one: { resource_name: string }) => one.resource_name === name,
     );
-    return `${kind}/${found.physical_resource_id}`;
+    return `${kind}/${match.physical_resource_id}`;
   };
   const [net, deep] = [
     await pathOf('/v2.0/networks', 'net'),
@@ -116,15 +120,15 @@ test('a check finds what others have changed, and an update changes it back', as
     await pathOf('/v2.0/security-groups', 'group'),
     await pathOf('/volumes', 'disk'),
   ];
-  let asked = 0;
-  const byHand = (method: 'POST' | 'PUT' | 'DELETE', place: string, body?: object) =>
+  let requests = 0;
+  const byHand = (method: 'POST' | 'PUT' | 'DELETE', target: string, body?: object) =>
     cloud.services.call({
       token: '',
       service: 'network',
       method,
-      path: place,
+      path: target,
       body,
-      headers: { 'idempotency-key': `by hand ${++asked}` },
+      headers: { 'idempotency-key': `by hand ${++requests}` },
     });
   const rule = {
     security_group_id: group.split('/').at(-1),
@@ -146,7 +150,7 @@ test('a check finds what others have changed, and an update changes it back', as
   await disturb();
   await cloud.call('member', 'POST', `${path}/actions`, { check: null });
   expect((await cloud.settled('drift')).stack_status).toBe('CHECK_FAILED');
-  const said = (await all()).map(
+  const reasons = (await all()).map(
     (one: { resource_status_reason: string }) => one.resource_status_reason,
   );
   for (const [name, property] of [
@@ -155,7 +159,7 @@ test('a check finds what others have changed, and an update changes it back', as
     ['disk', 'description'],
     ['deep', 'name'],
   ])
-    expect(said).toContain(`resources.${name}: Changed outside the stack: ${property}`);
+    expect(reasons).toContain(`resources.${name}: Changed outside the stack: ${property}`);
   const plan = async (body = {}) => {
     const answer = await cloud.call('member', 'PATCH', `${path}/preview`, body);
     return answer.body.resource_changes;
@@ -171,7 +175,7 @@ test('a check finds what others have changed, and an update changes it back', as
   await cloud.call('member', 'POST', `${path}/actions`, { check: null });
   expect((await cloud.settled('drift')).stack_status).toBe('CHECK_COMPLETE');
 
-  // At once, where the change shall look first.
+  // With `converge`, an update repairs drift without a preceding check.
   await disturb();
   await byHand('DELETE', net);
   const seen = await plan({ converge: true });

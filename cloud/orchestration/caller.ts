@@ -1,4 +1,4 @@
-/** The caller of the orchestration service, and how its routes are declared. */
+/** The orchestration service's caller type and route declarations. */
 import type { Static, TSchema } from 'typebox';
 import {
   type ApiReply,
@@ -20,7 +20,7 @@ export interface StackCaller extends Caller {
   readonly token: string;
   readonly userName: string;
   readonly isAdmin: boolean;
-  /** Of guests: the one resource that they may signal. */
+  /** For a signal token: the only resource that it may signal. */
   readonly signals?: { readonly stackId: string; readonly resourceId: string };
 }
 
@@ -30,16 +30,15 @@ const declare = routesFor<StackCaller>();
 
 interface Declaration<S extends BodyDeclaration> {
   readonly method: Method;
-  /** Behind `/v1/PROJECT`. */
+  /** Relative to `/v1/PROJECT`. */
   readonly path: string;
   readonly policy: string;
-  /** See `RouteDeclaration`. */
   readonly isQuestion?: boolean;
   readonly body?: S;
   handle(request: Request<S extends TSchema ? Static<S> : undefined>): ApiReply | Promise<ApiReply>;
 }
 
-/** Templates come with the files that they need. */
+/** A request includes all files of its template. */
 const bodyBytesMax = 2 * 2 ** 20;
 
 function inProject<const S extends TSchema | undefined = undefined>(
@@ -51,7 +50,7 @@ function inProject<const S extends TSchema | undefined = undefined>(
     path: `/v1/:project_id${path}`,
     ...(body === undefined ? {} : { body, bodyBytesMax }),
     target: (request) => ({ project_id: request.params.project_id }),
-    // Its body was checked against the schema that the declaration has.
+    // The cast is safe: the body was validated against the declaration's schema.
     handle: (request) => withBudget(async () => await declaration.handle(request as never)),
   });
 }
@@ -63,7 +62,7 @@ type Declare = <const S extends TSchema | undefined = undefined>(
 
 export const route = Object.assign(inProject, shorthandsOf<Declare>(inProject));
 
-const words: Readonly<Record<string, boolean>> = {
+const booleans: Readonly<Record<string, boolean>> = {
   true: true,
   false: false,
   '1': true,
@@ -72,12 +71,12 @@ const words: Readonly<Record<string, boolean>> = {
   no: false,
 };
 
-/** A boolean of the query; false when it is not there. */
+/** Reads a boolean query parameter; false if it is absent. */
 export function isAsked(request: Pick<Request, 'query'>, name: string): boolean {
   const value = request.query.get(name);
   if (value === null) return false;
-  const found = words[value.toLowerCase()];
-  if (found !== undefined) return found;
+  const flag = booleans[value.toLowerCase()];
+  if (flag !== undefined) return flag;
   throw stackFailure('bad-request', {
     why: `Unrecognized value "${value}" for "${name}", acceptable values are: true, false`,
   });

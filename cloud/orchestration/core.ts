@@ -1,4 +1,4 @@
-/** What every part of the orchestration service shares. */
+/** The dependencies and caches that all parts of the orchestration service share. */
 import type { Kysely, Transaction } from 'kysely';
 import { LRUCache } from 'lru-cache';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
@@ -21,7 +21,7 @@ export interface ServiceCall {
   readonly token: string;
   readonly service: Service;
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
-  /** Behind the service's address in the catalog. */
+  /** Relative to the service's catalog endpoint. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: unknown;
@@ -31,7 +31,7 @@ export interface ServiceReply {
   readonly status: number;
   readonly body: unknown;
   readonly requestId: string | undefined;
-  /** Of the object store: header names are in lower case, and `url` is what paths are appended to. */
+  /** Only for the object store. Header names are lowercase, and `url` is the base of paths. */
   readonly raw?: {
     readonly url: string;
     readonly headers: Readonly<Record<string, string>>;
@@ -39,21 +39,21 @@ export interface ServiceReply {
   };
 }
 
-/** The other services of this cloud, asked within the process. */
+/** Calls another service of this cloud in-process. */
 export type CallService = (call: ServiceCall) => Promise<ServiceReply>;
 
-/** Acting for a user when his request is over. */
+/** Stored credentials that act for a user after the request has ended. */
 export interface Delegations {
   delegate(token: string): Promise<string>;
   tokenOf(delegation: string): Promise<string | undefined>;
-  /** Without the roles that `bound` lacks; the same text if there are none. */
+  /** Removes the roles that `bound` does not have. Returns the same text if there are none. */
   limitDelegation(delegation: string, bound: string): string;
-  /** With a member's roles at most. */
+  /** Limits the delegation to the roles of a project member. */
   memberDelegation(delegation: string): string;
   userOfDelegation(delegation: string): string;
 }
 
-/** What things that are there cost an hour; undefined where nothing has a price. */
+/** The total hourly price of existing resources; undefined if none has a price. */
 export type HourlyPrice = (
   ids: readonly string[],
 ) => Promise<{ readonly amount: number; readonly currency: string } | undefined>;
@@ -68,7 +68,7 @@ export interface LoadQuery {
   readonly toUs: number;
 }
 
-/** Values of a metric over all resources that a search finds, as they were. */
+/** Past values of a metric, aggregated over the resources that match a search. */
 export type LoadHistory = (
   projectId: string,
   query: LoadQuery,
@@ -76,7 +76,7 @@ export type LoadHistory = (
 
 export interface Cipher {
   seal(purpose: string, text: string): string;
-  open(purpose: string, sealed: string): string;
+  open(purpose: string, ciphertext: string): string;
 }
 
 export interface CoreOptions extends ServiceParts {
@@ -88,10 +88,10 @@ export interface CoreOptions extends ServiceParts {
   readonly hourlyPrice: HourlyPrice;
   readonly loadHistory: LoadHistory;
   readonly settings: OrchestrationSettings;
-  /** Where templates are read and evaluated. */
+  /** The worker threads that parse and evaluate templates. */
   readonly pool: TaskPool;
   readonly region: string;
-  /** This service's address, for signals. */
+  /** This service's endpoint, for signal URLs. */
   readonly url: string;
 }
 
@@ -105,7 +105,7 @@ interface Defined {
   readonly content: Content;
   readonly definition: StackDefinition;
   readonly surroundings: string;
-  /** Of the text that it was made of, which is a part of what it takes. */
+  /** The size of the source text, as an estimate of the entry's memory. */
   readonly size: number;
 }
 
@@ -121,7 +121,7 @@ export class StackCore extends ServiceCore<StackTables> {
   readonly pool: TaskPool;
   readonly region: string;
   readonly url: string;
-  /** A revision never changes, and a stack under way is looked at again and again. By stack and revision. */
+  /** Keyed by stack and revision. Revisions are immutable, and every pass reads the newest. */
   readonly defined = new LRUCache<string, Defined>({
     max: 1_000,
     maxSize: 16 * 2 ** 20,
@@ -133,7 +133,7 @@ export class StackCore extends ServiceCore<StackTables> {
     maxSize: 8 * 2 ** 20,
     sizeCalculation: (hidden) => JSON.stringify(hidden).length,
   });
-  /** Stacks within resources are looked at as any other: the two would need each other to load. */
+  /** Injected, because importing it would create a cycle. */
   readonly nestedStacks: NestedFactory;
 
   constructor(options: CoreOptions, nestedStacks: NestedFactory) {
@@ -152,7 +152,7 @@ export class StackCore extends ServiceCore<StackTables> {
     this.url = options.url;
   }
 
-  /** How long what an update removes can be restored; 0 for not at all. */
+  /** How long resources that an update removes stay restorable; 0 disables that. */
   get restorableSeconds(): number {
     return Math.ceil(this.settings.restorableMs / 1_000);
   }

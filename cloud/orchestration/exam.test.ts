@@ -1,4 +1,6 @@
-/** A stack's changes in the workflows' exam: its process dies at every point, and nothing is double, left or stuck. */
+/**
+ * Crashes stack operations at every step: nothing may be duplicated, leaked or left in progress.
+ */
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '#cloud/operations';
 import { examineWorkflow } from '../operations/testing/examine.ts';
@@ -14,52 +16,55 @@ const server =
 const first = `${head}resources: {net: {type: OS::Neutron::Net}, old: {type: OS::Neutron::Net}, server: ${server}}`;
 const second = `${head}resources: {net: {type: OS::Neutron::Net, properties: {name: other}}, server: ${server.replace('image: blank', 'image: blank, config_drive: true')}}`;
 
-describe('the exam of stacks', () => {
+describe('a stack operation that crashes at every step', () => {
   it.each([
     { change: 'CREATE', template: first, left: { networks: 2, servers: 1 } },
     { change: 'UPDATE', template: second, left: { networks: 1, servers: 1 } },
     { change: 'DELETE', template: head, left: { networks: 0, servers: 0 } },
-  ] as const)('is passed by $change', async ({ change, template, left }) => {
-    const { points } = await examineWorkflow(async () => {
-      const database = new TestDatabase('sqlite');
-      const state = await database.open(stackMigrations);
-      const services = memoryServices();
-      if (change !== 'CREATE') {
-        const room = openOrchestration(state, services);
-        await room.operations.open();
-        await room.operations.outcome(
-          await prepareStack(state, room.operations, services, 'CREATE', first),
-        );
-        await room.operations.close();
-      }
-      return {
-        open: async (reached) => {
-          const { operations } = openOrchestration(state, services, reached);
-          await operations.open();
-          return { operations, close: () => operations.close() };
-        },
-        start: (operations) => prepareStack(state, operations, services, change, template),
-        check: async (operation: Operation, diedAt) => {
-          const count = (path: string) =>
-            [...services.things.keys()].filter((one) => one.startsWith(path) && /-\d+$/.test(one))
-              .length;
-          const db = state.db.$extendTables<StackTables>();
-          const { wanted, settled, failure } = await db
-            .selectFrom('stack')
-            .selectAll()
-            .executeTakeFirstOrThrow();
-          const found = { networks: count('/v2.0/networks/'), servers: count('/servers/') };
-          expect([diedAt, operation.state, found, failure, settled]).toEqual([
-            diedAt,
-            'succeeded',
-            left,
-            null,
-            wanted,
-          ]);
-        },
-        remove: () => database.remove(),
-      };
-    });
-    expect(points.length).toBeGreaterThanOrEqual(4);
-  });
+  ] as const)(
+    'completes $change without duplicated or leaked resources',
+    async ({ change, template, left }) => {
+      const { points } = await examineWorkflow(async () => {
+        const database = new TestDatabase('sqlite');
+        const state = await database.open(stackMigrations);
+        const services = memoryServices();
+        if (change !== 'CREATE') {
+          const orchestration = openOrchestration(state, services);
+          await orchestration.operations.open();
+          await orchestration.operations.outcome(
+            await prepareStack(state, orchestration.operations, services, 'CREATE', first),
+          );
+          await orchestration.operations.close();
+        }
+        return {
+          open: async (reached) => {
+            const { operations } = openOrchestration(state, services, reached);
+            await operations.open();
+            return { operations, close: () => operations.close() };
+          },
+          start: (operations) => prepareStack(state, operations, services, change, template),
+          check: async (operation: Operation, diedAt) => {
+            const count = (path: string) =>
+              [...services.things.keys()].filter((one) => one.startsWith(path) && /-\d+$/.test(one))
+                .length;
+            const db = state.db.$extendTables<StackTables>();
+            const { wanted, settled, failure } = await db
+              .selectFrom('stack')
+              .selectAll()
+              .executeTakeFirstOrThrow();
+            const counts = { networks: count('/v2.0/networks/'), servers: count('/servers/') };
+            expect([diedAt, operation.state, counts, failure, settled]).toEqual([
+              diedAt,
+              'succeeded',
+              left,
+              null,
+              wanted,
+            ]);
+          },
+          remove: () => database.remove(),
+        };
+      });
+      expect(points.length).toBeGreaterThanOrEqual(4);
+    },
+  );
 });

@@ -1,4 +1,4 @@
-/** Every failure of the orchestration service, in Heat's words, types and status codes: clients print `error.message`. */
+/** The service's errors, with Heat's messages, types and status codes. Clients print them. */
 import { type Dialect, type FailureTable, failing, stated, usualFailures } from '#cloud/api';
 import { type Failure, isFailure } from '#common';
 import type { ProblemCode } from './template/problem.ts';
@@ -64,7 +64,7 @@ export const stackFailures = {
   'template-format': refused,
 } as const satisfies FailureTable & Record<ProblemCode, unknown>;
 
-/** What upstream calls them. */
+/** Heat's exception names. */
 const types: Readonly<Record<string, string>> = {
   unauthorized: 'HTTPUnauthorized',
   'forbidden-action': 'Forbidden',
@@ -113,6 +113,6 @@ export { badRequest } from './template/problem.ts';
 export const notFound = (entity: string, name: string): Failure =>
   stackFailure('not-found', { entity, name });
 
-/** A service that is busy or away is asked again: what it would say is not known yet. */
+/** Whether a service was busy or unreachable, so that the call can be retried. */
 export const isPassing = (error: unknown): boolean =>
   isFailure(error) && ['busy', 'unreachable', 'closed'].includes(error.kind);

@@ -1,4 +1,7 @@
-/** Updates, rollbacks and cleanups keep data, in nested stacks and groups too. `test/conformance/stack-data.test.ts` has what needs real services. */
+/**
+ * Updates, rollbacks and cleanups keep data, in nested stacks and groups too. The cases that need
+ * real services are in `test/conformance/stack-data.test.ts`.
+ */
 // @slow
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -40,7 +43,7 @@ const lossesIn = (plan: readonly Parsed[]): string[] =>
     .map((one) => `${one.resource} ${one.restorable_seconds}${one.certain ? '' : '?'}`)
     .sort();
 
-/** Another `zone` takes a new one. */
+/** A change of `zone` replaces the volume. */
 const volume = (zone: string) => of('Cinder::Volume', { size: 1, availability_zone: zone });
 const secret = (payload: string) => of('Barbican::Secret', { payload });
 const nested = (resources: Json) => of('Heat::Stack', { template: JSON.stringify(hot(resources)) });
@@ -67,7 +70,7 @@ const mixed = (version: string): Json => ({
 });
 const holders = ['disk', 'inner/key', 'group/0', 'group/1', 'auto/0', 'auto/1', 'shrinks/0'];
 
-test.concurrent('a rollback returns to every original, and a successful update retires them', async () => {
+test.concurrent('a rollback restores every original resource, and a successful update retires them', async () => {
   const stack = stackNamed('rolled');
   await stack.create(mixed('a'));
   const first = await stack.ids();
@@ -89,7 +92,7 @@ test.concurrent('a rollback returns to every original, and a successful update r
   ]);
 });
 
-test.concurrent('an update after a failed one returns to the originals, also after a check', async () => {
+test.concurrent('an update after a failed one reuses the original resources, even after a check', async () => {
   const template = (version: string) => {
     const { group: _, ...others } = mixed(version);
     return others;
@@ -101,7 +104,7 @@ test.concurrent('an update after a failed one returns to the originals, also aft
   expect(await stack.update(broken)).toMatch(/^UPDATE_FAILED/);
   const { disk: replacement } = await stack.ids();
   expect(await stack.act('check')).toBe('CHECK_COMPLETE');
-  // Going on loses the originals, going back their replacements.
+  // Continuing loses the originals, and reverting loses their replacements.
   const lost = async (version: string) =>
     (await stack.plan(template(version)))
       .flatMap((one) => one.data_loss)
@@ -114,7 +117,7 @@ test.concurrent('an update after a failed one returns to the originals, also aft
   expect([await stack.ids(), isRetired(replacement)]).toEqual([first, true]);
 });
 
-test.concurrent('a cancelled update returns to the originals, until its cleanup begins', async ({
+test.concurrent('a cancelled update restores the original resources, unless its cleanup has begun', async ({
   expect,
 }) => {
   const held = (hook: string) => ({
@@ -142,7 +145,7 @@ test.concurrent('a cancelled update returns to the originals, until its cleanup 
   await expect(stack.act('cancel_update')).rejects.toThrow('is deleting the replaced resources');
 });
 
-test.concurrent('a rollback changes back in place what was changed in place', async () => {
+test.concurrent('a rollback reverts an in-place update in place', async () => {
   const template = (more: Json) => ({
     server: of('Nova::Server', { flavor: 'small', image: 'blank', user_data: 'a', ...more }),
   });
@@ -190,7 +193,7 @@ test.concurrent('a nested template may move, and a volume may become external', 
   ]);
 });
 
-test.concurrent('scaling in retires the member', async ({ expect }) => {
+test.concurrent('scaling in keeps the removed member restorable', async ({ expect }) => {
   const stack = stackNamed('scaled');
   await stack.create({
     auto: scaling(2, volume('a')),
@@ -211,7 +214,7 @@ test.concurrent('a rolling update that runs out of quota deletes the members tha
   const stack = stackNamed('crowded');
   await stack.create(template(false));
   const first = await stack.ids();
-  // Not where a rollback needs them.
+  // The replaced members stay if a rollback needs them.
   expect(await stack.update(template(true), { disable_rollback: false })).toBe('ROLLBACK_COMPLETE');
   expect(await stack.ids()).toEqual(first);
   expect(await stack.update(template(true))).toBe('UPDATE_COMPLETE');
@@ -231,7 +234,7 @@ test.concurrent('a plan warns of losses that depend on values that are not known
   expect(lossesIn(await stack.plan(template('b')))).toEqual(['disk 86400?']);
 });
 
-test('the copy of a rebuilt disk expires, unless it has been renamed', async () => {
+test('the backup image of a rebuilt disk expires, unless it has been renamed', async () => {
   const { operations, services } = cloud;
   const stack = stackNamed('expires');
   await stack.create({});

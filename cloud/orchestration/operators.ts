@@ -1,4 +1,4 @@
-/** Stacks for operators on the machine: what a change would do, and what a stack waits for. */
+/** The operator commands for stacks: plan, explain and replay. */
 import type { StackCore } from './core.ts';
 import { stackFailure } from './failures.ts';
 import { withBudget } from './jobs/compute.ts';
@@ -13,44 +13,43 @@ import type { StackRequest } from './stacks/request.ts';
 import { numbered, type StackView, viewOf } from './stacks/view.ts';
 
 export interface StackOperators {
-  /** `stack`: a name, or an id where several projects have one of that name. What `wanted` does not say stays. */
-  plan(stack: string, wanted: StackRequest): Promise<readonly PlannedChange[]>;
-  /** The names under which it has its files. */
+  /** `stack` is a name, or an id if the name is ambiguous. What `body` omits is unchanged. */
+  plan(stack: string, body: StackRequest): Promise<readonly PlannedChange[]>;
   fileNames(stack: string): Promise<readonly string[]>;
   explain(stack: string): Promise<Explanation>;
-  /** What a scaling group of it would have done in the last days, with what `wanted` says of the stack. */
-  replay(stack: string, group: string, days: number, wanted: StackRequest): Promise<ReplayView>;
+  /** Simulates a scaling group on the load of the last days, with `body` applied. */
+  replay(stack: string, group: string, days: number, body: StackRequest): Promise<ReplayView>;
 }
 
 export const stackOperators = (core: StackCore): StackOperators => ({
-  plan: async (stack, wanted) => {
+  plan: async (stack, body) => {
     const view = await find(core, stack);
-    return await planned(view, wanted, await tokenFor(core, authorOf(view), view.stack));
+    return await planned(view, body, await tokenFor(core, authorOf(view), view.stack));
   },
   fileNames: async (stack) => Object.keys((await find(core, stack)).content.files),
   explain: async (stack) => await explainStack(await find(core, stack)),
-  replay: async (stack, group, days, wanted) => {
+  replay: async (stack, group, days, body) => {
     const view = await find(core, stack);
-    const { definition } = await preparedFor(view, wanted);
+    const { definition } = await preparedFor(view, body);
     return viewOfReplay(await replay(view, { group, days, definition }));
   },
 });
 
-/** Without the secrets that parameters hide. */
+/** Masks the values of hidden parameters. */
 export async function planned(
   view: StackView,
-  wanted: StackRequest,
+  body: StackRequest,
   token: string,
 ): Promise<PlannedChange[]> {
   return await withBudget(async () => {
-    const { definition, content } = await preparedFor(view, wanted);
+    const { definition, content } = await preparedFor(view, body);
     const plan = await planChanges(view, definition, content, token);
     return await maskedChanges(view, plan, content);
   });
 }
 
-const preparedFor = ({ core, stack, content }: StackView, wanted: StackRequest) =>
-  prepareStack(core, stack, wanted, { kind: 'plan', former: content });
+const preparedFor = ({ core, stack, content }: StackView, body: StackRequest) =>
+  prepareStack(core, stack, body, { kind: 'plan', former: content });
 
 async function find(core: StackCore, named: string): Promise<StackView> {
   const rows = await core.db

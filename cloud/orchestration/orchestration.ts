@@ -1,4 +1,4 @@
-/** The orchestration service: made once, mounted on an API server. */
+/** Creates the orchestration service, to be mounted on an API server. */
 import type { MountableService } from '#cloud/api';
 import type { BackgroundWork, DoubtfulSource } from '#common';
 import { type CoreOptions, StackCore } from './core.ts';
@@ -20,11 +20,11 @@ export interface Orchestration {
   readonly service: MountableService;
   readonly operators: StackOperators;
   readonly doubtfulStacks: DoubtfulSource;
-  /** Has scaling policies act at their times. */
+  /** Runs scheduled scaling policies. */
   readonly schedules: BackgroundWork;
-  /** A signal that a guest gave at the metadata address. Returns whether it was for a stack. */
+  /** Handles a guest's signal at the metadata address. Returns whether it was for a stack. */
   takeSignal(signal: GuestSignal): Promise<boolean>;
-  /** What a guest is to be set up with, as JSON, where somebody has said so. */
+  /** A guest's deployments as JSON; undefined if it does not use software configs. */
   deploymentsFor(guest: Guest): Promise<string | undefined>;
 }
 

@@ -1,4 +1,4 @@
-/** Requests that ask for too much are refused by a limit that the message names; large ones below the limits are answered. */
+/** Oversized requests are refused with the name of a limit; large ones within limits succeed. */
 // @slow
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { threadPool } from '#common';
@@ -12,12 +12,12 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.close());
 
-/** Mistakes in a template keep their own types, however large it is. */
+/** Template errors keep their own error types, however large the template is. */
 const mistakes = ['long-number', 'implicit-dependencies', 'yaml-own-alias', 'yaml-errors'];
 
 const { 'distinct-patterns': slowPatterns, ...counted } = oversizedRequests;
 
-test('work that no count bounds is refused by the limit on processor time', async () => {
+test('work that cannot be counted is refused by the limit on processor time', async () => {
   const settings = { ...stackSettings, requestProcessorMs: 100 };
   const strict = await startStackCloud('sqlite', undefined, { pool: threadPool, settings });
   onTestFinished(() => strict.close());
@@ -33,15 +33,18 @@ test('work that no count bounds is refused by the limit on processor time', asyn
   });
 });
 
-test.each(Object.entries(counted))('%s', async (name, { before, request, refusal }) => {
-  // A few are enough: the listing is tested in `limits.test.ts`.
-  for (const { method, path, body } of before?.().slice(0, 3) ?? [])
-    await cloud.call('member', method, path, body);
-  const { method, path, body } = request();
-  const { status, body: answer } = await cloud.call('member', method, path, body);
-  expect([status, answer.error?.message]).toEqual(
-    refusal === undefined ? [200, undefined] : [400, expect.stringMatching(refusal)],
-  );
-  if (refusal !== undefined && !mistakes.includes(name))
-    expect(answer.error.type).toBe('RequestLimitExceeded');
-});
+test.each(Object.entries(counted))(
+  'handles the oversized request %s',
+  async (name, { before, request, refusal }) => {
+    // A few are enough: the listing is tested in `limits.test.ts`.
+    for (const { method, path, body } of before?.().slice(0, 3) ?? [])
+      await cloud.call('member', method, path, body);
+    const { method, path, body } = request();
+    const { status, body: answer } = await cloud.call('member', method, path, body);
+    expect([status, answer.error?.message]).toEqual(
+      refusal === undefined ? [200, undefined] : [400, expect.stringMatching(refusal)],
+    );
+    if (refusal !== undefined && !mistakes.includes(name))
+      expect(answer.error.type).toBe('RequestLimitExceeded');
+  },
+);

@@ -1,4 +1,4 @@
-/** Who may do what: upstream's secure defaults, members change the stacks of their project, readers look. */
+/** Policy rules, as Heat's secure defaults: members change their project's stacks, readers read. */
 import type { PolicyRules } from '#cloud/api';
 
 const member = 'role:member and project_id:%(project_id)s';

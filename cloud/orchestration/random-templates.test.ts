@@ -1,4 +1,4 @@
-/** Templates that nobody wrote by hand end in an answer or a refusal, and ordinary ones cost in proportion to their size. */
+/** Random templates succeed or are refused, and the cost of ordinary ones is linear in size. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Budget, type TaskPool, threadPool } from '#common';
 import { casesOf, seedsOf } from '../../common/testing/cases.ts';
@@ -6,7 +6,7 @@ import { type StackCloud, startStackCloud } from './testing/cloud.ts';
 import { ordinaryTemplates, randomTemplate } from './testing/random-templates.ts';
 
 let cloud: StackCloud;
-/** Of the requests that reached the pool. */
+/** The budgets of the requests that reached the pool. */
 const budgets: Budget[] = [];
 
 beforeAll(async () => {
@@ -19,12 +19,12 @@ beforeAll(async () => {
 afterAll(() => cloud.close());
 
 test.each(seedsOf({ usual: 12, all: 300 }))(
-  'a random template is answered or refused: PILEUS_TEST_SEEDS=%i',
+  'a random template is previewed or refused: PILEUS_TEST_SEEDS=%i',
   async (seed) => {
     const { method, path, body } = randomTemplate(seed);
     const { status, body: answer } = await cloud.call('member', method, path, body);
     if (status === 200) return expect(answer.stack.resources).toBeInstanceOf(Array);
-    // Memory is the pool's last resort: the counts must stop a template first.
+    // The pool's memory limit is the last resort: the budget must stop a template first.
     expect([status, answer.error.message]).toEqual([
       400,
       expect.not.stringContaining('bytes of memory'),

@@ -1,4 +1,4 @@
-/** Whose token the services see: a stack's content runs with its author's rights, whoever touches the stack. */
+/** Stack content runs with its author's roles, regardless of who changes the stack. */
 // @slow
 
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
@@ -69,7 +69,7 @@ async function changed(stack: StackDriver, ...request: Parameters<StackDriver['a
   expect(await stack.status()).toMatch(/_COMPLETE$/);
 }
 
-describe("an administrator lends a member's stack no rights", () => {
+describe("a member's stack gains no roles from an administrator", () => {
   const touches: Readonly<Record<string, (stack: StackDriver) => Promise<unknown>>> = {
     'a check': (stack) => stack.act('check'),
     'suspending and resuming': async (stack) => [
@@ -132,7 +132,7 @@ describe("an administrator lends a member's stack no rights", () => {
     expect(await tokensOf(() => by('admin').remove())).toEqual(['member']);
   });
 
-  test('when the member has left, and can still delete it', async () => {
+  test('after the member has left, and the administrator can still delete it', async () => {
     const by = newStack();
     await by('member').create(scaling());
     cloud.services.delegations.ended.add('member');
@@ -146,7 +146,7 @@ describe("an administrator lends a member's stack no rights", () => {
 });
 
 describe("an administrator's own content", () => {
-  test("keeps its rights after a member's check, and lends them to no member's request", async () => {
+  test("keeps its roles after a member's check, and gives none to a member's request", async () => {
     const by = newStack();
     await by('admin').create(scaling());
     expect(await tokensOf(() => by('member').act('check'))).toEqual(['admin as member']);
@@ -156,7 +156,7 @@ describe("an administrator's own content", () => {
     expect(await tokensOf(() => by('member').remove())).not.toContain('admin');
   });
 
-  test.each(['PUT', 'PATCH'] as const)('replaces all of a stack by %s', async (method) => {
+  test.each(['PUT', 'PATCH'] as const)("replaces a stack's whole content by %s", async (method) => {
     const by = newStack();
     await by('member').create(scaling());
     await changed(by('admin'), method, '', { template: hot(scaling()) });

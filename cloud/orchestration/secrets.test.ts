@@ -1,4 +1,4 @@
-/** What readers and members see of a stack's secrets. */
+/** Which secrets of a stack readers and members can see. */
 // @slow
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type StackCloud, startStackCloud } from './testing/cloud.ts';
@@ -27,12 +27,12 @@ async function created(resources: Json, sections: Json = {}, more: Json = {}) {
   return { stack, status, path, name };
 }
 
-/** Every answer about a stack and those within it, by path. */
+/** Every API response about a stack and its nested stacks, by path. */
 async function answers(user: string, name: string): Promise<Map<string, string>> {
-  const found = new Map<string, string>();
+  const bodies = new Map<string, string>();
   const read = async (path: string) => {
     const body = await ask(user, 'GET', path);
-    found.set(path, JSON.stringify(body));
+    bodies.set(path, JSON.stringify(body));
     return body;
   };
   await read('/stacks/detail?show_nested=true');
@@ -53,15 +53,15 @@ async function answers(user: string, name: string): Promise<Map<string, string>>
   }
   for (const { id } of (await read('/software_configs')).software_configs)
     await read(`/software_configs/${id}`);
-  return found;
+  return bodies;
 }
 
-const holding = (found: ReadonlyMap<string, string>, secret: string): string[] =>
-  [...found].filter(([, text]) => text.includes(secret)).map(([path]) => path);
+const holding = (bodies: ReadonlyMap<string, string>, secret: string): string[] =>
+  [...bodies].filter(([, text]) => text.includes(secret)).map(([path]) => path);
 
 const attribute = (...path: readonly string[]) => ({ get_attr: path });
 const parameter = (name: string) => ({ get_param: name });
-const value = (given: unknown, more: Json = {}) => of('Heat::Value', { value: given }, more);
+const value = (input: unknown, more: Json = {}) => of('Heat::Value', { value: input }, more);
 const hidden = (more: Json = {}) => ({ type: 'string', hidden: true, ...more });
 const outputsOf = (values: Json) => ({
   outputs: Object.fromEntries(Object.entries(values).map(([name, one]) => [name, { value: one }])),
@@ -74,12 +74,12 @@ async function outputs(user: string, path: string): Promise<Record<string, strin
   );
 }
 
-/** Every place in which a stack can keep a copy of a value. */
-const copiesOf = (given: unknown): Json => ({
-  copy: value(given, { metadata: { given } }),
-  group: of('Heat::ResourceGroup', { count: 1, resource_def: value(given) }),
-  script: of('Heat::CloudConfig', { cloud_config: { given } }),
-  nested: { type: 'inner.yaml', properties: { given } },
+/** Resources that store a copy of the value in every possible location. */
+const copiesOf = (input: unknown): Json => ({
+  copy: value(input, { metadata: { given: input } }),
+  group: of('Heat::ResourceGroup', { count: 1, resource_def: value(input) }),
+  script: of('Heat::CloudConfig', { cloud_config: { given: input } }),
+  nested: { type: 'inner.yaml', properties: { given: input } },
 });
 const inner = (parameters: Json = {}) => ({
   'inner.yaml': JSON.stringify({
@@ -98,8 +98,8 @@ const scaling: Json = {
   }),
 };
 
-describe('what a stack generates', () => {
-  test('is shown to members, and to a reader in no answer', async () => {
+describe('a secret that a stack generates', () => {
+  test('is shown to members, and never to readers', async () => {
     const generated = {
       url: attribute('grow', 'alarm_url'),
       token: attribute('handle', 'token'),
@@ -134,7 +134,7 @@ describe('what a stack generates', () => {
   });
 
   test.each(['GET export', 'DELETE abandon', 'PATCH preview'])(
-    '%s is not for readers',
+    '%s is forbidden to readers',
     async (what) => {
       const [method = '', part] = what.split(' ');
       const { path } = await created({});
@@ -143,7 +143,7 @@ describe('what a stack generates', () => {
     },
   );
 
-  test('a signal URL that has leaked ends when its resource is replaced', async () => {
+  test('a leaked signal URL stops working when its resource is replaced', async () => {
     const { stack, path } = await created(
       scaling,
       outputsOf({ url: attribute('grow', 'alarm_url') }),
@@ -180,7 +180,7 @@ describe('a hidden parameter', () => {
   };
   const resources = copiesOf(['one', 'two', 'three', 'four'].map(parameter));
 
-  test('is in no answer to a reader, and in no parameter or environment for a member', async () => {
+  test('is never shown to readers, and is masked in parameters and environments for members', async () => {
     const { stack, path, name } = await created(resources, sections, request);
     await stack.ask('POST', '/snapshots', {});
     await stack.status();
@@ -202,7 +202,7 @@ describe('a hidden parameter', () => {
     expect(await outputs('member', path)).toEqual({ one: 'by-request' });
   });
 
-  test('is in no preview, of a new stack or of a nested one', async () => {
+  test('is masked in previews of new and nested stacks', async () => {
     const template = { ...hot(resources), ...sections };
     const fresh = await ask('member', 'POST', '/stacks/preview', {
       stack_name: 'a',
@@ -224,15 +224,15 @@ describe('a hidden parameter', () => {
   test('stays masked while a failed update has left its former value in place', async () => {
     const copies = copiesOf([parameter('one')]);
     const parameters = { one: hidden() };
-    const given = (one: string) => ({ parameters: { one }, files: inner() });
-    const { stack, name } = await created(copies, { parameters }, given('former-value'));
+    const requestWith = (one: string) => ({ parameters: { one }, files: inner() });
+    const { stack, name } = await created(copies, { parameters }, requestWith('former-value'));
     const held = Object.entries(copies).map(([key, one]) => [
       key,
       { ...(one as Json), depends_on: 'bad' },
     ]);
     const bad = of('Heat::TestResource', { fail: true });
     const template = { ...hot({ ...Object.fromEntries(held), bad }), parameters };
-    expect(await stack.update({}, { template, ...given('newer-value') })).toMatch(/FAILED/);
+    expect(await stack.update({}, { template, ...requestWith('newer-value') })).toMatch(/FAILED/);
     expect(holding(await answers('member', name), 'former-value')).not.toEqual([]);
     expect(holding(await answers('reader', name), 'former-value')).toEqual([]);
   });
@@ -257,7 +257,7 @@ describe('a hidden parameter', () => {
 });
 
 describe('a secret that masking would not recognize', () => {
-  test('because a function has taken it apart', async () => {
+  test('is hidden from readers when a function has split it', async () => {
     const part = { str_split: [':', parameter('login'), 1] };
     const { path, name } = await created(
       copiesOf([part]),
@@ -268,7 +268,7 @@ describe('a secret that masking would not recognize', () => {
     expect(holding(await answers('reader', name), 'open-up')).toEqual([]);
   });
 
-  test('but values stay readable in a stack without secrets', async () => {
+  test('does not hide the values of a stack without secrets', async () => {
     const copy = value({ str_split: [':', 'a:open', 1] });
     const { path } = await created({ copy }, outputsOf({ copy: attribute('copy', 'value') }));
     expect(await outputs('reader', path)).toEqual({ copy: 'open' });

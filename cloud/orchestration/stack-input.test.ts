@@ -1,4 +1,4 @@
-/** What requests bring: understood or refused by name, while stacks of an earlier edition keep working. */
+/** Request input is either applied or refused by name; stacks of earlier editions keep working. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
@@ -22,10 +22,10 @@ const ask = (method: string, path: string, body?: object) =>
   cloud.call('member', method, path, body);
 
 async function create(name: string, body: object): Promise<string> {
-  const made = await ask('POST', '/stacks', { stack_name: name, ...body });
-  expect(made.body).toHaveProperty('stack');
+  const created = await ask('POST', '/stacks', { stack_name: name, ...body });
+  expect(created.body).toHaveProperty('stack');
   expect((await cloud.settled(name)).stack_status).toBe('CREATE_COMPLETE');
-  return new URL(made.location ?? '').pathname;
+  return new URL(created.location ?? '').pathname;
 }
 
 async function outputsOf(name: string): Promise<Record<string, unknown>> {
@@ -35,7 +35,7 @@ async function outputsOf(name: string): Promise<Record<string, unknown>> {
   );
 }
 
-async function doubtful(): Promise<unknown[]> {
+async function invalidStored(): Promise<unknown[]> {
   const all = [];
   for await (const one of cloud.doubtfulStacks(new AbortController().signal)) all.push(one);
   return all;
@@ -131,8 +131,11 @@ describe('a request is refused', () => {
     ],
   ])('for the environment %j, with its file', async (text, message) => {
     const body = { template: head, files: { 'site.yaml': text }, environment_files: ['site.yaml'] };
-    const said = await refusalOf('POST', '/stacks', { stack_name: 's', ...body });
-    expect([said.split(': ')[0], said]).toEqual(['site.yaml', expect.stringContaining(message)]);
+    const refusal = await refusalOf('POST', '/stacks', { stack_name: 's', ...body });
+    expect([refusal.split(': ')[0], refusal]).toEqual([
+      'site.yaml',
+      expect.stringContaining(message),
+    ]);
   });
 
   test.each([
@@ -193,7 +196,7 @@ test('the listing continues after a marker whose stack was deleted', async () =>
   ]);
 });
 
-test('an update is answered with an object, which openstacksdk requires', async () => {
+test('an update returns a JSON object, which openstacksdk requires', async () => {
   const path = await create('answered', { template: head });
   for (const method of ['PUT', 'PATCH'])
     expect((await ask(method, path, { template: head })).body).toMatchObject({
@@ -201,7 +204,7 @@ test('an update is answered with an object, which openstacksdk requires', async 
     });
 });
 
-test('harmless input that Heat or an earlier release takes is accepted', async () => {
+test('harmless input that Heat or an earlier release accepts is accepted', async () => {
   const template = `${head}parameters: {pool: {type: string, default: '', constraints: [{custom_constraint: trove.flavor}]}}
 resources: {a: {type: OS::Heat::None, metadata: []}}
 outputs: {o: {value: {str_replace: {template: a, params: {a: b}, description: c}}}}`;
@@ -264,7 +267,7 @@ outputs: {all: {value: [{get_param: map}, {get_param: deep}, {get_param: list}, 
   ).toContain("Conflicting merge strategy 'overwrite' for parameter 'text' in file 'odd'");
 });
 
-test('a float without a fraction is a number that is written as Python writes it', async () => {
+test('a float without a fraction stays a number, and is formatted as in Python', async () => {
   const template = {
     heat_template_version: '2021-04-16',
     parameters: { version: { type: 'string', default: new Numeral('1.0') } },
@@ -300,7 +303,7 @@ test('a float without a fraction is a number that is written as Python writes it
   }
 });
 
-test('a nested template reads its facade, and every entry of the registry that fits counts', async () => {
+test('a nested template reads its facade, and every matching registry entry applies', async () => {
   const template = `${head}resources: {web1: {type: My::Web, metadata: {a: 1}, deletion_policy: Retain}}
 outputs: {o: {value: {get_attr: [web1, o]}}}`;
   const inner = `${head}outputs: {o: {value: [{resource_facade: metadata}, {resource_facade: deletion_policy}]}}`;
@@ -313,7 +316,7 @@ outputs: {o: {value: {get_attr: [web1, o]}}}`;
   expect((await outputsOf('facade')).o).toEqual([{ a: 1 }, 'Retain']);
 });
 
-test('a stack of edition 1 opens, updates and deletes with the values that it has, and is listed as doubtful', async () => {
+test('a stack of edition 1 opens, updates and deletes with its old values, and doctor lists it', async () => {
   const config = (high: string) => `${head}parameters: {p: {type: string, default: a}}
 resources: {c: {type: OS::Heat::CloudConfig, properties: {cloud_config: {high: ${high}}}}}
 outputs: {id: {value: {get_resource: c}}, config: {value: {get_attr: [c, config]}}}\n`;
@@ -337,7 +340,7 @@ outputs: {id: {value: {get_resource: c}}, config: {value: {get_attr: [c, config]
         .where('id', '=', id)
         .execute();
     });
-    return await doubtful();
+    return await invalidStored();
   };
   const listed = (cause: string) => [
     expect.objectContaining({
@@ -361,14 +364,14 @@ outputs: {id: {value: {get_resource: c}}, config: {value: {get_attr: [c, config]
   expect(await store(config('2.0'))).toEqual(listed('resources.c.properties.cloud_config'));
   await ask('PUT', path, { template: `${config('2.0')}description: new` });
   expect(parse(String((await outputsOf('old')).config))).toEqual({ high: 2 });
-  expect(await doubtful()).toEqual([]);
+  expect(await invalidStored()).toEqual([]);
 
   await store(refused);
   expect((await ask('DELETE', path)).status).toBe(204);
   await until(async () => expect((await ask('GET', '/stacks?name=old')).body.stacks).toEqual([]));
 });
 
-describe('files on a disk', () => {
+describe('local template files', () => {
   const inner = `${head}resources:\n  v: {type: OS::Heat::Value, properties: {value: {get_file: ../setup.sh}}}\n`;
   const outer = `${head}resources:\n  a:\n    type: lib/inner.yaml # nested\n  b: {type: My::Type}\n`;
   const disk: Record<string, Buffer> = {
@@ -401,16 +404,16 @@ describe('files on a disk', () => {
       },
     });
     const effects = async () => {
-      const found = collect('/s/web.yaml', [...(await cloud.operators.fileNames('planned'))]);
-      const wanted = { ...found, environment_files: [...found.environment_files] };
-      return (await cloud.operators.plan('planned', wanted)).map(({ effect }) => effect);
+      const collected = collect('/s/web.yaml', [...(await cloud.operators.fileNames('planned'))]);
+      const body = { ...collected, environment_files: [...collected.environment_files] };
+      return (await cloud.operators.plan('planned', body)).map(({ effect }) => effect);
     };
     expect(await effects()).toEqual(['none', 'none']);
     disk['/s/setup.sh'] = Buffer.from('echo new\n');
     expect(await effects()).toEqual(['update', 'update']);
   });
 
-  test('keep a name that the stack has, and are named when they are missing or empty', () => {
+  test('keep their stored names, and are reported when they are missing or empty', () => {
     expect(collect('/s/web.yaml', ['lib/inner.yaml']).template).toBe(outer);
     expect(() => collect('/s/empty.yaml')).toThrow('/s/empty.yaml is empty');
     expect(() => collect('/t/web.yaml')).toThrow(

@@ -1,4 +1,4 @@
-/** What holds for every stack, whatever its template says: it ends, it keeps secrets, and it asks for its author. */
+/** Guarantees for every stack: it terminates, encrypts its input and acts as its author. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '#cloud/api';
@@ -13,16 +13,16 @@ import { memoryServices } from './testing/memory-services.ts';
 
 const database = new TestDatabase('sqlite');
 let state: State;
-let room: ReturnType<typeof openOrchestration>;
+let orchestration: ReturnType<typeof openOrchestration>;
 let server: ApiServer;
-/** For whom services were asked. */
+/** The users as whom services were called. */
 const askers = new Set<string>();
 let isAway = false;
 
 beforeAll(async () => {
   state = await database.open(stackMigrations);
   const services = memoryServices();
-  room = openOrchestration(state, {
+  orchestration = openOrchestration(state, {
     ...services,
     call: async (call) => {
       askers.add(call.token);
@@ -30,9 +30,9 @@ beforeAll(async () => {
       return await services.call(call);
     },
   });
-  await room.operations.open();
+  await orchestration.operations.open();
   server = await startApiServer({
-    services: { '': room.service },
+    services: { '': orchestration.service },
     host: '127.0.0.1',
     port: 0,
     metrics: createMetrics(),
@@ -43,7 +43,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await server.close();
-  await room.operations.close();
+  await orchestration.operations.close();
   await database.remove();
 });
 
@@ -62,15 +62,15 @@ const settled = async (name: string) => {
 };
 const create = async (name: string, resources: string, more: object = {}) => {
   const template = `heat_template_version: 2021-04-16\n${resources}`;
-  const made = await call('member', 'POST', '', { stack_name: name, template, ...more });
-  expect(made.status, made.text).toBe(201);
+  const created = await call('member', 'POST', '', { stack_name: name, template, ...more });
+  expect(created.status, created.text).toBe(201);
 };
 const isGone = async (name: string, path: string) => {
   expect((await call('member', 'DELETE', path)).status).toBe(204);
   await until(async () => expect(await idOf(name)).toBeUndefined());
 };
 
-test('services are asked for the user who sent the template', async () => {
+test('services are called as the user who sent the template', async () => {
   const resources = (name: string) =>
     `resources: {net: {type: OS::Neutron::Net, properties: {name: ${name}}}}`;
   askers.clear();
@@ -84,7 +84,7 @@ test('services are asked for the user who sent the template', async () => {
   expect([...askers]).toEqual(['admin']);
 });
 
-test('what people give is sealed wherever it lies', async () => {
+test('user input is encrypted in every column that stores it', async () => {
   const resources = `
 parameters: {password: {type: string, hidden: true}}
 resources:
@@ -93,7 +93,7 @@ resources:
 `;
   await create('secretive', resources, { parameters: { password: 'hush-hush' } });
   expect((await settled('secretive')).stack_status).toBe('CREATE_COMPLETE');
-  const found: string[] = [];
+  const columns: string[] = [];
   for (const { name } of await state.db.introspection.getTables())
     for (const row of await state.db
       .$extendTables<Record<string, Record<string, unknown>>>()
@@ -102,14 +102,14 @@ resources:
       .execute())
       for (const [column, value] of Object.entries(row))
         if (String(value).includes('hush-hush')) {
-          found.push(`${name}.${column}`);
-          // The sealer of these tests puts what it is for before what it seals.
+          columns.push(`${name}.${column}`);
+          // The test cipher prefixes the text with its purpose.
           expect(String(value), `${name}.${column}`).toMatch(/^[\w/-]+\|/);
         }
-  expect([...new Set(found)].sort()).toEqual(['stack_resource.state', 'stack_revision.content']);
+  expect([...new Set(columns)].sort()).toEqual(['stack_resource.state', 'stack_revision.content']);
 });
 
-test('it fails when its time is up, and can be deleted', async () => {
+test('a stack fails at its timeout, and can then be deleted', async () => {
   const resources = `
 resources:
   handle: {type: OS::Heat::WaitConditionHandle}
@@ -128,7 +128,7 @@ resources:
   await isGone('patient', failed.path);
 });
 
-test('it fails when nobody can look at it, and can be changed', async () => {
+test('a stack fails when its convergence passes keep failing, and can then be updated', async () => {
   const net = 'resources: {net: {type: OS::Neutron::Net}';
   await create('blind', `${net}}`);
   const { path } = await settled('blind');

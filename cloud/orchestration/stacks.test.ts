@@ -1,4 +1,4 @@
-/** Stacks from their creation to their end, over the API, beside services in memory. */
+/** The lifecycle of stacks through the API, against in-memory services. */
 // @slow
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -44,9 +44,9 @@ const events = async (path: string): Promise<string[]> =>
   );
 
 describe('a stack', () => {
-  test('is created in the order of its needs, updated in place, and leaves nothing', async () => {
-    const made = await create('web', web);
-    expect([made.status, made.body.stack.links[0].href]).toEqual([201, made.location]);
+  test('is created in dependency order, updated in place, and deleted without leftovers', async () => {
+    const created = await create('web', web);
+    expect([created.status, created.body.stack.links[0].href]).toEqual([201, created.location]);
     const stack = await cloud.settled('web');
     expect(stack).toMatchObject({
       stack_status: 'CREATE_COMPLETE',
@@ -58,10 +58,10 @@ describe('a stack', () => {
     expect([password.output_value.length, name.output_value]).toEqual([20, 'inside']);
     const path = await own('web');
     const order = (await events(path)).filter((one) => one.endsWith('CREATE_COMPLETE'));
-    const places = ['net', 'subnet', 'port', 'server', 'web'].map((one) =>
+    const positions = ['net', 'subnet', 'port', 'server', 'web'].map((one) =>
       order.indexOf(`${one} CREATE_COMPLETE`),
     );
-    expect(places).toEqual([...places].sort((one, another) => one - another));
+    expect(positions).toEqual([...positions].sort((one, another) => one - another));
 
     const before = cloud.services.changes.length;
     expect(
@@ -89,7 +89,7 @@ describe('a stack', () => {
     expect([...cloud.services.things.keys()].filter((one) => /-\d+$/.test(one))).toEqual([]);
   });
 
-  test('is refused when the template of a stack within is wrong, or it shall be elsewhere', async () => {
+  test('is refused when a nested stack has an invalid template or names another region', async () => {
     const within = (properties: object) =>
       create(
         'outer',
@@ -107,16 +107,16 @@ describe('a stack', () => {
     ]);
   });
 
-  test('replaces a server, which leaves its port to the new one', async () => {
-    const told = web.replace(
+  test('replaces a server and moves its port to the replacement', async () => {
+    const withUserData = web.replace(
       'image: blank',
       'image: blank\n      key_name: mine\n      user_data: one',
     );
-    // A host may have been full for a moment: the first server ends in error, and another is made.
+    // The first server ends in ERROR, as on a full host, and another is created.
     cloud.services.errors = 1;
-    // And a service that is at work with the same thing is asked again.
+    // A request that conflicts with a running task is retried.
     cloud.services.refuse('/servers', 409, 'Cannot do so while it is in task_state updating');
-    await create('told', told);
+    await create('told', withUserData);
     const { id } = await cloud.settled('told');
     const server = async () =>
       (await resources('told')).find(
@@ -125,7 +125,7 @@ describe('a stack', () => {
     const first = await server();
     expect(cloud.services.things.get(`/servers/${first}`)).toMatchObject({ key_name: 'mine' });
     await cloud.call('member', 'PUT', `/stacks/told/${id}`, {
-      template: told.replace('user_data: one', 'user_data: two'),
+      template: withUserData.replace('user_data: one', 'user_data: two'),
     });
     expect((await cloud.settled('told')).stack_status).toBe('UPDATE_COMPLETE');
     expect(await server()).not.toBe(first);
@@ -136,7 +136,7 @@ describe('a stack', () => {
     );
   });
 
-  test('that fails goes back when it shall, and says why', async () => {
+  test('rolls back after a failure if rollback is enabled, and reports the cause', async () => {
     cloud.services.refuse('/servers', 403, 'Quota exceeded');
     await create('poor', web, { disable_rollback: false });
     const back = await cloud.settled('poor');
@@ -150,7 +150,7 @@ describe('a stack', () => {
     expect(failed.stack_status_reason).toMatch(
       /^Resource CREATE failed: resources\.server: Forbidden/,
     );
-    // The next update goes on where it stopped.
+    // The next update continues where the creation stopped.
     const before = cloud.services.changes.length;
     await cloud.call('member', 'PATCH', await own('stays'), {});
     expect((await cloud.settled('stays')).stack_status).toBe('UPDATE_COMPLETE');
@@ -159,7 +159,7 @@ describe('a stack', () => {
     ]);
   });
 
-  test('keeps what is there when only a change of it is wrong', async () => {
+  test('keeps an existing resource when an update of it is invalid', async () => {
     const template = (value: string) =>
       `${head}resources:\n  text: {type: OS::Heat::Value, properties: {value: abc}}\n  net: {type: OS::Neutron::Net, properties: {name: ${value}}}\n`;
     await create('steady', template('one'));
@@ -180,7 +180,7 @@ describe('a stack', () => {
     ]);
   });
 
-  test('takes away what its template has no more, and gives an address on', async () => {
+  test('resets removed properties, and moves a fixed IP to a replacement port', async () => {
     const template = (gateway: string, mac: string) =>
       `${head}resources:\n  net: {type: OS::Neutron::Net}\n  sub: {type: OS::Neutron::Subnet, properties: {network: {get_resource: net}, cidr: 10.0.0.0/24${gateway}}}\n  port: {type: OS::Neutron::Port, properties: {network: {get_resource: net}, mac_address: "${mac}", fixed_ips: [{ip_address: 10.0.0.9}]}}\n`;
     await create('less', template(', gateway_ip: 10.0.0.7', '02:00:00:00:00:01'));
@@ -231,7 +231,7 @@ describe('a stack', () => {
     expect(cloud.services.things.has(`/v2.0/subnets/${former}`)).toBe(false);
   });
 
-  test('leaves alone what its environment protects', async () => {
+  test('obeys the restricted_actions of its environment', async () => {
     const template = (size: number) =>
       `${head}resources: {net: {type: OS::Neutron::Net, properties: {name: n${size}}}, pass: {type: OS::Heat::RandomString, properties: {length: ${size}}}}`;
     const restricted = (action: string) => ({
@@ -273,11 +273,11 @@ describe('a stack', () => {
       const action = hook.slice(hook.indexOf('-') + 1).toUpperCase();
       const paused = `${action} paused until Hook ${hook} is cleared`;
       const cleared = `Hook ${hook} is cleared`;
-      const stands = async () => {
+      const isPaused = async () => {
         const all = await events();
         return all.lastIndexOf(paused) > all.lastIndexOf(cleared);
       };
-      await until(async () => expect(await stands()).toBe(true));
+      await until(async () => expect(await isPaused()).toBe(true));
       const path = `${await own('hooked')}/resources/pass/signal`;
       expect((await cloud.call('member', 'POST', path, { unset_hook: 'post-delete' })).status).toBe(
         400,
@@ -289,7 +289,7 @@ describe('a stack', () => {
     await until(async () =>
       expect(await events()).toContain('CREATE paused until Hook pre-create is cleared'),
     );
-    // What a change is about is marked after it, since what uses it has its id already.
+    // A resource cannot be marked during a change, because its dependents have its id.
     const marked = await cloud.call('member', 'PATCH', `${await own('hooked')}/resources/pass`, {
       mark_unhealthy: true,
     });
@@ -298,7 +298,7 @@ describe('a stack', () => {
     await clear('post-create');
     expect((await cloud.settled('hooked')).stack_status).toBe('CREATE_COMPLETE');
     const path = await own('hooked');
-    // It stops before an update also where there is nothing to change, and is then what it was.
+    // A pre-update hook also pauses an unchanged resource, which then keeps its status.
     await cloud.call('member', 'PUT', path, { template: template(8), ...hooked('pre-update') });
     const status = async () =>
       (await cloud.call('member', 'GET', `${path}/resources/pass`)).body.resource.resource_status;
@@ -316,14 +316,14 @@ describe('a stack', () => {
     expect((await cloud.settled('hooked')).stack_status).toBe('UPDATE_COMPLETE');
   });
 
-  test('looks at what exists already, and leaves it', async () => {
+  test('reads an external resource, and never changes or deletes it', async () => {
     const before = cloud.services.changes.length;
     await create(
       'looks',
       `${head}resources: {net: {type: OS::Neutron::Net, external_id: public}}\noutputs: {name: {value: {get_attr: [net, name]}}}\n`,
     );
     expect((await cloud.settled('looks')).outputs[0].output_value).toBe('public');
-    // Something made by the stack cannot become something that it only looks at, or it would be removed.
+    // A managed resource cannot become an external one, because it would be deleted.
     await cloud.call('member', 'PUT', await own('looks'), {
       template: `${head}resources: {net: {type: OS::Neutron::Net}}`,
     });
@@ -339,7 +339,7 @@ describe('a stack', () => {
     expect(cloud.services.changes.slice(before)).toEqual([]);
   });
 
-  test('has stacks within: groups, templates of the environment', async () => {
+  test('has nested stacks for groups and for templates in the resource registry', async () => {
     const group = `${head}
 resources:
   all:
@@ -359,11 +359,11 @@ outputs: {name: {value: {get_attr: [net, name]}}}
       files: { 'file:///net.yaml': inner },
     };
     expect((await create('many', group, more)).status).toBe(201);
-    const made = await cloud.settled('many');
-    expect(made).toMatchObject({ stack_status: 'CREATE_COMPLETE' });
-    const value = (stack: typeof made, key: string) =>
+    const created = await cloud.settled('many');
+    expect(created).toMatchObject({ stack_status: 'CREATE_COMPLETE' });
+    const value = (stack: typeof created, key: string) =>
       stack.outputs.find((one: { output_key: string }) => one.output_key === key).output_value;
-    expect([value(made, 'names'), Object.keys(value(made, 'refs'))]).toEqual([
+    expect([value(created, 'names'), Object.keys(value(created, 'refs'))]).toEqual([
       ['n0', 'n1', 'n2'],
       ['0', '1', '2'],
     ]);
@@ -372,7 +372,7 @@ outputs: {name: {value: {get_attr: [net, name]}}}
     expect(named.body.stacks).toMatchObject([{ stack_name: 'many' }]);
     const all = await cloud.call('member', 'GET', `${path}/resources?nested_depth=3`);
     expect(all.body.resources.length).toBe(1 + 3 + 3);
-    // Only the file of what is within has changed.
+    // Only the nested template's file has changed.
     const files = { 'file:///net.yaml': inner.replace('{get_param: name}', 'other') };
     await cloud.call('member', 'PUT', path, { template: group, ...more, files });
     expect(value(await cloud.settled('many'), 'names')).toEqual(['other', 'other', 'other']);
@@ -392,7 +392,7 @@ outputs: {name: {value: {get_attr: [net, name]}}}
     ).toEqual([]);
   });
 
-  test('waits for signals, which only their token may give', async () => {
+  test("waits for signals, and accepts them only with the handle's token", async () => {
     const waits = `${head}
 resources:
   handle: {type: OS::Heat::WaitConditionHandle}
@@ -434,27 +434,28 @@ outputs:
     const odd = await cloud.call(token, 'POST', `${path}/resources/handle/signal`, { odd: 1 });
     expect([odd.status, odd.body.error.message]).toEqual([400, 'Metadata format invalid']);
     expect((await send(token, '1')).status).toBe(200);
-    // Guests find the metadata address only, and what they call the signal there is the token.
+    // Guests reach only the metadata address, where the signal's name is the token.
     const [, name = ''] = /\/openstack\/latest\/signals\/(\S+)$/.exec(await output('curl')) ?? [];
     const guest = { serverId: 's', projectId: 'p' };
-    const tell = (said: string, body = '') => cloud.takeSignal({ ...guest, name: said, body });
-    expect([await tell('ready'), await tell('signal.ready')]).toEqual([false, false]);
-    await expect(tell(`${name}x`)).rejects.toMatchObject({ kind: 'denied' });
-    await expect(tell(name, 'SUCCESS')).rejects.toMatchObject({ kind: 'invalid' });
-    await expect(tell(name, '{"colour": "red"}')).rejects.toMatchObject({ kind: 'invalid' });
-    expect(await tell(name, '{"id": "2", "data": "d2"}')).toBe(true);
+    const signalAs = (signalName: string, body = '') =>
+      cloud.takeSignal({ ...guest, name: signalName, body });
+    expect([await signalAs('ready'), await signalAs('signal.ready')]).toEqual([false, false]);
+    await expect(signalAs(`${name}x`)).rejects.toMatchObject({ kind: 'denied' });
+    await expect(signalAs(name, 'SUCCESS')).rejects.toMatchObject({ kind: 'invalid' });
+    await expect(signalAs(name, '{"colour": "red"}')).rejects.toMatchObject({ kind: 'invalid' });
+    expect(await signalAs(name, '{"id": "2", "data": "d2"}')).toBe(true);
     const stack = await cloud.settled('waits');
     expect(stack.stack_status).toBe('CREATE_COMPLETE');
     const data = stack.outputs.find((one: { output_key: string }) => one.output_key === 'data');
     expect(data.output_value).toBe('{"1": "d1", "2": "d2"}');
   });
 
-  test('is abandoned, and adopted with all that it has', async () => {
+  test('can be abandoned, and adopted with all its resources', async () => {
     const template = `${head}resources: {net: {type: OS::Neutron::Net}, pass: {type: OS::Heat::RandomString}}\noutputs: {pass: {value: {get_resource: pass}}}\n`;
     cloud.services.stored = template;
     const url = { template_url: 'swift://templates/web.yaml' };
     await cloud.call('member', 'POST', '/stacks', { stack_name: 'left', ...url });
-    const made = await cloud.settled('left');
+    const created = await cloud.settled('left');
     const data = (await cloud.call('member', 'DELETE', `${await own('left')}/abandon`)).body;
     const before = cloud.services.changes.length;
     const { net: _, ...others } = data.resources;
@@ -467,8 +468,8 @@ outputs:
       'resources.net: Resource ID was not provided.',
     );
     expect((await adopt(data)).status).toBe(201);
-    const found = await cloud.settled('found');
-    expect([found.stack_status, found.outputs]).toEqual(['ADOPT_COMPLETE', made.outputs]);
+    const adopted = await cloud.settled('found');
+    expect([adopted.stack_status, adopted.outputs]).toEqual(['ADOPT_COMPLETE', created.outputs]);
     await cloud.call('member', 'PATCH', await own('found'), {});
     expect((await cloud.settled('found')).stack_status).toBe('UPDATE_COMPLETE');
     expect(cloud.services.changes.slice(before)).toEqual([]);
@@ -478,7 +479,7 @@ outputs:
     expect((await cloud.call('member', 'POST', '/stacks', elsewhere)).status).toBe(400);
   });
 
-  test('takes what is within other stacks into snapshots, and along when it is adopted', async () => {
+  test('includes nested stacks in snapshots and in adoption', async () => {
     const within = JSON.stringify(
       `${head}resources: {disk: {type: OS::Cinder::Volume, properties: {size: 2}}}`,
     );
@@ -504,23 +505,23 @@ outputs: {refs: {value: {get_attr: [all, refs]}}}
     const { id } = (await cloud.call('member', 'POST', `${path}/snapshots`)).body;
     await cloud.settled('nest');
     const { snapshot } = (await cloud.call('member', 'GET', `${path}/snapshots/${id}`)).body;
-    const kept = Object.entries(snapshot.data.resources).map(([name, one]) => [
+    const saved = Object.entries(snapshot.data.resources).map(([name, one]) => [
       name,
       (one as { resource_data: { backup_id: string } }).resource_data.backup_id,
     ]);
-    expect(kept.map(([name]) => name).sort()).toEqual(['all/0', 'all/1', 'deep/0/disk']);
+    expect(saved.map(([name]) => name).sort()).toEqual(['all/0', 'all/1', 'deep/0/disk']);
     for (const _ of ['once', 'and again']) {
-      const before = volumes().map(([place]) => place);
+      const before = volumes().map(([location]) => location);
       await cloud.call('member', 'POST', `${path}/snapshots/${id}/restore`);
       expect((await cloud.settled('nest')).stack_status).toBe('RESTORE_COMPLETE');
-      const now = volumes().filter(([place]) => !before.includes(place));
+      const now = volumes().filter(([location]) => !before.includes(location));
       expect(now.map(([, volume]) => volume.backup_id).sort()).toEqual(
-        kept.map(([, backup]) => backup).sort(),
+        saved.map(([, backup]) => backup).sort(),
       );
       expect(volumes()).toHaveLength(others + 3);
     }
     await cloud.call('member', 'DELETE', `${path}/snapshots/${id}`);
-    for (const [, backup] of kept) expect(things.has(`/backups/${backup}`)).toBe(false);
+    for (const [, backup] of saved) expect(things.has(`/backups/${backup}`)).toBe(false);
 
     const outputs = (await cloud.settled('nest')).outputs;
     const changes = cloud.services.changes.length;
@@ -541,7 +542,7 @@ outputs: {refs: {value: {get_attr: [all, refs]}}}
     await until(() => expect(volumes().length).toBe(others));
   });
 
-  test('says before a change what it would do', async () => {
+  test('previews the changes of an update', async () => {
     await create('planned', web);
     await cloud.settled('planned');
     const path = await own('planned');
@@ -588,7 +589,7 @@ outputs: {refs: {value: {get_attr: [all, refs]}}}
 });
 
 describe('the API', () => {
-  test('refuses in the words of upstream', async () => {
+  test("returns Heat's error types and messages", async () => {
     const refused = async (body: object) => {
       const answer = await cloud.call('member', 'POST', '/stacks', body);
       return [answer.status, answer.body.error.type, answer.body.error.message];
@@ -622,7 +623,7 @@ describe('the API', () => {
     ]);
   });
 
-  test('keeps projects apart, and readers from changing', async () => {
+  test('isolates projects, and refuses changes by readers', async () => {
     await create('mine', head);
     const path = await own('mine');
     expect((await cloud.call('stranger', 'GET', path)).status).toBe(403);
@@ -634,7 +635,7 @@ describe('the API', () => {
     expect((await cloud.call('nobody', 'GET', path)).status).toBe(401);
   });
 
-  test('tells types, versions and functions', async () => {
+  test('lists resource types, template versions and functions', async () => {
     const types = await cloud.call('member', 'GET', '/resource_types');
     expect(types.body.resource_types).toContain('OS::Nova::Server');
     const schema = await cloud.call('member', 'GET', '/resource_types/OS::Neutron::Net');

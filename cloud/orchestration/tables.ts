@@ -1,4 +1,4 @@
-/** The orchestration service's tables. Times are microseconds since 1970; user input may contain secrets and is encrypted. */
+/** The service's tables. Times are microseconds since 1970; user input is encrypted. */
 
 export type StackRow = {
   readonly id: string;
@@ -6,24 +6,24 @@ export type StackRow = {
   readonly user_id: string;
   readonly user_name: string;
   readonly name: string;
-  /** Of a stack that belongs to a resource: whose, and the resource's name there. */
+  /** For a nested stack: its parent stack, and the name of its resource there. */
   readonly parent_id: string | null;
   readonly parent_resource: string | null;
   readonly depth: number;
-  /** The newest revision, and the one that everything was last brought to. */
+  /** The newest revision, and the last one that the stack has converged to. */
   readonly wanted: number;
   readonly settled: number;
-  /** The newest revision whose cleanup has begun, and the target of a rollback; 0 if there is none. */
+  /** The newest revision whose cleanup has begun, which a rollback returns to; 0 if none. */
   readonly committed: number;
-  /** Of a nested stack: 1 while it keeps replaced resources until the stack around it commits. */
+  /** For a nested stack: 1 while it keeps replaced resources until its parent commits. */
   readonly has_leftovers: number;
-  /** What the newest revision is for: CREATE, UPDATE, DELETE, ROLLBACK … */
+  /** The action of the newest revision: CREATE, UPDATE, DELETE, ROLLBACK … */
   readonly action: string;
-  /** Why the newest revision came to nothing. */
+  /** Why the newest revision failed. */
   readonly failure: string | null;
-  /** Why there was a rollback. */
+  /** The failure that caused a rollback. */
   readonly cause: string | null;
-  /** Of the user who asked for the newest revision; see `stack-resources/rights.ts`. */
+  /** The credential of the newest revision's requester; see `rights.ts`. */
   readonly delegation: string;
   /** The author of revisions and snapshots that were stored without one. */
   readonly inherited_author: string | null;
@@ -62,15 +62,15 @@ export type ResourceRow = {
   readonly is_current: number;
   readonly requires_json: string;
   readonly deletion_policy: string;
-  /** Of the author of the properties that its action uses. */
+  /** The credential of the author of the properties that its action uses. */
   readonly delegation: string;
-  /** The delegation of the user who supplied its id and data, if it was adopted. It never runs with more than that user's roles. */
+  /** The credential of the user who adopted it. It never runs with more than that user's roles. */
   readonly adopted_by: string | null;
-  /** Encrypted: properties and what the type keeps. */
+  /** Encrypted: the properties and the type's data. */
   readonly state: string;
   readonly created_at_us: number;
   readonly updated_at_us: number;
-  /** When the action that is under way began. */
+  /** When the action in progress began. */
   readonly begun_at_us: number;
 };
 
@@ -105,7 +105,7 @@ export type DeploymentRow = {
   readonly action: string;
   readonly status: string;
   readonly reason: string;
-  /** Encrypted: values that go in and come out. */
+  /** Encrypted: input and output values. */
   readonly content: string;
   readonly created_at_us: number;
   readonly updated_at_us: number | null;

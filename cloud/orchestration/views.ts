@@ -1,4 +1,4 @@
-/** Stacks, resources and events as clients read them. */
+/** The API representations of stacks, resources and events. */
 
 import { isoSeconds, messageOf } from '#common';
 import type { Request } from './caller.ts';
@@ -84,16 +84,16 @@ interface OutputView {
 }
 
 export async function outputOf(values: StackValues, output: OutputDefinition): Promise<OutputView> {
-  const said = { output_key: output.name, description: output.description };
+  const summary = { output_key: output.name, description: output.description };
   try {
     return {
-      ...said,
+      ...summary,
       output_value: await values.resolve(output.value, ['outputs', output.name, 'value']),
     };
   } catch (error) {
-    // What is not there yet, or never came to be, has no value; anything else is an error that is told.
+    // An output that is not known yet is null. Any other failure is reported as `output_error`.
     return {
-      ...said,
+      ...summary,
       output_value: null,
       ...(error instanceof Unknown ? {} : { output_error: messageOf(error) }),
     };
@@ -114,11 +114,11 @@ export interface ResourceParts {
 export const resourceView = (
   request: Base,
   stack: StackRow,
-  thing: ResourceRecord,
+  resource: ResourceRecord,
   parts: ResourceParts,
-) => resourceFields(request, stack, thing.row, shownOf(thing), parts);
+) => resourceFields(request, stack, resource.row, shownOf(resource), parts);
 
-/** One that the template has and nothing has begun with yet: it waits for others. */
+/** A resource that has not started, because it waits for its dependencies. */
 export const awaitedView = (
   request: Base,
   stack: StackRow,
@@ -183,7 +183,7 @@ export const eventView = (
   ...(detail === undefined ? {} : { resource_type: event.type, resource_properties: detail }),
 });
 
-/** With `resources` in the registry, whether or not it says anything of them. */
+/** The registry always includes `resources`, even if it is empty. */
 export const environmentView = (environment: Environment) => ({
   parameters: environment.parameters,
   parameter_defaults: environment.parameter_defaults,
@@ -191,7 +191,7 @@ export const environmentView = (environment: Environment) => ({
   event_sinks: environment.event_sinks,
 });
 
-/** Heat's answer to an asynchronous change. openstacksdk cannot read a body of `null`. */
+/** Heat's response to an asynchronous change. openstacksdk cannot read a body of `null`. */
 export const accepted = {
   status: 202,
   body: {

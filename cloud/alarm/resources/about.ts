@@ -1,4 +1,4 @@
-/** What the service says about itself. */
+/** Routes for version discovery and capabilities. */
 import type { Route } from '#cloud/api';
 import { type AlarmCaller, route } from '../caller.ts';
 

@@ -1,4 +1,7 @@
-/** What an alarm's actions can do, and who may see them. A URL is often a credential, and a `trust+` action is sent with its author's token. */
+/**
+ * The rights and the visibility of alarm actions. An action's URL is often a credential, and a
+ * `trust+` action is sent with its author's token.
+ */
 import { askerOf, isAdmin, type Request } from '../caller.ts';
 import type { AlarmCore } from '../core.ts';
 import type { AlarmRow } from '../tables.ts';
@@ -12,7 +15,10 @@ const trustActions = (alarm: Actions): readonly string[] =>
     .flatMap((kind) => JSON.parse(alarm[kind]) as readonly string[])
     .filter((action) => action.startsWith('trust+'));
 
-/** Clients send the whole alarm back to change one field, so an action that is kept does not get the roles of the user who sends it. */
+/**
+ * Clients send the whole alarm back to change one field, so an unchanged action must not gain the
+ * roles of the user who sends it.
+ */
 export async function delegationFor(
   { delegations }: AlarmCore,
   request: Request,
@@ -32,11 +38,10 @@ export async function delegationFor(
   return helps && (await delegations.tokenOf(former)) !== undefined ? former : limited;
 }
 
-/** Whether the caller may see the whole URLs of a project's actions. */
 export const seesActions = (request: Request, projectId: string): boolean =>
   request.may('telemetry:change_alarm', { project_id: projectId });
 
-/** The scheme and host. A `trust+` URL without a query is shown whole, since it needs a token. */
+/** Keeps the scheme and host. A `trust+` URL without a query needs a token, so it is shown. */
 function masked(action: string): string {
   const { protocol, host, pathname, search, hash, password } = new URL(action);
   const isHarmless = search + hash + password === '' && !pathname.includes('/signals/');
@@ -44,7 +49,7 @@ function masked(action: string): string {
   return `${protocol}//${host}/******`;
 }
 
-/** An alarm, or a change of one, as readers see it. */
+/** Masks the actions of an alarm or a history entry, for readers. */
 export function withMaskedActions<T extends Readonly<Record<string, unknown>>>(view: T): T {
   const lists = kinds.flatMap((kind) => {
     const actions = view[kind];

@@ -1,4 +1,4 @@
-/** Alarms as clients send and see them. */
+/** Conversion between alarm rows and their API representation. */
 import Type, { type Static } from 'typebox';
 import { isoMicros } from '#common';
 import type { AlarmCore } from '../core.ts';
@@ -32,7 +32,7 @@ const known = Type.Object({
   user_id: Type.Optional(Type.String({ maxLength: 64 })),
 });
 
-/** What a GET shows, a PUT takes; these are the service's own to say. */
+/** Read-only fields. They are ignored, because PUT must accept the body that GET returns. */
 const ignored = ['alarm_id', 'timestamp', 'state_timestamp', 'state_reason', 'evaluate_timestamp'];
 
 export const alarmBody = Type.Record(Type.String(), Type.Unknown());
@@ -58,16 +58,16 @@ export interface Written
 }
 
 export function writtenIn(core: AlarmCore, body: AlarmBody, mayLog: boolean): Written {
-  const given = Object.fromEntries(
+  const fields = Object.fromEntries(
     Object.entries(body).filter(([name, value]) => value !== null && !ignored.includes(name)),
   );
-  const type = String(given.type ?? '');
+  const type = String(fields.type ?? '');
   checkType(type);
-  const rules = Object.keys(given).filter((name) => name.endsWith('_rule'));
+  const rules = Object.keys(fields).filter((name) => name.endsWith('_rule'));
   const [first = '', second] = rules;
   if (second !== undefined) throw invalid(`${first} and ${second} cannot be set at the same time`);
-  const rule = ruleOf(type, given[`${type}_rule`], core.readings.methods);
-  const rest = Object.fromEntries(Object.entries(given).filter(([name]) => name !== first));
+  const rule = ruleOf(type, fields[`${type}_rule`], core.readings.methods);
+  const rest = Object.fromEntries(Object.entries(fields).filter(([name]) => name !== first));
   const unknown = Object.keys(rest).find((name) => !Object.hasOwn(known.properties, name));
   if (unknown !== undefined) throw invalid(`Unknown attribute: ${unknown.slice(0, 64)}`);
   const alarm = checked(known, rest, 'alarm');
@@ -136,7 +136,7 @@ export function alarmView(row: AlarmRow) {
   };
 }
 
-/** As changes are written down: with the rule under its plain name. */
+/** The form stored in the history: without timestamps, and with the rule under `rule`. */
 export function changeableView(row: AlarmRow): Readonly<Record<string, unknown>> {
   const name = `${row.type}_rule`;
   const entries = Object.entries(alarmView(row)).filter(([key]) => !key.includes('timestamp'));

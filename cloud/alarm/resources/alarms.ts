@@ -1,4 +1,4 @@
-/** Alarms: made, listed, changed, deleted, and set into a state by hand. */
+/** Alarm routes: create, list, update, delete and set state. */
 
 import { type Route, readPage } from '#cloud/api';
 import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
@@ -164,16 +164,16 @@ export async function alarmOf(core: AlarmCore, request: Request): Promise<AlarmR
 
 async function listed(core: AlarmCore, request: Request): Promise<readonly AlarmRow[]> {
   const { projectId } = askerOf(request);
-  const asked = askedIn(request);
-  const everywhere = asked.some(
+  const filters = askedIn(request);
+  const everywhere = filters.some(
     ({ field, value }) => field === 'all_projects' && flagIn(field, value),
   );
   if (everywhere && !request.may('telemetry:get_alarms:all_projects'))
     throw alarmFailure('forbidden-action');
-  const named = asked.find(({ field }) => field === 'project_id');
+  const named = filters.find(({ field }) => field === 'project_id');
   if (named !== undefined && named.value !== projectId && !isAdmin(request))
     throw notYours(named.value);
-  const conditions = asked
+  const conditions = filters
     .filter(({ field }) => field !== 'all_projects')
     .map((one) => {
       if (one.op !== 'eq')
@@ -182,7 +182,7 @@ async function listed(core: AlarmCore, request: Request): Promise<readonly Alarm
     });
   if (!everywhere && named === undefined)
     conditions.push(compared(alarmFields, { field: 'project_id', op: 'eq', value: projectId }));
-  return await found(core, conditions, request.query);
+  return await findAlarms(core, conditions, request.query);
 }
 
 const notYours = (projectId: string) => alarmFailure('forbidden-action', { projectId });
@@ -190,17 +190,17 @@ const notYours = (projectId: string) => alarmFailure('forbidden-action', { proje
 async function queried(
   core: AlarmCore,
   request: Request,
-  asked: ComplexQuery,
+  search: ComplexQuery,
 ): Promise<readonly AlarmRow[]> {
   const conditions =
-    typeof asked.filter === 'string' ? [conditionIn(alarmFields, asked.filter)] : [];
+    typeof search.filter === 'string' ? [conditionIn(alarmFields, search.filter)] : [];
   const { projectId } = askerOf(request);
   if (!isAdmin(request))
     conditions.push(compared(alarmFields, { field: 'project_id', op: 'eq', value: projectId }));
-  return await found(core, conditions, orderOf(asked));
+  return await findAlarms(core, conditions, orderOf(search));
 }
 
-async function found(
+async function findAlarms(
   core: AlarmCore,
   conditions: readonly ReturnType<typeof compared>[],
   query: URLSearchParams,
@@ -211,7 +211,7 @@ async function found(
   return (await readPage(all, { ...listing, where: conditions })).rows;
 }
 
-/** Whoever is no administrator makes alarms for his own project only. */
+/** Only an administrator may create an alarm for another project or user. */
 function ownersOf(request: Request, { project_id, user_id }: Written) {
   const { projectId, userId } = askerOf(request);
   const isFree = isAdmin(request);
@@ -257,7 +257,7 @@ async function checkRule(core: AlarmCore, written: Written): Promise<void> {
 async function changeAlarm(core: AlarmCore, request: Request, body: AlarmBody): Promise<AlarmRow> {
   const before = await alarmOf(core, request);
   const written = writtenIn(core, body, isAdmin(request));
-  // An alarm with a doubtful rule can still be renamed or disabled.
+  // An alarm with an invalid stored rule can still be renamed or disabled.
   if (written.rule !== before.rule) await checkRule(core, written);
   const nowUs = core.nowUs();
   const isSet = written.state !== before.state;

@@ -1,4 +1,4 @@
-/** What has become of alarms: of one, or of all that a query finds. */
+/** Alarm history routes: for one alarm, or by complex query. */
 
 import { type Route, readPage } from '#cloud/api';
 import { type AlarmCaller, askerOf, isAdmin, json, type Request, route } from '../caller.ts';

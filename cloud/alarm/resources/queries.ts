@@ -1,4 +1,7 @@
-/** Filters, order and pages of alarms and their changes: as `q.field=…&q.op=eq&q.value=…`, or as an expression in JSON. */
+/**
+ * Filtering, sorting and paging of alarms and their history. A filter is either
+ * `q.field=…&q.op=eq&q.value=…` or a JSON expression.
+ */
 import { type RawBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
 import {
@@ -15,7 +18,7 @@ import { invalid, notImplemented } from '../failures.ts';
 type Condition = RawBuilder<boolean>;
 type Kind = 'text' | 'flag' | 'time';
 
-/** What clients call a column, and what it holds. */
+/** Maps each API field to its column and type. */
 export type Fields = Readonly<Record<string, readonly [column: string, kind: Kind]>>;
 
 export interface Asked {
@@ -24,7 +27,7 @@ export interface Asked {
   readonly value: string;
 }
 
-/** The first value belongs to the first field, and so on. */
+/** Repeated `q.field`, `q.op` and `q.value` parameters are matched by position. */
 export function askedIn({ query }: Pick<Request, 'query'>): readonly Asked[] {
   refuseUnknownArguments(query, [
     'q.field',
@@ -70,8 +73,8 @@ export function compared(
 }
 
 function fieldOf(fields: Fields, name: string) {
-  const found = Object.hasOwn(fields, name) ? fields[name] : undefined;
-  if (found !== undefined) return found;
+  const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
+  if (field !== undefined) return field;
   throw invalid(
     `Invalid input for field/attribute field. Value: '${name.slice(0, 64)}'. only fields ${Object.keys(fields).join(', ')} are allowed`,
   );
@@ -108,8 +111,8 @@ const depthMax = 32;
 
 export function conditionIn(fields: Fields, text: string): Condition {
   let parts = 0;
-  const one = (given: unknown, depth: number): Condition => {
-    const [operator, operand] = only(given, 'Filter');
+  const one = (expression: unknown, depth: number): Condition => {
+    const [operator, operand] = only(expression, 'Filter');
     if (++parts > partsMax || depth > depthMax)
       throw invalid(
         'Filter expression not valid: too long. Use fewer or less deeply nested conditions',
@@ -154,12 +157,13 @@ function parsed(text: string, what: string): unknown {
   }
 }
 
-/** The one member that an object of an expression has. */
-function only(given: unknown, what: string): [string, unknown] {
-  const entries = typeof given === 'object' && given !== null ? Object.entries(given) : [];
+/** Each object in an expression must have exactly one key. */
+function only(expression: unknown, what: string): [string, unknown] {
+  const entries =
+    typeof expression === 'object' && expression !== null ? Object.entries(expression) : [];
   const [entry] = entries;
-  if (entry === undefined || entries.length !== 1 || Array.isArray(given))
-    throw invalid(`${what} expression not valid: ${JSON.stringify(given).slice(0, 100)}`);
+  if (entry === undefined || entries.length !== 1 || Array.isArray(expression))
+    throw invalid(`${what} expression not valid: ${JSON.stringify(expression).slice(0, 100)}`);
   return entry;
 }
 
@@ -169,7 +173,7 @@ interface Paged {
   readonly limitMax: number;
 }
 
-/** `sort=name:asc&sort=…`, `limit` and `marker`; the newest first unless asked otherwise. */
+/** Reads `sort=name:asc&sort=…`, `limit` and `marker`. The default is newest first. */
 export function pageIn(query: URLSearchParams, { table, fields, limitMax }: Paged) {
   const sorts = query.getAll('sort').filter((one) => one !== '');
   const rules: ListingRules = {
@@ -182,15 +186,15 @@ export function pageIn(query: URLSearchParams, { table, fields, limitMax }: Page
     columns: Object.fromEntries(Object.entries(fields).map(([name, [column]]) => [name, column])),
   };
   const ascending = sorts.map((one) => (one.includes(':') ? one : `${one}:asc`));
-  const asked = new URLSearchParams(sorts.length === 0 ? {} : { sort: ascending.join(',') });
+  const pageQuery = new URLSearchParams(sorts.length === 0 ? {} : { sort: ascending.join(',') });
   for (const name of ['limit', 'marker']) {
     const value = query.get(name);
-    if (value !== null && value !== '') asked.set(name, value);
+    if (value !== null && value !== '') pageQuery.set(name, value);
   }
-  return parseListing(asked, rules, invalid);
+  return parseListing(pageQuery, rules, invalid);
 }
 
-/** `[{"timestamp": "desc"}]`, as the same page asked for in the other way. */
+/** Converts `[{"timestamp": "desc"}]` to the query parameters that `pageIn` reads. */
 export function orderOf({ orderby, limit }: ComplexQuery): URLSearchParams {
   const query = new URLSearchParams(typeof limit === 'number' ? { limit: String(limit) } : {});
   const order = typeof orderby === 'string' ? parsed(orderby, 'Order-by') : [];

@@ -1,4 +1,4 @@
-/** How many alarms a project may have. */
+/** Routes for the alarm quota of a project. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { unlimited } from '#cloud/quotas';

@@ -1,4 +1,4 @@
-/** Whether an event of the cloud is one that an alarm waits for. Events are known by this cloud's names and by those of the original services. */
+/** Matches events against event rules, by their native and their OpenStack names. */
 
 import { parseFlag } from '#cloud/api';
 import type { CloudEvent } from '#cloud/journal';
@@ -16,7 +16,7 @@ export function namesOf(type: string): readonly string[] {
   return former === undefined ? [type] : [type, [former, ...rest].join('.')];
 }
 
-/** `*` and `?` as in a shell. */
+/** Supports the shell wildcards `*` and `?`. */
 function fits(pattern: string, text: string): boolean {
   let [at, from] = [0, 0];
   let star = -1;
@@ -54,7 +54,7 @@ export function traitsOf(event: CloudEvent): Traits {
   return { ...Object.fromEntries(plain), ...ids };
 }
 
-/** As the original's actions tell it. */
+/** The event in the format of Aodh's notifications. */
 export function eventView(event: CloudEvent) {
   const traits = Object.entries(traitsOf(event)).map(([name, value]) => [
     name,
@@ -80,7 +80,7 @@ export function isHit(rule: EventRule, event: CloudEvent): boolean {
   });
 }
 
-/** As a number that can be compared; NaN when it is not of that type. */
+/** Converts to a comparable number; NaN if the text is not of that type. */
 function converted(type: Condition['type'], text: string): number {
   if (type === 'boolean') return Number(parseFlag(text));
   if (type === 'datetime') return parseIsoTime(text) ?? Date.parse(text) * 1_000;
@@ -94,10 +94,10 @@ export function conditionProblem({ field, type, value }: Condition): string | un
   return `Unable to convert the value ${value.slice(0, 64)} of ${field} to the expected data type ${type}`;
 }
 
-function holds({ op, type, value: wanted }: Condition, value: unknown): boolean {
-  if (!isText(type)) return ordered(op, converted(type, String(value)) - converted(type, wanted));
+function holds({ op, type, value: expected }: Condition, value: unknown): boolean {
+  if (!isText(type)) return ordered(op, converted(type, String(value)) - converted(type, expected));
   const text = String(value);
-  return ordered(op, text === wanted ? 0 : text < wanted ? -1 : 1);
+  return ordered(op, text === expected ? 0 : text < expected ? -1 : 1);
 }
 
 function ordered(op: Operator, difference: number): boolean {

@@ -1,4 +1,4 @@
-/** What measures say about an alarm. Pure. */
+/** Computes an alarm's state from measures. Pure. */
 import type { CompositeRule, Operator, ThresholdRule } from './rule.ts';
 
 export type AlarmState = 'ok' | 'alarm' | 'insufficient data';
@@ -13,14 +13,14 @@ const compare: Readonly<Record<Operator, (value: number, limit: number) => boole
   gt: (value, limit) => value > limit,
 };
 
-/** What one threshold rule sees. */
+/** The result of evaluating one threshold rule. */
 export interface Sight {
   readonly state: AlarmState;
-  /** Whether all periods agree; when not, `state` is that of the newest. */
+  /** Whether all periods agree. If they do not, `state` is that of the newest period. */
   readonly isClear: boolean;
   readonly values: readonly number[];
   readonly outside: number;
-  /** Why nothing is known. */
+  /** The reason for `insufficient data`. */
   readonly lack?: string;
 }
 
@@ -57,7 +57,10 @@ interface Before {
   readonly repeats: boolean;
 }
 
-/** What is to be told; undefined when there is nothing new. An alarm whose periods disagree stays as it is, unless nothing was known. */
+/**
+ * Returns the transition to report, or undefined if there is none. An alarm whose periods disagree
+ * keeps its state, unless that is `insufficient data`.
+ */
 export function judged(before: Before, sight: Sight): Verdict | undefined {
   const wasUnknown = before.state === unknown;
   const state = sight.isClear || wasUnknown ? sight.state : (before.state as AlarmState);
@@ -73,7 +76,10 @@ export function judged(before: Before, sight: Sight): Verdict | undefined {
   return { state, reason, data };
 }
 
-/** One state of many: `and` is an alarm when all are, `or` when one is; what is unknown counts only where it could change that. */
+/**
+ * `and` is in alarm when all its parts are, and `or` when any is. A part with insufficient data
+ * counts only if it could change the result.
+ */
 export function combined(rule: CompositeRule, stateOf: (rule: ThresholdRule) => AlarmState) {
   const one = (part: CompositeRule): AlarmState => {
     if ('and' in part) return together(part.and.map(one), 'ok', 'alarm');

@@ -1,4 +1,4 @@
-/** What a rule asks of the measures: one value for each of the latest periods. */
+/** The measure query of a threshold rule: one value for each of the latest periods. */
 
 export type Measured =
   | {
@@ -12,7 +12,7 @@ export type Measured =
       readonly kind: 'search';
       readonly metric: string;
       readonly resourceType: string;
-      /** A search over resources, as clients write it. */
+      /** A resource search, in the form that clients send. */
       readonly query: unknown;
     };
 
@@ -25,12 +25,12 @@ export interface Question {
 }
 
 export interface Value {
-  /** When its period begins. */
+  /** The start of the period. */
   readonly atUs: number;
   readonly value: number;
 }
 
-/** From when to when measures are asked for: one period more than the rule wants, since one may have missed its measure. */
+/** Covers one period more than the rule needs, in case a measure is missing. */
 export function windowsOf(
   { granularity, evaluation_periods: periods }: Periods,
   nowUs: number,
@@ -45,7 +45,7 @@ export interface Periods {
   readonly evaluation_periods: number;
 }
 
-/** When the period that goes on now will have been measured. */
+/** The time at which the measures of the current period will be available. */
 export function nextLookUs(granularity: number, nowUs: number, delayMs: number): number {
   const periodUs = granularity * 1_000_000;
   const delayUs = delayMs * 1_000;

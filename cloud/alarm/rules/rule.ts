@@ -1,4 +1,4 @@
-/** What an alarm watches, by its type: checked as it comes, kept as it is shown. */
+/** Schemas and validation of alarm rules. A rule is stored in its API form. */
 import Type, { type Static, type TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { closedObject } from '#cloud/api';
@@ -39,7 +39,7 @@ const thresholds = {
 } as const;
 
 type Thresholds = { [K in keyof typeof thresholds]: Static<(typeof thresholds)[K]> & { type: K } };
-/** With its type in it, as within composite rules. */
+/** Includes its type, as the parts of a composite rule do. */
 export type ThresholdRule = Thresholds[keyof Thresholds];
 
 const condition = closedObject({
@@ -62,7 +62,7 @@ export type CompositeRule =
 
 export const alarmTypes = [...Object.keys(thresholds), 'event', 'composite'] as const;
 
-/** Those of upstream that want a service which is not there. */
+/** Aodh's alarm types that are not implemented. */
 const absent: Readonly<Record<string, string>> = {
   prometheus: 'Alarms on Prometheus queries',
   loadbalancer_member_health: 'Alarms on members of load balancers',
@@ -80,24 +80,24 @@ export function checkType(type: string): void {
     );
 }
 
-/** As it will be kept; `methods` are those by which measures can be put together. */
-export function ruleOf(type: string, given: unknown, methods: ReadonlySet<string>): unknown {
+/** Validates a rule and returns its stored form. `methods` are the aggregation methods. */
+export function ruleOf(type: string, input: unknown, methods: ReadonlySet<string>): unknown {
   const name = `${type}_rule`;
-  if (given === undefined || given === null)
+  if (input === undefined || input === null)
     throw invalid(`${name} must be set for ${type} type alarm`);
-  if (type === 'event') return checked(eventRule, given, name);
-  if (type === 'composite') return compositeOf(given, methods);
-  const { type: _, ...rule } = thresholdOf(type, given, methods);
+  if (type === 'event') return checked(eventRule, input, name);
+  if (type === 'composite') return compositeOf(input, methods);
+  const { type: _, ...rule } = thresholdOf(type, input, methods);
   return rule;
 }
 
-function thresholdOf(type: string, given: unknown, methods: ReadonlySet<string>): ThresholdRule {
+function thresholdOf(type: string, input: unknown, methods: ReadonlySet<string>): ThresholdRule {
   const known = Object.hasOwn(thresholds, type) ? (type as keyof Thresholds) : undefined;
   if (known === undefined)
     throw invalid(
       `Unsupported sub-rule type :${type.slice(0, 64)} in composite rule, should be one of: ${Object.keys(thresholds).join(', ')}`,
     );
-  const rule = checked(thresholds[known], given, `${type}_rule`);
+  const rule = checked(thresholds[known], input, `${type}_rule`);
   if (!methods.has(rule.aggregation_method))
     throw invalid(
       `aggregation_method should be in ${[...methods].sort().join(', ')} not ${rule.aggregation_method.slice(0, 64)}`,
@@ -109,7 +109,7 @@ function thresholdOf(type: string, given: unknown, methods: ReadonlySet<string>)
 const depthMax = 8;
 const partsMax = 50;
 
-function compositeOf(given: unknown, methods: ReadonlySet<string>): CompositeRule {
+function compositeOf(input: unknown, methods: ReadonlySet<string>): CompositeRule {
   let parts = 0;
   const one = (rule: unknown, depth: number): CompositeRule => {
     if (++parts > partsMax || depth > depthMax)
@@ -129,16 +129,16 @@ function compositeOf(given: unknown, methods: ReadonlySet<string>): CompositeRul
     if (typeof type !== 'string') throw invalid('type must be set in every rule');
     return thresholdOf(type, rest, methods);
   };
-  return one(given, 1);
+  return one(input, 1);
 }
 
-/** Clients send numbers as text, and leave out what is usual. */
-export function checked<S extends TSchema>(schema: S, given: unknown, name: string): Static<S> {
+/** Converts and applies defaults: clients send numbers as strings and omit default values. */
+export function checked<S extends TSchema>(schema: S, input: unknown, name: string): Static<S> {
   const refuse = (where: string, why: string) =>
     invalid(
       `Invalid input for field/attribute ${name}${where.replaceAll('/', '.').slice(0, 200)}: ${why}`,
     );
-  const sent = withoutNulls(given);
+  const sent = withoutNulls(input);
   const value = Value.Default(schema, Value.Convert(schema, structuredClone(sent)));
   const misread = misreadNumber(sent, value, '');
   if (misread !== undefined) throw refuse(misread, 'not a valid number for this field');
@@ -153,7 +153,7 @@ export function checked<S extends TSchema>(schema: S, given: unknown, name: stri
   throw refuse(problem?.instancePath ?? '', why ?? '');
 }
 
-/** Where the conversion made a number that was not sent: 0 of an empty text, 1 of `true` or of 1.5. */
+/** Returns the path of a number that the conversion invented: 0 from '', 1 from `true` or 1.5. */
 function misreadNumber(sent: unknown, value: unknown, where: string): string | undefined {
   if (sent === undefined) return undefined;
   if (typeof value === 'number') {
@@ -168,10 +168,10 @@ function misreadNumber(sent: unknown, value: unknown, where: string): string | u
 }
 
 /** In Aodh, null means unset, also in time constraints and event conditions. */
-function withoutNulls(given: unknown): unknown {
-  if (Array.isArray(given)) return given.map(withoutNulls);
-  if (typeof given !== 'object' || given === null) return given;
-  const entries = Object.entries(given).filter(([, value]) => value !== null);
+function withoutNulls(input: unknown): unknown {
+  if (Array.isArray(input)) return input.map(withoutNulls);
+  if (typeof input !== 'object' || input === null) return input;
+  const entries = Object.entries(input).filter(([, value]) => value !== null);
   return Object.fromEntries(entries.map(([name, value]) => [name, withoutNulls(value)]));
 }
 
@@ -196,14 +196,13 @@ export function measuredBy(rule: ThresholdRule): Measured {
     : { kind: 'search', metric, resourceType, query: queryIn(rule.query) };
 }
 
-/** All threshold rules in a kept rule of a type other than `event`. */
+/** Normalizes a stored rule of any type but `event` to a composite rule. */
 export function thresholdsIn(type: string, rule: unknown): CompositeRule {
   return type === 'composite'
     ? (rule as CompositeRule)
     : ({ type, ...(rule as object) } as ThresholdRule);
 }
 
-/** How often there is something new to see. */
 export function shortestPeriod(rule: CompositeRule): number {
   if ('and' in rule) return Math.min(...rule.and.map(shortestPeriod));
   if ('or' in rule) return Math.min(...rule.or.map(shortestPeriod));

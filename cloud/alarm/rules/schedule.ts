@@ -1,4 +1,4 @@
-/** When an alarm is looked at: always, or within the times that it names. */
+/** Time constraints: the windows in which an alarm is evaluated. */
 import { Cron } from 'croner';
 import { LRUCache } from 'lru-cache';
 import Type, { type Static } from 'typebox';
@@ -10,7 +10,7 @@ const secondsMax = 31_536_000;
 export const timeConstraint = closedObject({
   name: Type.String({ minLength: 1, maxLength: 255 }),
   description: Type.Optional(Type.String({ maxLength: 1_024 })),
-  /** As in a crontab. */
+  /** A cron expression. */
   start: Type.String({ minLength: 1, maxLength: 128 }),
   duration: Type.Integer({ minimum: 0, maximum: secondsMax }),
   timezone: Type.String({ maxLength: 64, default: '' }),
@@ -37,14 +37,14 @@ export function checkConstraint(constraint: TimeConstraint): TimeConstraint {
   return { ...constraint, description: constraint.description ?? description };
 }
 
-/** The last start of a schedule, and the times for which that holds. */
+/** A schedule's latest start, and the interval during which it remains the latest. */
 interface LastStart {
   readonly atMs: number;
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
-/** Searching a schedule takes milliseconds when its starts are rare, and alarms ask at every period and event. */
+/** Searching a sparse schedule takes milliseconds, and is needed for every period and event. */
 const lastStarts = new LRUCache<string, LastStart>({ max: 50_000 });
 
 function lastStartMs(constraint: TimeConstraint, nowMs: number): number {
@@ -52,7 +52,7 @@ function lastStartMs(constraint: TimeConstraint, nowMs: number): number {
   const known = lastStarts.get(key);
   if (known !== undefined && known.fromMs <= nowMs && nowMs < known.untilMs) return known.atMs;
   const cron = cronOf(constraint);
-  // A time that begins right now counts as well.
+  // A window that starts exactly now counts.
   const [last] = cron.previousRuns(1, new Date(nowMs + 1_000));
   const atMs = last?.getTime() ?? Number.NEGATIVE_INFINITY;
   const nextMs = cron.nextRun(new Date(nowMs))?.getTime() ?? Number.POSITIVE_INFINITY;

@@ -1,4 +1,7 @@
-/** The operation `alarm.act`: tells one address what has become of an alarm, until it is taken. The address is read when it is called: it may hold secrets, and inputs are shown. */
+/**
+ * The operation `alarm.act`: calls one action URL, with retries. The URL is read at call time,
+ * because it may contain secrets and operation inputs are visible.
+ */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { findRow } from '#cloud/state';
@@ -9,14 +12,14 @@ export const actionWorkflow = 'alarm.act';
 const input = Type.Object({
   alarmId: Type.String(),
   kind: Type.Enum(['ok_actions', 'alarm_actions', 'insufficient_data_actions']),
-  /** Which of them. */
+  /** The index in the alarm's list of actions. */
   action: Type.Integer(),
   body: Type.Record(Type.String(), Type.Unknown()),
 });
 
 const trust = /^trust\+/;
 
-/** Earlier releases stored the delegation of the last user who changed an alarm, so only its owner's keeps all roles. */
+/** Earlier releases stored the last editor's delegation, so only the owner's keeps all roles. */
 function tokenFor({ delegations }: AlarmCore, delegation: string, ownerId: string) {
   const isOwners = delegations.userOfDelegation(delegation) === ownerId;
   return delegations.tokenOf(isOwners ? delegation : delegations.memberDelegation(delegation));
@@ -36,7 +39,7 @@ export function actWorkflow(core: AlarmCore): Workflow {
         run: async ({ input: { alarmId, kind, action, body }, signal }) => {
           const alarm = await findRow(core.db, 'alarm', { id: alarmId });
           const url = (JSON.parse(alarm?.[kind] ?? '[]') as readonly string[])[action];
-          // Whoever deleted the alarm or its action wants nobody to be told.
+          // The alarm or the action has been deleted.
           if (alarm === undefined || url === undefined) return undefined;
           if (url.startsWith('log:')) {
             core.log.info({ alarm: body }, `alarm ${alarm.name}: ${String(body.current)}`);

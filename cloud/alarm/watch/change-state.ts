@@ -1,4 +1,4 @@
-/** An alarm's state changes together with its history, and with the operations that tell so. */
+/** Changes an alarm's state, writes its history and starts its actions in one transaction. */
 
 import { insertRows } from '#cloud/state';
 import type { AlarmCore, Tx } from '../core.ts';
@@ -12,7 +12,7 @@ export const actionsOf = {
   'insufficient data': 'insufficient_data_actions',
 } as const satisfies Readonly<Record<AlarmState, keyof AlarmRow>>;
 
-/** Nothing happens when the alarm has gone or somebody else has changed its state meanwhile. */
+/** Does nothing if the alarm was deleted, or its state changed, since it was read. */
 export async function changeState(
   core: AlarmCore,
   tx: Tx,
@@ -70,7 +70,7 @@ export interface Change {
   readonly alarm: Pick<AlarmRow, 'id' | 'project_id' | 'severity'>;
   readonly type: 'creation' | 'rule change' | 'state transition' | 'deletion';
   readonly detail: Readonly<Record<string, unknown>>;
-  /** Who did it; '' is the service itself. */
+  /** Empty for changes that the service made itself. */
   readonly userId: string;
   readonly projectId: string;
 }

@@ -1,4 +1,4 @@
-/** Alarms on events follow the feed: each event is looked at once, in the transaction that moves the cursor on. */
+/** Evaluates event alarms. Each event counts once, in the transaction that moves the cursor. */
 import type { CloudEvent } from '#cloud/journal';
 import { type BackgroundWork, isFailure, Pacer } from '#common';
 import type { AlarmCore, Tx } from '../core.ts';
@@ -9,10 +9,10 @@ import type { AlarmRow } from '../tables.ts';
 import { changeState } from './change-state.ts';
 
 const eventsAtOnce = 200;
-/** A transaction ends at the first event past this many state changes and calls: it holds up other writers. */
+/** Limits state changes and actions per transaction, because it blocks other writers. */
 const writesAtOnce = 500;
 const feed = 1;
-/** Held by whoever ends following the feed, or begins. */
+/** Held while starting or stopping to follow the feed. */
 export const feedLock = 'alarm-feed';
 
 export function eventWatch(core: AlarmCore): BackgroundWork {
@@ -29,7 +29,7 @@ export function eventWatch(core: AlarmCore): BackgroundWork {
   };
 }
 
-/** With the first alarm that waits for events, the feed is followed from here on. */
+/** Starts to follow the feed at `cursor`, unless it is followed already. */
 export async function followFeed(tx: Tx, cursor: string): Promise<void> {
   await tx
     .insertInto('alarm_feed')
@@ -39,16 +39,19 @@ export async function followFeed(tx: Tx, cursor: string): Promise<void> {
 }
 
 interface Hit {
-  /** In its state before the event. */
+  /** The row as it was before the event. */
   readonly alarm: AlarmRow;
   readonly event: CloudEvent;
 }
 
-/** Matches a run of events outside any transaction, since that takes as long as projects have alarms, and then records the hits. */
+/**
+ * Matches a batch of events, then records the hits. Matching runs outside any transaction, because
+ * its time grows with the number of alarms.
+ */
 class EventPass {
   private readonly core: AlarmCore;
   private cursor: string;
-  /** Projects that have used their share of waiting calls. */
+  /** Projects that have reached their limit of pending actions. */
   private readonly flooded = new Set<string>();
 
   constructor(core: AlarmCore, cursor: string) {
@@ -86,13 +89,12 @@ class EventPass {
     return Map.groupBy(alarms, ({ project_id: projectId }) => projectId);
   }
 
-  /** Whether a hit would change the state or start a call. */
   private mayAct({ state, repeat_actions, alarm_actions, project_id }: AlarmRow): boolean {
     if (state !== 'alarm') return true;
     return repeat_actions === 1 && alarm_actions !== '[]' && !this.flooded.has(project_id);
   }
 
-  /** False when another process has moved the cursor, or no alarm waits for events any more. */
+  /** Returns false if another process has moved the cursor, or no event alarm remains. */
   private async record(hits: readonly Hit[], cursor: string): Promise<boolean> {
     const goesOn = await this.core.change(async (tx) => {
       const { numUpdatedRows } = await tx
@@ -110,7 +112,7 @@ class EventPass {
     return goesOn;
   }
 
-  /** Calls past a project's share are dropped: waiting for space would stop the feed for every project. */
+  /** Drops actions over a project's limit: waiting would stop the feed for every project. */
   private async raise(tx: Tx, { alarm, event }: Hit): Promise<void> {
     const { query } = JSON.parse(alarm.rule) as EventRule;
     try {
@@ -133,7 +135,7 @@ const waitingIn = (db: AlarmCore['db']) =>
   db.selectFrom('alarm').where('type', '=', 'event').where('enabled', '=', 1);
 
 function isHitNow(core: AlarmCore, alarm: AlarmRow, event: CloudEvent): boolean {
-  // Alarms tell of themselves by events, too.
+  // Alarms emit events themselves, which must not trigger alarms.
   if (event.type.startsWith('alarm.')) return false;
   if (!isHit(JSON.parse(alarm.rule) as EventRule, event)) return false;
   return isWithin(JSON.parse(alarm.time_constraints) as readonly TimeConstraint[], core.nowUs());

@@ -1,4 +1,4 @@
-/** Looks at alarms on measures each time that a period of theirs has ended. */
+/** Evaluates each threshold alarm after each of its periods. */
 import { type ExpressionBuilder, sql } from 'kysely';
 import { type BackgroundWork, isFailure, messageOf } from '#common';
 import type { AlarmCore } from '../core.ts';
@@ -18,7 +18,7 @@ import { changeState } from './change-state.ts';
 const alarmsAtOnce = 500;
 const watchLock = 'alarm-watch';
 const readsAtOnce = 8;
-/** Between the clocks of controllers. */
+/** The tolerated clock skew between the processes that evaluate alarms. */
 const skewUsMax = 600_000_000;
 
 export function thresholdWatch(core: AlarmCore): BackgroundWork {
@@ -27,13 +27,13 @@ export function thresholdWatch(core: AlarmCore): BackgroundWork {
     step: async (signal) => {
       const due = await claimed(core);
       for (let at = 0; at < due.length && !signal.aborted; at += readsAtOnce)
-        await Promise.all(due.slice(at, at + readsAtOnce).map((alarm) => tryLook(core, alarm)));
+        await Promise.all(due.slice(at, at + readsAtOnce).map((alarm) => tryEvaluate(core, alarm)));
       return due.length === alarmsAtOnce ? 'busy' : 'idle';
     },
   };
 }
 
-/** Those whose time has come. Each is looked at by the one process that sets its next time. */
+/** Claims the due alarms. Only the process that advances an alarm's next time evaluates it. */
 async function claimed(core: AlarmCore): Promise<readonly AlarmRow[]> {
   const nowUs = core.nowUs();
   const isDue = (where: ExpressionBuilder<AlarmTables, 'alarm'>) =>
@@ -68,7 +68,7 @@ async function claimed(core: AlarmCore): Promise<readonly AlarmRow[]> {
       .execute();
     const own = new Set(left.map(({ id }) => id));
     const alarms = due.filter(({ id }) => own.has(id));
-    // Most have the same period.
+    // Most alarms have the same period, so this takes few statements.
     for (const [next_at_us, some] of Map.groupBy(alarms, (one) => nextTimeOf(core, one, nowUs)))
       await tx
         .updateTable('alarm')
@@ -83,7 +83,7 @@ async function claimed(core: AlarmCore): Promise<readonly AlarmRow[]> {
   }, watchLock);
 }
 
-/** Null when nobody has to look: it is off, or waits for events. */
+/** Null for disabled alarms and event alarms. */
 export function nextTimeOf(
   core: Pick<AlarmCore, 'settings'>,
   { type, rule, enabled }: Pick<AlarmRow, 'type' | 'rule' | 'enabled'>,
@@ -94,16 +94,16 @@ export function nextTimeOf(
   return nextLookUs(period, nowUs, core.settings.delayMs);
 }
 
-/** One that cannot be looked at holds up no other, and is looked at again after its next period. */
-async function tryLook(core: AlarmCore, alarm: AlarmRow): Promise<void> {
+/** A failure does not delay other alarms. The alarm is retried after its next period. */
+async function tryEvaluate(core: AlarmCore, alarm: AlarmRow): Promise<void> {
   try {
-    await look(core, alarm);
+    await evaluateAlarm(core, alarm);
   } catch (error) {
     core.log.warn({ err: error, alarm: alarm.id }, `alarm evaluation failed: ${messageOf(error)}`);
   }
 }
 
-async function look(core: AlarmCore, alarm: AlarmRow): Promise<void> {
+async function evaluateAlarm(core: AlarmCore, alarm: AlarmRow): Promise<void> {
   const constraints = JSON.parse(alarm.time_constraints) as readonly TimeConstraint[];
   if (!isWithin(constraints, core.nowUs())) return;
   const rule = thresholdsIn(alarm.type, JSON.parse(alarm.rule));
@@ -139,7 +139,7 @@ async function sightOf(core: AlarmCore, projectId: string, rule: ThresholdRule):
       values.map(({ value }) => value),
     );
   } catch (error) {
-    // What is watched may have gone, or not be there yet: that is a state, and says why.
+    // The metric may be deleted or not exist yet. That is insufficient data, with a reason.
     if (isFailure(error, 'missing') || isFailure(error, 'invalid') || isFailure(error, 'denied'))
       return insufficientData(messageOf(error));
     throw error;

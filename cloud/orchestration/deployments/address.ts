@@ -1,4 +1,4 @@
-/** Where guests reach this cloud from any network, as in every cloud, and where agents in them look for what they are to do. */
+/** The metadata address, which guests reach from any network, and its deployments URL. */
 export const metadataAddress = 'http://169.254.169.254/openstack/latest';
 
 export const deploymentsAddress = `${metadataAddress}/deployments.json`;

@@ -1,4 +1,4 @@
-/** What a guest finds at the metadata address of what it is to be set up with, in the form that OpenStack's agents read. */
+/** A server's deployments at the metadata address, in the format of OpenStack's agents. */
 import type { StackCore } from '../core.ts';
 import { configView } from '../stack-resources/configs.ts';
 import { openResource, type ResourceRecord } from '../stack-resources/state.ts';
@@ -12,17 +12,17 @@ export interface Guest {
   readonly projectId: string;
 }
 
-/** What a guest calls its answer. */
+/** The prefix of the signal name with which a guest reports a deployment's result. */
 export const deploymentPrefix = 'deployment.';
 
-/** Configurations for a server in the order of their names, each as `GET /software_configs/ID` has it. */
+/** A server's configs sorted by name, in the format of `GET /software_configs/ID`. */
 export async function configsFor(core: StackCore, { serverId, projectId }: Guest) {
   const rows = await configsOfServer(core, projectId, serverId);
-  const found = rows.map((row) => ({ id: row.deployment_id, view: configView(core, row) }));
-  return found.sort((one, other) => (one.view.name < other.view.name ? -1 : 1));
+  const configs = rows.map((row) => ({ id: row.deployment_id, view: configView(core, row) }));
+  return configs.sort((one, other) => (one.view.name < other.view.name ? -1 : 1));
 }
 
-/** As whoever reads a server's metadata over the API has them: `addressOf` a deployment is where its answer goes from there. */
+/** The deployments as the API's metadata shows them. `addressOf` returns each signal URL. */
 export async function deploymentsShown(
   core: StackCore,
   guest: Guest,
@@ -38,7 +38,7 @@ export async function deploymentsShown(
   return shown;
 }
 
-/** Nothing for servers that are not to be set up by anybody. */
+/** Undefined for a server that has no deployments and does not use software configs. */
 export async function documentFor(core: StackCore, guest: Guest): Promise<string | undefined> {
   const configs = await configsFor(core, guest);
   const metadata = await metadataOf(core, guest);
@@ -50,7 +50,7 @@ export async function documentFor(core: StackCore, guest: Guest): Promise<string
   return JSON.stringify({ ...metadata, ...collectConfig, deployments });
 }
 
-/** Of the resource that the server is, where its template says that it is set up so. */
+/** The metadata of the server's stack resource, if its user data format is `SOFTWARE_CONFIG`. */
 async function metadataOf(
   core: StackCore,
   { serverId, projectId }: Guest,
@@ -64,11 +64,10 @@ async function metadataOf(
     .where('stack.project_id', '=', projectId)
     .executeTakeFirst();
   if (row === undefined) return undefined;
-  const thing = openResource(core.sealer, row);
-  if (!isSetUp(thing)) return undefined;
-  return isMap(thing.state.metadata) ? thing.state.metadata : {};
+  const resource = openResource(core.sealer, row);
+  if (!isSetUp(resource)) return undefined;
+  return isMap(resource.state.metadata) ? resource.state.metadata : {};
 }
 
-/** Whether the resource is a server that looks for what it is to be set up with. */
 export const isSetUp = ({ state }: ResourceRecord): boolean =>
   at(state.applied ?? state.wanted, 'user_data_format') === 'SOFTWARE_CONFIG';

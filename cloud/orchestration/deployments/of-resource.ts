@@ -1,4 +1,4 @@
-/** The deployment that a resource is: it has the resource's id, and a configuration of its own with the values for its server. */
+/** The deployment of a stack resource. It has the resource's id and its own derived config. */
 import { createHash } from 'node:crypto';
 import { deleteRows, insertRows } from '#cloud/state';
 import type { StackCore } from '../core.ts';
@@ -22,7 +22,7 @@ export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deploym
   const { id, projectId, action, revision } = owner;
   const hash = createHash('sha256').update(`${id}/${action}/${revision}`).digest('hex');
   const configId = `${hash.slice(0, 8)}-${hash.slice(8, 12)}-${hash.slice(12, 16)}-${hash.slice(16, 20)}-${hash.slice(20, 32)}`;
-  const forget = async (config: string, withRow: boolean) =>
+  const deleteConfig = async (config: string, withRow: boolean) =>
     await core.change(async (tx) => {
       await deleteRows(tx, 'stack_config', { id: config });
       if (withRow) await deleteRows(tx, 'stack_deployment', { id });
@@ -30,9 +30,9 @@ export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deploym
   return {
     ensure: async ({ serverId, transport, inputs, config }) => {
       const known = await findDeployment(core.db, projectId, id);
-      // Asked for before: the guest may have answered already.
+      // This is a retry, and the guest may have replied already.
       if (known?.config_id === configId) return;
-      const place = { id, serverId, transport, action, stack: owner.stack, resource: owner.name };
+      const context = { id, serverId, transport, action, stack: owner.stack, resource: owner.name };
       const waits = transport !== noSignal;
       const row: DeploymentRow = {
         id,
@@ -51,7 +51,7 @@ export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deploym
         await insertRows(
           tx,
           'stack_config',
-          configRow(core, projectId, configId, withValues(config, inputs, place)),
+          configRow(core, projectId, configId, withValues(config, inputs, context)),
         );
         await tx
           .insertInto('stack_deployment')
@@ -59,7 +59,7 @@ export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deploym
           .onConflict((conflict) => conflict.column('id').doUpdateSet(changing))
           .execute();
       });
-      if (known !== undefined) await forget(known.config_id, false);
+      if (known !== undefined) await deleteConfig(known.config_id, false);
     },
     state: async () => {
       const row = await findDeployment(core.db, projectId, id);
@@ -69,7 +69,7 @@ export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deploym
     },
     remove: async () => {
       const row = await findDeployment(core.db, projectId, id);
-      if (row !== undefined) await forget(row.config_id, true);
+      if (row !== undefined) await deleteConfig(row.config_id, true);
     },
   };
 }

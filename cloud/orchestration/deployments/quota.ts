@@ -1,4 +1,4 @@
-/** How many software configs and deployments a project may create through their own APIs. Those of stacks count, and are never refused. */
+/** The quota of software configs and deployments. Those of stacks count but are never refused. */
 import type { StackCore, Tx } from '../core.ts';
 import { limitExceeded } from '../template/meter.ts';
 

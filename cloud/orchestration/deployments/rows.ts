@@ -1,4 +1,4 @@
-/** Deployments: which configuration a server is to be set up with, by whom it was asked, and what came of it. */
+/** Queries and encryption for software deployment rows. */
 import { sql } from 'kysely';
 import { findRow } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';
@@ -9,7 +9,7 @@ import type { ValueMap } from '../template/value.ts';
 
 export interface DeploymentContent {
   readonly inputs: ValueMap;
-  /** Null until the guest has said something. */
+  /** Null until the guest has signaled. */
   readonly outputs: ValueMap | null;
 }
 
@@ -36,26 +36,26 @@ const ofServer = (db: Db, projectId: string, serverId: string | undefined) => {
   return serverId === undefined ? mine : mine.where('d.server_id', '=', serverId);
 };
 
-/** With their inputs and outputs, so their size is checked before they are read. */
+/** The rows include inputs and outputs, so their size is checked before they are read. */
 export async function deploymentsOf(
   core: StackCore,
   projectId: string,
   serverId?: string,
 ): Promise<DeploymentRow[]> {
-  const wanted = ofServer(core.db, projectId, serverId);
-  const size = await wanted.select(sql`sum(length(d.content))`.as('bytes')).executeTakeFirst();
+  const query = ofServer(core.db, projectId, serverId);
+  const size = await query.select(sql`sum(length(d.content))`.as('bytes')).executeTakeFirst();
   checkSize(core, size?.bytes, 'List them by server_id, or delete some.');
-  return await wanted.selectAll().orderBy('created_at_us').orderBy('id').execute();
+  return await query.selectAll().orderBy('created_at_us').orderBy('id').execute();
 }
 
-/** Each deployment of a server with its config, which is repeated for each that uses it. */
+/** Returns each deployment of a server with its config. A shared config is repeated. */
 export async function configsOfServer(core: StackCore, projectId: string, serverId: string) {
-  const wanted = ofServer(core.db, projectId, serverId).innerJoin('stack_config as c', (join) =>
+  const query = ofServer(core.db, projectId, serverId).innerJoin('stack_config as c', (join) =>
     join.onRef('c.id', '=', 'd.config_id').onRef('c.project_id', '=', 'd.project_id'),
   );
-  const size = await wanted.select(sql`sum(length(c.content))`.as('bytes')).executeTakeFirst();
+  const size = await query.select(sql`sum(length(c.content))`.as('bytes')).executeTakeFirst();
   checkSize(core, size?.bytes, 'Delete some deployments of the server.');
-  return await wanted
+  return await query
     .selectAll('c')
     .select('d.id as deployment_id')
     .orderBy('d.created_at_us')

@@ -1,4 +1,4 @@
-/** What a guest says of a deployment: its outputs, and whether it has worked. */
+/** Records a guest's signal for a deployment: its outputs and its status. */
 import type { StackCore, Tx } from '../core.ts';
 import { findConfig, openConfig } from '../stack-resources/configs.ts';
 import type { DeploymentRow } from '../tables.ts';
@@ -7,7 +7,7 @@ import { encryptDeployment, openDeployment } from './rows.ts';
 
 const always = ['deploy_stdout', 'deploy_stderr', 'deploy_status_code'];
 
-/** Returns what is to be told of it; nothing when nobody waits for it any more. */
+/** Returns the reason for the event, or undefined if the deployment is not in progress. */
 export async function signalDeployment(
   core: StackCore,
   tx: Tx,
@@ -15,23 +15,23 @@ export async function signalDeployment(
   details: Value,
 ): Promise<string | undefined> {
   if (row.status !== 'IN_PROGRESS') return undefined;
-  const given = isMap(details) ? details : {};
+  const body = isMap(details) ? details : {};
   const config = await findConfig({ db: tx }, row.project_id, row.config_id);
   const declared = config === undefined ? [] : openConfig(core, config).outputs;
   const outputs: Record<string, Value> = { ...openDeployment(core, row).outputs };
   const why: string[] = [];
-  const code = textOf(at(given, 'deploy_status_code') ?? 0);
+  const code = textOf(at(body, 'deploy_status_code') ?? 0);
   if (code !== '0')
     why.push(`deploy_status_code : Deployment exited with non-zero status code: ${code}`);
   for (const output of isList(declared) ? declared.filter(isMap) : []) {
     const name = textOf(at(output, 'name') ?? '');
-    const value = at(given, name);
+    const value = at(body, name);
     if (value === undefined) continue;
     outputs[name] = value;
-    // Whatever such an output says is an error.
+    // Any value of an `error_output` fails the deployment.
     if (at(output, 'error_output') === true) why.push(`${name} : ${textOf(value)}`);
   }
-  for (const name of always) outputs[name] = at(given, name) ?? null;
+  for (const name of always) outputs[name] = at(body, name) ?? null;
   const failed = why.length > 0;
   await tx
     .updateTable('stack_deployment')

@@ -1,16 +1,16 @@
-/** One run of a job under a meter, on whichever thread. */
+/** One metered run of a job, on the main thread or in a worker. */
 import { Budget, type Facts, Failure, type FailureKind, isFailure } from '#common';
 import { limitExceeded, type Meter, metered } from '../template/meter.ts';
 import { bareOf, isLimit } from '../template/problem.ts';
 import type { Job } from './job.ts';
 
-/** A `Failure` as data. */
+/** A `Failure` in a form that can pass between threads. */
 interface Refusal {
   readonly kind: FailureKind;
   readonly code: string;
   readonly message: string;
   readonly facts: Facts;
-  /** The message without the places that were added to it. */
+  /** The message without its template path. */
   readonly bare: string;
 }
 
@@ -23,7 +23,7 @@ export function outputOf<Output>(attempt: Attempt<Output>): Output {
   throw new Failure(kind, code, message, { facts, worded: true, cause });
 }
 
-/** What a job may cost on the main thread: about 10 ms. */
+/** The budget of a job on the main thread: about 10 ms. */
 export const inlineMax = { values: 20_000, bytes: 2 ** 20 };
 
 export interface Terms {
@@ -31,7 +31,7 @@ export interface Terms {
   readonly isStored: boolean;
 }
 
-/** Undefined if the job turns out to need a thread; it has then cost nothing. */
+/** Returns undefined, and charges nothing, if the job needs a worker thread. */
 export function attemptInline<Input, Output>(
   job: Job<Input, Output>,
   input: Input,
@@ -41,10 +41,10 @@ export function attemptInline<Input, Output>(
   trial.add(budget.used);
   const meter = new JobMeter({ budget: trial, isStored }, 'inline');
   try {
-    const found = attempt(job, input, meter);
+    const result = attempt(job, input, meter);
     if (meter.stop === needsThread) return undefined;
     budget.add({ values: meter.values, bytes: meter.bytes, processorMs: 0 });
-    return found;
+    return result;
   } catch (error) {
     if (meter.stop === needsThread) return undefined;
     throw error;
@@ -78,7 +78,7 @@ function attempt<Input, Output>(
   }
 }
 
-/** The call stack bounds chains of conditions and of dependencies. That of a thread is the larger one. */
+/** The call stack bounds chains of conditions and dependencies. A worker's stack is larger. */
 function overflowOf(error: unknown, meter: JobMeter): unknown {
   if (!(error instanceof RangeError)) return error;
   meter.requireThread();
@@ -96,7 +96,7 @@ const units: Readonly<Record<string, string>> = {
   memory: 'bytes of memory',
 };
 
-/** A refusal by the budget or the pool as Heat's `RequestLimitExceeded`; any other error as it is. */
+/** Converts a budget or pool refusal to Heat's `RequestLimitExceeded`; other errors pass. */
 export function asRequestLimit(error: unknown): unknown {
   if (!isFailure(error) || error.code !== 'limit-exceeded') return error;
   const { limit, max } = error.facts;
@@ -107,17 +107,17 @@ export function asRequestLimit(error: unknown): unknown {
 
 class JobMeter implements Meter {
   readonly isStored: boolean;
-  /** What ended the job. */
+  /** The error that ended the job. */
   stop: unknown;
   values = 0;
   bytes = 0;
   private readonly budget: Budget;
   private readonly isInline: boolean;
 
-  constructor({ budget, isStored }: Terms, place: 'inline' | 'thread') {
+  constructor({ budget, isStored }: Terms, mode: 'inline' | 'thread') {
     this.budget = budget;
     this.isStored = isStored;
-    this.isInline = place === 'inline';
+    this.isInline = mode === 'inline';
   }
 
   spend(values: number, bytes: number): void {

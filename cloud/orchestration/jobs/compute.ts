@@ -1,9 +1,9 @@
 /**
- * Runs jobs, and keeps the one budget of a request or of an operation's step.
+ * Runs jobs under the single budget of a request or an operation step.
  *
- * A job starts on the main thread, where ordinary templates finish in a few milliseconds. When it passes a small allowance, or reaches work whose
- * cost cannot be counted in advance (YAQL, backtracking patterns), it starts again in a worker thread, which has a heap limit and a deadline. Its
- * result and the counts that it is charged are the same either way.
+ * A job starts on the main thread, where ordinary templates take a few milliseconds. If it exceeds
+ * a small allowance, or reaches work of unknown cost (YAQL, backtracking patterns), it restarts in
+ * a worker thread with a heap limit and a deadline. Its result and its charge are the same.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
@@ -24,15 +24,15 @@ import { packed, unpacked } from './transfer.ts';
 
 export interface Owner {
   readonly core: StackCore;
-  /** Projects take turns at the threads. */
+  /** Worker threads are shared fairly between projects. */
   readonly stack: { readonly project_id: string };
 }
 
 class Account {
   readonly budget: Budget;
-  /** Jobs run one after the other: each knows what is left, and a request holds at most one thread. */
+  /** Jobs run in sequence, so the remaining budget is exact and a request holds one thread. */
   turn: Promise<unknown> = Promise.resolve();
-  /** What had been used when the main thread last served others. */
+  /** The usage when the main thread last yielded. */
   yieldedAt: Usage;
 
   constructor({ settings }: Pick<StackCore, 'settings'>, factor = 1) {
@@ -47,10 +47,13 @@ class Account {
   }
 }
 
-/** Attributes of nested stacks are evaluated many calls below a handler, so the budget follows the calls instead of being passed. */
+/**
+ * Attributes of nested stacks are evaluated many calls below a handler, so the budget is kept in
+ * the async context instead of being passed.
+ */
 const scopes = new AsyncLocalStorage<{ account?: Account }>();
 
-/** All jobs of `work` share one budget. A job outside of it has one of its own. */
+/** All jobs of `work` share one budget. A job outside such a scope gets its own. */
 export const withBudget = <T>(work: () => Promise<T>): Promise<T> => scopes.run({}, work);
 
 function accountOf(core: StackCore): Account {
@@ -62,7 +65,7 @@ function accountOf(core: StackCore): Account {
 /** Earlier versions stored stacks without a budget, and those must still open. */
 const storedFactor = 4;
 
-/** `stored` opens what is stored already, with a larger budget of its own. */
+/** With `stored`, the job reads a stored stack and gets a larger budget of its own. */
 export function compute<Input, Output>(
   owner: Owner,
   job: Job<Input, Output>,
@@ -107,14 +110,14 @@ async function inThread<Input, Output>(
     return unpacked(attempt) as Attempt<Output>;
   } catch (error) {
     const refusal = asRequestLimit(error);
-    // A thread that was ended has not reported its time: the request gets no other.
+    // A terminated thread has not reported its time, so the request's budget is exhausted.
     if (refusal !== error)
       budget.add({ values: 0, bytes: 0, processorMs: budget.limits.processorMsMax + 1 });
     throw refusal;
   }
 }
 
-/** Pays for a part of an answer that repeats for each of many stacks or resources. */
+/** Charges for a part of a response that repeats for each stack or resource. */
 export function forAnswer<T extends object>(core: StackCore, part: T): T {
   const { budget } = accountOf(core);
   budget.add({ values: 0, bytes: JSON.stringify(part).length, processorMs: 0 });

@@ -1,4 +1,4 @@
-/** Jobs that read a stack's templates: its definition, the interfaces of its nested templates, and the line of a problem. */
+/** Jobs that read templates: a stack's definition, nested interfaces and an error's line. */
 
 import { type Interfaces, interfacesOf } from '../stack-resources/types.ts';
 import { type Content, definitionOf, type StackIdentity } from '../stacks/content.ts';
@@ -41,7 +41,7 @@ export const lineJob: Job<
   number | undefined
 > = { name: 'line', run: ({ source, edition, path }) => lineIn(source, edition, path) };
 
-/** Fails if a nested stack is too large to be written: the template of a group repeats its member. */
+/** Fails if a nested stack is too large to store. A group's template repeats its member. */
 export const weighJob: Job<NestedStack, void> = {
   name: 'weigh',
   run: ({ template, parameters }) => {

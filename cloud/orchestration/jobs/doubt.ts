@@ -1,4 +1,4 @@
-/** The job that says why a stored stack would now be refused, or evaluated to other values. */
+/** The job that reports why today's rules would refuse a stored stack or change its values. */
 import { isFailure } from '#common';
 import { checkTemplates } from '../stacks/check-content.ts';
 import { type Content, definitionOf } from '../stacks/content.ts';
@@ -19,14 +19,14 @@ interface Stored {
 
 export const doubtJob: Job<Stored, string | undefined> = { name: 'doubt', run: doubtAbout };
 
-/** Quotes no value of a parameter: they may be secrets. */
+/** The result quotes no parameter values, because they may be secrets. */
 function doubtAbout({ stack, content, ...core }: Stored): string | undefined {
   const newest = {
     ...content,
     environment: { ...content.environment, edition: newestEdition },
   } as const;
   const isEarlier = editionOf(content.environment) !== newestEdition;
-  // What a nested stack is made of is checked with its parent.
+  // A nested stack's content is checked with its parent.
   const refusal =
     stack.parent_id !== null
       ? undefined
@@ -37,13 +37,16 @@ function doubtAbout({ stack, content, ...core }: Stored): string | undefined {
   if (refusal !== undefined)
     return `Part of its template or environment is ignored, and would now be refused: ${refusal}`;
   if (!isEarlier) return undefined;
-  let place: Path | undefined;
+  let difference: Path | undefined;
   const undefinable = refusalOf(() => {
-    place = firstDifference(definitionOf(core, stack, content), definitionOf(core, stack, newest));
+    difference = firstDifference(
+      definitionOf(core, stack, content),
+      definitionOf(core, stack, newest),
+    );
   });
   if (undefinable !== undefined)
     return 'Its parameters or conditions would now be refused; `pileus stack plan` with a changed template says why';
-  return place && `${pathText(place)} was evaluated to another value than Heat gives`;
+  return difference && `${pathText(difference)} was evaluated to another value than Heat gives`;
 }
 
 function refusalOf(check: () => void): string | undefined {
@@ -56,7 +59,7 @@ function refusalOf(check: () => void): string | undefined {
   }
 }
 
-/** Among the values that do not depend on a resource. */
+/** Compares only values that do not depend on a resource. */
 function firstDifference(before: StackDefinition, after: StackDefinition): Path | undefined {
   const differs = (path: Path, one: Value | undefined, other: Value | undefined) =>
     !isEqual(outcomeOf(before, one, path), outcomeOf(after, other, path));
@@ -65,7 +68,7 @@ function firstDifference(before: StackDefinition, after: StackDefinition): Path 
     if (one === undefined || one.standsFor !== other?.standsFor) return ['resources', name];
     for (const [key, value] of Object.entries(one.properties)) {
       const path = ['resources', name, 'properties', key];
-      // A string property has the same text from `2.0` as from "2.0".
+      // A string property gets the same text from `2.0` as from "2.0".
       const written = at(other.properties, key);
       if (typeof value === 'string' && !isMap(written)) continue;
       if (differs(path, value, written)) return path;

@@ -1,8 +1,9 @@
 /**
- * Jobs for a resource of a stack that exists: evaluating a value, and checking properties.
+ * Jobs for an existing stack: evaluating a value, and validating properties.
  *
- * Functions cannot wait for a service. So an evaluation first returns every question about resources that it can foresee, and is run again with the
- * answers. Only a `get_attr` within the arguments of another takes a further round.
+ * Intrinsic functions cannot wait for a service. An evaluation therefore first returns the resource
+ * lookups that it needs, and runs again with their results. Only a `get_attr` in the arguments of
+ * another takes a further round.
  */
 import { isFailure } from '#common';
 import { lookupValues, namesIn } from '../stack-resources/lookups.ts';
@@ -26,7 +27,7 @@ import type { Job } from './job.ts';
 
 export interface Question {
   readonly resource: string;
-  /** Of an attribute; null asks for the reference. */
+  /** The attribute path; null for the resource's reference. */
   readonly path: readonly Value[] | null;
 }
 
@@ -34,14 +35,14 @@ export interface Evaluation {
   readonly inputs: Inputs;
   readonly value: Value;
   readonly path: Path;
-  /** By the key of the question; undefined where asking failed. */
+  /** Results by lookup key; undefined if the lookup failed. */
   readonly answers: ReadonlyMap<string, Value | undefined>;
 }
 
 export type Evaluated =
   | { readonly value: Value }
   | { readonly questions: ReadonlyMap<string, Question> }
-  /** The key of a failed question that the value depends on. */
+  /** The key of a failed lookup that the value depends on. */
   | { readonly failed: string };
 
 export const evaluateJob: Job<Evaluation, Evaluated> = {
@@ -63,8 +64,8 @@ function evaluated({ inputs, value, path, answers }: Evaluation): Evaluated {
   const questions = new Map<string, Question>();
   const answer = (question: Question): Value => {
     const key = JSON.stringify([question.resource, question.path]);
-    const found = answers.get(key);
-    if (found !== undefined) return found;
+    const answer = answers.get(key);
+    if (answer !== undefined) return answer;
     spend(questionValues);
     if (!answers.has(key)) questions.set(key, question);
     throw new Unanswered(key);
@@ -74,23 +75,26 @@ function evaluated({ inputs, value, path, answers }: Evaluation): Evaluated {
     attribute: (resource, path) => answer({ resource, path }),
   };
   const evaluate = (one: Value) => evaluateIn(inputs, one, scope, path);
-  if (answers.size === 0) askAll(value, inputs, evaluate);
+  if (answers.size === 0) evaluateLookups(value, inputs, evaluate);
   if (questions.size > 0) return { questions };
   try {
     return { value: evaluate(value) };
   } catch (error) {
     if (!(error instanceof Unanswered)) throw error;
     if (answers.has(error.key)) return { failed: error.key };
-    askAll(value, inputs, evaluate);
+    evaluateLookups(value, inputs, evaluate);
     return { questions };
   }
 }
 
-/** An answer may take a request to a service. */
+/** The cost of a lookup, which may need a request to a service. */
 const questionValues = 40;
 
-/** Evaluates each lookup of a resource in the branches that hold. Mistakes are left for the evaluation of the whole, which names their place. */
-function askAll(root: Value, inputs: Inputs, evaluate: (value: Value) => Value): void {
+/**
+ * Evaluates each resource lookup in the active branches. Errors are ignored here, because the full
+ * evaluation reports them with their path.
+ */
+function evaluateLookups(root: Value, inputs: Inputs, evaluate: (value: Value) => Value): void {
   const language = languageNamed(inputs.language);
   const attempt = (value: Value): Value => {
     try {
@@ -117,7 +121,7 @@ function askAll(root: Value, inputs: Inputs, evaluate: (value: Value) => Value):
   visit(root);
 }
 
-/** The parameters and files that a value names; all of a kind if it computes a name. */
+/** Keeps the parameters and files that a value names, or all if it computes a name. */
 function usedBy(root: Value, inputs: Inputs): Inputs {
   const named = { get_param: new Set<Value>(), get_file: new Set<Value>() };
   const containers = new Set([root]);
@@ -125,8 +129,8 @@ function usedBy(root: Value, inputs: Inputs): Inputs {
     if (!isList(value) && !isMap(value)) continue;
     for (const item of Object.values(value)) if (typeof item === 'object') containers.add(item);
     for (const [lookup, names] of Object.entries(named)) {
-      const given = isMap(value) ? at(value, lookup) : undefined;
-      if (given !== undefined) names.add(isList(given) ? (given[0] ?? null) : given);
+      const argument = isMap(value) ? at(value, lookup) : undefined;
+      if (argument !== undefined) names.add(isList(argument) ? (argument[0] ?? null) : argument);
     }
   }
   const only = <T>(all: Iterable<readonly [string, T]>, names: ReadonlySet<Value>) => {
@@ -141,7 +145,7 @@ function usedBy(root: Value, inputs: Inputs): Inputs {
 }
 
 export interface Check {
-  /** The name of a built-in type, or the properties of one that is a template. */
+  /** The name of a built-in type, or the property schema of a template resource. */
   readonly type: string | Schema;
   readonly name: string;
   readonly given: ValueMap;
@@ -154,13 +158,13 @@ export const checkJob: Job<Check, ValueMap> = {
     const known = typeof type === 'string' ? resourceTypes.get(type) : { properties: type };
     const properties = checked(known ?? { properties: {} }, { name }, spendOn(given), unknown);
     const names = new Set([...namesIn(known?.properties ?? {}, properties)].map(String));
-    // A few are usual, and each resource of a stack may have them.
+    // The first few lookups are free, because every resource of a stack may have some.
     spend(lookupValues * Math.max(0, names.size - 20));
     return properties;
   },
 };
 
-/** Properties in which every resource stands for itself: that says whose group and whose alarm each is. */
+/** Resolves references to resource names, which links groups, policies and alarms. */
 export const namedPropertiesJob: Job<
   { readonly definition: StackDefinition; readonly resources: readonly ResourceDefinition[] },
   ReadonlyMap<string, ValueMap>

@@ -1,4 +1,4 @@
-/** Checks a stack's types, and its properties as far as they are known, before anything is created. Pure. */
+/** Validates a stack's types and known properties before anything is created. Pure. */
 
 import { lookupValues, namesIn } from '../stack-resources/lookups.ts';
 import { type Foreseen, foresee, propertiesPath } from '../stack-resources/properties.ts';
@@ -19,14 +19,14 @@ import { at, isMap, textOf, type ValueMap } from '../template/value.ts';
 import { type Lookup, readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
 
-/** A name in a property that a service has to know. */
+/** A property value that names a resource in another service. */
 export interface NamedProperty {
   readonly lookup: Lookup;
   readonly name: string;
   readonly path: Path;
 }
 
-/** Fails with the place of the first thing that is wrong. */
+/** Fails with the template path of the first error. */
 export function examineStack(
   definition: StackDefinition,
   content: Content,
@@ -38,7 +38,7 @@ export function examineStack(
       if (resource.deletionPolicy === 'Snapshot' && type.snapshot === undefined)
         throw problem('"Snapshot" deletion policy not supported');
       checkPolicy(definition, type, resource);
-      // What exists already needs no properties.
+      // An external resource needs no properties.
       if (resource.externalId !== null)
         return { resource, type, properties: {}, unknown: new Set<string>() };
       const foreseen = foresee(definition, type, resource);
@@ -64,7 +64,7 @@ export function examineStack(
   return { properties: byName, named: [...named.values()] };
 }
 
-/** As far as it can be known: the rest is looked at when it counts. */
+/** A policy with unknown values is validated later, when it is used. */
 function checkPolicy(
   { inputs }: StackDefinition,
   { policies }: ResourceType,
@@ -73,14 +73,14 @@ function checkPolicy(
   if (policies === undefined) return;
   const path = ['resources', name, 'update_policy'];
   try {
-    const given = evaluateIn(inputs, updatePolicy, nothingYet, path);
-    readProperties(policies, isMap(given) ? given : {}, path);
+    const policy = evaluateIn(inputs, updatePolicy, nothingYet, path);
+    readProperties(policies, isMap(policy) ? policy : {}, path);
   } catch (error) {
     if (!(error instanceof Unknown)) throw error;
   }
 }
 
-/** A server without agents would never answer. */
+/** A server without agents would never signal its deployments. */
 function refuseUnanswered(
   { resources }: StackDefinition,
   known: ReadonlyMap<string, { readonly type: ResourceType; readonly properties: ValueMap }>,
@@ -88,10 +88,10 @@ function refuseUnanswered(
   for (const { name, properties } of resources.values()) {
     const server = known.get(name)?.type.isDeployment ? at(properties, 'server') : undefined;
     const named = isMap(server) ? textOf(at(server, 'get_resource') ?? '') : '';
-    const found = known.get(named);
-    if (found?.type.name !== 'OS::Nova::Server') continue;
-    // What cannot be known yet is not said.
-    const format = at(found.properties, 'user_data_format') ?? 'SOFTWARE_CONFIG';
+    const target = known.get(named);
+    if (target?.type.name !== 'OS::Nova::Server') continue;
+    // A format that is not known yet is absent here, and passes.
+    const format = at(target.properties, 'user_data_format') ?? 'SOFTWARE_CONFIG';
     if (format !== 'SOFTWARE_CONFIG')
       throw problem(
         `Resource ${named}'s property user_data_format should be set to SOFTWARE_CONFIG since there are software deployments on it.`,

@@ -1,4 +1,4 @@
-/** A stack with all the stacks nested in it, as far as they can be known beforehand: their resources are counted from the root, and listed for a preview. Pure. */
+/** Expands nested stacks as far as they are known, to count and preview resources. Pure. */
 import { isFailure } from '#common';
 import { usersOf } from '../plan/order.ts';
 import { type Foreseen, foresee } from '../stack-resources/properties.ts';
@@ -24,7 +24,7 @@ import type { NestedStack, ResourceType } from '../types/type.ts';
 export interface Bounds {
   readonly region: string;
   readonly depthMax: number;
-  /** Of the root stack and all that are nested in it; -1 for any number. */
+  /** For the root stack and all its nested stacks; -1 means unlimited. */
   readonly resourcesMax: number;
 }
 
@@ -32,9 +32,9 @@ export interface Level {
   readonly stack: StackIdentity;
   readonly definition: StackDefinition;
   readonly content: Content;
-  /** Properties that have been evaluated already, by resource. */
+  /** Already evaluated properties, by resource. */
   readonly known?: ReadonlyMap<string, Foreseen> | undefined;
-  /** The resource that a nested stack is. */
+  /** The parent resource of a nested stack. */
   readonly parent?: string;
 }
 
@@ -43,10 +43,10 @@ export interface Expansion {
   readonly resources: readonly Value[];
 }
 
-/** A preview is held as values, as JSON and as bytes. */
+/** A preview is in memory as values, as JSON and as bytes. */
 const previewCopies = 2;
 
-/** Resources are called by their names as long as they do not exist. */
+/** A reference to a resource that does not exist yet resolves to its name. */
 const byName: ResourceScope = { reference: (name) => name, attribute: () => null };
 
 export function expand(root: Level, bounds: Bounds, isListed: boolean): Expansion {
@@ -80,7 +80,7 @@ export function expand(root: Level, bounds: Bounds, isListed: boolean): Expansio
   return { resources: isListed ? (resources ?? []) : [] };
 }
 
-/** A mistake may be due to a value that is not known yet; if not, the nested stack fails with it. */
+/** The error may be due to an unknown value. If it is not, the nested stack fails later. */
 export function unlessWrong<T>(work: () => T): T | undefined {
   try {
     return work();
@@ -112,7 +112,7 @@ function levelWithin(
 
 const samples = { string: '', number: 0, boolean: false, json: {}, comma_delimited_list: [] };
 
-/** Parameters that are not known before another resource exists get some value. */
+/** Supplies sample values for parameters that depend on resources that do not exist yet. */
 function withSamples(nested: NestedStack): NestedStack {
   const unknown = [...readInterface(nested.template).parameters.values()].filter(
     ({ name, default: preset }) =>

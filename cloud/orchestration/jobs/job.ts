@@ -1,10 +1,10 @@
-/** A piece of pure work on what users send. `compute.ts` runs it under a budget, in a worker thread unless it is small. */
+/** Pure work on user input. `compute.ts` runs it under a budget, in a worker unless it is small. */
 
 export interface Job<Input, Output> {
-  /** Unique among those of `thread.ts`. */
+  /** Unique among the jobs in `thread.ts`. */
   readonly name: string;
-  /** Input and output are data (`transfer.ts`). It may be started twice. */
+  /** Input and output must be plain data (`transfer.ts`). A job may be run twice. */
   run(input: Input): Output;
-  /** The input without what this run will not read, for sending it to a thread. */
+  /** Drops the unused parts of the input before it is sent to a worker. */
   narrow?(input: Input): Input;
 }

@@ -14,13 +14,13 @@ export const maskJob: Job<Masking & { readonly value: Value }, Value> = {
 };
 
 export interface Hidden {
-  /** Of the hidden parameters, in the template and in its files. */
+  /** The names of hidden parameters, in the template and in its files. */
   readonly names: readonly string[];
-  /** Their values and defaults. */
+  /** The values and defaults of those parameters. */
   readonly texts: readonly string[];
-  /** A template has a function that turns a secret into text that does not resemble it. */
+  /** Whether a template has a function that can make a secret unrecognizable. */
   readonly transforms: boolean;
-  /** A template may read a payload from the key manager, which the stack does not know. */
+  /** Whether a template may read a key manager payload, which the stack cannot mask. */
   readonly readsPayloads: boolean;
 }
 
@@ -46,20 +46,20 @@ function hiddenIn({ template, environment, files }: Source): Hidden {
   };
 }
 
-function mentions(text: string, words: RegExp): boolean {
+function mentions(text: string, pattern: RegExp): boolean {
   spendScan(text.length);
-  return words.test(text);
+  return pattern.test(text);
 }
 
-/** Most files are not templates, and most templates hide nothing: those are not parsed. */
+/** Skips parsing for most files, which declare no hidden parameter. */
 function hiddenOf(template: Value, text: string): Parameter[] {
   if (!mentions(text, /hidden|NoEcho/)) return [];
   const declared = unlessWrong(() => [...readInterface(template).parameters.values()]) ?? [];
   return declared.filter(({ hidden }) => hidden);
 }
 
-/** As it was given, and in the parameter's type: JSON and lists may be given as one string. */
-function textsOf({ type }: Parameter, given: Value | undefined): string[] {
-  if (given === undefined || given === null || type === 'boolean') return [];
-  return textsIn(spendOn([given, unlessWrong(() => converted(type, given)) ?? null]));
+/** Covers the value as sent and as converted, since JSON and lists may be sent as strings. */
+function textsOf({ type }: Parameter, value: Value | undefined): string[] {
+  if (value === undefined || value === null || type === 'boolean') return [];
+  return textsIn(spendOn([value, unlessWrong(() => converted(type, value)) ?? null]));
 }

@@ -1,4 +1,4 @@
-/** The job that turns a request into a stack's content and definition, and checks them, with every template read once. */
+/** The job that builds and validates a stack's content and definition from a request. */
 import { adoptedFrom, refuseUnadoptable } from '../stacks/adopt.ts';
 import { type Content, definitionOf, type StackIdentity } from '../stacks/content.ts';
 import type { StackRequest } from '../stacks/request.ts';
@@ -11,7 +11,7 @@ import { type Bounds, type Expansion, expand } from './expand.ts';
 import type { Job } from './job.ts';
 import { asStored, contentFrom, patched } from './request-content.ts';
 
-/** What a request is for. With `patch`, what it does not say stays; `plan` is a patch from files on a disk. */
+/** `patch` keeps whatever the request omits. `plan` is a patch from local files. */
 export type Intent =
   | { readonly kind: 'create' | 'adopt' | 'preview' }
   | { readonly kind: 'update' | 'patch' | 'plan'; readonly former: Content };
@@ -26,7 +26,7 @@ export interface Preparation {
 export interface Prepared extends Defined, Pick<Expansion, 'resources'> {
   readonly stack: StackIdentity;
   readonly content: Content;
-  /** What the services are yet to be asked about. */
+  /** Names that must still be looked up in other services. */
   readonly named: readonly NamedProperty[];
 }
 
@@ -35,7 +35,7 @@ export const prepareJob: Job<Preparation, Prepared> = {
   run: ({ intent, body, stack, bounds }) => {
     const content = contentFor(intent, body);
     const definition = definitionOf(bounds, stack, content);
-    // A plan reports a wrong resource among its changes.
+    // A plan reports an invalid resource among its changes instead of failing.
     const known = intent.kind === 'plan' ? undefined : examineStack(definition, content, bounds);
     if (intent.kind === 'adopt') refuseUnadoptable(definition, content);
     const root = { stack, definition, content, known: known?.properties };
@@ -65,7 +65,7 @@ function contentFor(intent: Intent, body: StackRequest): Content {
   }
 }
 
-/** The maps of a request body, read again from its text so that they keep their floats. */
+/** Parses the maps of a request body again from its text, to preserve floats such as `2.0`. */
 export const exactJob: Job<string, StackRequest> = {
   name: 'exact',
   run: (source) => {

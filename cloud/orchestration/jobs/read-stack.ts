@@ -1,4 +1,4 @@
-/** Reads stacks by way of jobs: those that requests bring, and those that are stored. */
+/** Runs the jobs that read stacks from requests and from the database. */
 import type { StackCore } from '../core.ts';
 import { resourcesAllowed } from '../stack-resources/tree-size.ts';
 import { learn, unlearnt } from '../stack-resources/types.ts';
@@ -16,7 +16,7 @@ interface Subject extends Owner {
 
 const identityOf = ({ id, name, project_id }: StackIdentity) => ({ id, name, project_id });
 
-/** Fails with the first thing that is wrong, as far as it can be known without asking a service. */
+/** Fails with the first error that can be found without calling a service. */
 export async function prepareStack(
   core: StackCore,
   stack: StackIdentity,
@@ -38,7 +38,7 @@ const inputOf = ({ core, stack }: Subject, content: Content) => ({
   content,
 });
 
-/** Within the budget of the request. */
+/** Uses the request's budget. */
 export const defined = async (subject: Subject, content: Content): Promise<StackDefinition> =>
   adopted(await compute(subject, defineJob, inputOf(subject, content)), content);
 
@@ -48,7 +48,7 @@ export const definedAsStored = async (
 ): Promise<StackDefinition> =>
   adopted(await compute(subject, defineJob, inputOf(subject, content), 'stored'), content);
 
-/** With the content's own texts in the place of the copies that came from a thread. */
+/** Replaces the strings that were copied from a worker by the content's own, to save memory. */
 function adopted({ definition, interfaces }: Defined, content: Content): StackDefinition {
   const { template, inputs } = definition;
   learn(content.files, interfaces);
@@ -59,7 +59,7 @@ function adopted({ definition, interfaces }: Defined, content: Content): StackDe
   };
 }
 
-/** Has `typeOf` know these types, which resources of earlier revisions may have. */
+/** Loads these types for `typeOf`. Resources of earlier revisions may have them. */
 export async function learnTypes(
   owner: Owner,
   all: Content['files'],
@@ -71,7 +71,7 @@ export async function learnTypes(
   learn(all, await compute(owner, interfacesJob, { files, names }, 'stored'));
 }
 
-/** The error with the line of the place that it names. */
+/** Adds the template's line number to the error. */
 export async function withLine(
   owner: Owner,
   { template: { source, edition } }: StackDefinition,
@@ -83,7 +83,7 @@ export async function withLine(
   return lined(error, () => line);
 }
 
-/** The problem is worth telling without its line. */
+/** The error is still useful without its line number. */
 function noLineIfLimit(error: unknown): undefined {
   if (isLimit(error)) return undefined;
   throw error;

@@ -1,4 +1,4 @@
-/** The template, files and environment that a request gives a stack. */
+/** Builds a stack's template, files and environment from a request. */
 
 import { isFailure, suggest } from '#common';
 import { checkTemplates, isSameDocument, isTemplateText } from '../stacks/check-content.ts';
@@ -25,7 +25,7 @@ import { ValueSet } from '../template/value-set.ts';
 
 type Files = Content['files'];
 
-/** A whole new stack, or all of what the stack `former` shall be. */
+/** The content for a creation, or for a full update of the stack `former`. */
 export function contentFrom(body: StackRequest, former?: Content): Content {
   const template = templateFrom(body);
   if (template === undefined) throw badRequest('No template specified');
@@ -33,7 +33,7 @@ export function contentFrom(body: StackRequest, former?: Content): Content {
   return checked({ ...sent, environment: environmentFrom(body, sent, former) }, sent.edition);
 }
 
-/** What is not said stays as it is. */
+/** Keeps whatever the request omits. */
 export function patched(body: StackRequest, former: Content): Content {
   const files = { ...former.files, ...body.files };
   const sent = withEdition(templateFrom(body) ?? former.template, files, former);
@@ -41,7 +41,7 @@ export function patched(body: StackRequest, former: Content): Content {
   const declared = readTemplate(sent.template, sent.edition).parameters;
   const cleared = new Set(body.clear_parameters);
   const before = readTemplate(former.template, editionOf(former.environment)).parameters;
-  // Clearing an undeclared parameter is harmless, and so is a value for one that this update removes.
+  // It is harmless to clear an undeclared parameter, or to set one that this update removes.
   const names = [...declared.keys()];
   const undeclared = [...cleared].filter((name) => !declared.has(name));
   spend(64 * undeclared.length * names.length);
@@ -55,12 +55,15 @@ export function patched(body: StackRequest, former: Content): Content {
       'unknown-parameter',
       [],
     );
-  const kept = Object.entries(former.environment.parameters).filter(
+  const retained = Object.entries(former.environment.parameters).filter(
     ([name]) => declared.has(name) && !cleared.has(name),
   );
-  const base = { ...former.environment, parameters: Object.fromEntries(kept) };
-  const given = Object.entries(environment.parameters).filter(([name]) => declared.has(name));
-  const merged = mergeEnvironments(base, { ...environment, parameters: Object.fromEntries(given) });
+  const base = { ...former.environment, parameters: Object.fromEntries(retained) };
+  const supplied = Object.entries(environment.parameters).filter(([name]) => declared.has(name));
+  const merged = mergeEnvironments(base, {
+    ...environment,
+    parameters: Object.fromEntries(supplied),
+  });
   return checked({ ...sent, environment: merged }, sent.edition);
 }
 
@@ -74,7 +77,7 @@ interface Sent {
   readonly edition: Edition;
 }
 
-/** A stack of an earlier edition stays there, with the templates that it has, until one of them is changed. */
+/** A stack keeps its edition and its stored templates until one of the templates changes. */
 function withEdition(template: Value, files: Files, former: Content | undefined): Sent {
   const newest = { template, files, edition: newestEdition } as const;
   const edition = former === undefined ? newestEdition : editionOf(former.environment);
@@ -84,25 +87,32 @@ function withEdition(template: Value, files: Files, former: Content | undefined)
     isSameDocument(template, former.template) &&
     templates.every(([name, text]) => isSameDocument(text, former.files[name]));
   if (!isSame) return newest;
-  const kept = templates.map(([name, text]) => [name, former.files[name] ?? text]);
-  return { template: former.template, files: { ...files, ...Object.fromEntries(kept) }, edition };
+  const storedFiles = templates.map(([name, text]) => [name, former.files[name] ?? text]);
+  return {
+    template: former.template,
+    files: { ...files, ...Object.fromEntries(storedFiles) },
+    edition,
+  };
 }
 
-function checked({ template, files, environment: given }: Content, edition: Edition): Content {
-  const { edition: _, ...sections } = given;
+function checked({ template, files, environment: merged }: Content, edition: Edition): Content {
+  const { edition: _, ...sections } = merged;
   if (edition === 1) return { template, files, environment: withPlainNumbers(sections) };
   const content = { template, files, environment: { ...sections, edition } };
   checkTemplates(content);
   return content;
 }
 
-/** Clients send their environment files one by one and merged as well. The files override the merged one, and `parameters` override both. */
+/**
+ * Clients send environment files both separately and merged. The files override the merged
+ * environment, and `parameters` override both.
+ */
 function environmentFrom(body: StackRequest, sent: Sent, former?: Content): Environment {
-  const read = (given: Value | undefined, name?: string) => {
+  const read = (source: Value | undefined, name?: string) => {
     try {
-      const found = readEnvironmentFile(given, sent.edition);
-      checkEnvironment(newIn(found.environment, former));
-      return { ...found, name: name ?? '' };
+      const file = readEnvironmentFile(source, sent.edition);
+      checkEnvironment(newIn(file.environment, former));
+      return { ...file, name: name ?? '' };
     } catch (error) {
       throw name !== undefined && isFailure(error, 'invalid') ? inFile(error, name) : error;
     }
@@ -123,7 +133,7 @@ function environmentFrom(body: StackRequest, sent: Sent, former?: Content): Envi
   return mergeEnvironments(inline, merged, { ...noEnvironment, parameters });
 }
 
-/** Without the sections that the stack has already: they do not stand in the way of an update. */
+/** Omits entries that the stack already has, so that they cannot block an update. */
 function newIn(environment: Environment, former: Content | undefined): Environment {
   const { event_sinks: sinks, resource_registry: registry } = former?.environment ?? noEnvironment;
   const known = new ValueSet(sinks);
@@ -137,7 +147,7 @@ function newIn(environment: Environment, former: Content | undefined): Environme
   };
 }
 
-/** The outermost declaration of each parameter counts. */
+/** The outermost declaration of each parameter wins. */
 function parameterTypes(content: Content): ReadonlyMap<string, ParameterType> {
   const types = new Map<string, ParameterType>();
   visitTemplates(content, ({ parameters }) => {
@@ -154,13 +164,16 @@ function fileOf(files: Files, name: string): string {
   );
 }
 
-/** The `openstack` client sends templates and environments as JSON, and keeps a byte order mark: neither is a change of a file. */
-export function asStored(wanted: StackRequest, { files: stored }: Content): StackRequest {
-  const files = Object.entries(wanted.files ?? {}).map(([name, text]) => {
+/**
+ * Restores the stored text of equivalent files. The `openstack` client converts templates and
+ * environments to JSON and keeps a byte order mark, and neither counts as a change.
+ */
+export function asStored(body: StackRequest, { files: stored }: Content): StackRequest {
+  const files = Object.entries(body.files ?? {}).map(([name, text]) => {
     const own = Object.hasOwn(stored, name) ? stored[name] : undefined;
-    const isDocument = isTemplateText(text) || wanted.environment_files?.includes(name);
+    const isDocument = isTemplateText(text) || body.environment_files?.includes(name);
     const isSame = own === `\ufeff${text}` || (isDocument && isSameDocument(text, own));
     return [name, isSame ? own : text];
   });
-  return { ...wanted, files: Object.fromEntries(files) };
+  return { ...body, files: Object.fromEntries(files) };
 }

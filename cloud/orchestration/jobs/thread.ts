@@ -1,4 +1,4 @@
-/** What a worker thread loads to run jobs. It imports neither the API server nor the database. */
+/** The entry point of job workers. It imports neither the API server nor the database. */
 import { Failure, type TaskContext } from '#common';
 import { cloudConfigJob } from '../types/heat/configs.ts';
 import { fillJob } from '../types/heat/deployments.ts';

@@ -1,4 +1,7 @@
-/** Values between threads. A structured clone would turn a `Numeral` into a map, so it travels as a `String` object, which no value is. */
+/**
+ * Passes values between threads. A structured clone would turn a `Numeral` into a map, so it is
+ * sent as a `String` object, which no template value can be.
+ */
 import { depthMax, tooDeep } from '../template/meter.ts';
 import { Numeral } from '../template/value.ts';
 
@@ -8,7 +11,7 @@ export const packed = <T>(data: T): T =>
 export const unpacked = <T>(data: T): T =>
   converted(data, (one) => (one instanceof String ? new Numeral(String(one)) : undefined));
 
-/** For JSON that is stored or compared without passing through a job: everything that reads values is recursive. */
+/** Bounds the depth of JSON that passes through no job, since all value code is recursive. */
 export function refuseDeep(value: unknown, depth = 0): void {
   if (typeof value !== 'object' || value === null) return;
   if (depth > depthMax) throw tooDeep();
@@ -19,15 +22,15 @@ export function refuseDeep(value: unknown, depth = 0): void {
 /** Jobs wrap values in a few levels of their own. */
 const levelsMax = depthMax + 20;
 
-/** Copies only the containers on the way to a replaced object; what was shared stays shared. */
+/** Copies only the containers that lead to a replaced object, and preserves sharing. */
 function converted<T>(data: T, replace: (one: object) => unknown): T {
   const known = new Map<object, unknown>();
   const visit = (one: unknown, depth: number): unknown => {
     if (typeof one !== 'object' || one === null) return one;
     if (depth > levelsMax) throw tooDeep();
-    const found = known.get(one) ?? replace(one) ?? within(one, depth + 1);
-    known.set(one, found);
-    return found;
+    const result = known.get(one) ?? replace(one) ?? within(one, depth + 1);
+    known.set(one, result);
+    return result;
   };
   const within = (one: object, depth: number): object => {
     const items: unknown[] =

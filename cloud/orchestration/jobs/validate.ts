@@ -15,7 +15,7 @@ import { resourceTypes } from '../types/all.ts';
 import type { Job } from './job.ts';
 import { contentFrom } from './request-content.ts';
 
-/** Heat takes a pattern for the beginning of the name; a part of the name counts here too. */
+/** Heat matches a pattern against the start of the name. A substring also matches here. */
 export const typeNamesJob: Job<string, string[]> = {
   name: 'type-names',
   run: (name) => {
@@ -25,7 +25,7 @@ export const typeNamesJob: Job<string, string[]> = {
   },
 };
 
-/** What a template asks for; nobody has to give its parameters for that. */
+/** Describes a template's parameters. The request need not supply their values. */
 export const validateJob: Job<
   { readonly body: StackRequest; readonly showsNested: boolean },
   { readonly view: object; readonly environment: Environment }
@@ -59,7 +59,7 @@ const apiTypes = {
   json: 'Json',
 } as const;
 
-function parameterView(parameter_: Parameter, given: unknown) {
+function parameterView(parameter_: Parameter, value: unknown) {
   const { constraints } = parameter_;
   const bounds = constraints.flatMap(
     ({
@@ -78,7 +78,7 @@ function parameterView(parameter_: Parameter, given: unknown) {
       ...(custom === undefined ? [] : [{ CustomConstraint: custom }]),
     ],
   );
-  const said = constraints.flatMap(({ description }) =>
+  const descriptions = constraints.flatMap(({ description }) =>
     description === undefined ? [] : [description],
   );
   return {
@@ -87,15 +87,15 @@ function parameterView(parameter_: Parameter, given: unknown) {
     NoEcho: String(parameter_.hidden),
     Label: parameter_.label,
     ...(parameter_.default === undefined ? {} : { Default: parameter_.default }),
-    ...(given === undefined ? {} : { Value: given }),
+    ...(value === undefined ? {} : { Value: value }),
     ...(parameter_.tags.length === 0 ? {} : { Tags: parameter_.tags }),
     ...Object.fromEntries(bounds.flatMap(Object.entries)),
-    ...(said.length === 0 ? {} : { ConstraintDescription: said.join(' ') }),
+    ...(descriptions.length === 0 ? {} : { ConstraintDescription: descriptions.join(' ') }),
   };
 }
 
-function templateView({ template: given, environment: { parameters } }: Content): object {
-  const template = readTemplate(given);
+function templateView({ template: source, environment: { parameters } }: Content): object {
+  const template = readTemplate(source);
   const view = {
     Description: template.description,
     Parameters: Object.fromEntries(
@@ -128,22 +128,22 @@ function typeIn(
   const type = isMap(resource) ? at(resource, 'type') : undefined;
   if (typeof type !== 'string')
     throw problem('Each resource must contain a type key.', undefined, ['resources', name]);
-  const found = typeFor(registry, type, name);
-  typeOf({ type, standsFor: found }, files);
-  return found;
+  const resolved = typeFor(registry, type, name);
+  typeOf({ type, standsFor: resolved }, files);
+  return resolved;
 }
 
-/** Resources that are templates themselves, with what those ask for, as deep as they go. */
+/** Describes the template resources and their parameters, recursively. */
 function nestedIn(around: Content, isShown: boolean, depth = 0): NestedView[] {
   const { template: text, environment, files } = around;
   if (depth > nestedMax) return [];
   const template = readTemplate(text);
-  return Object.entries(template.resources).flatMap(([resource, given]) => {
+  return Object.entries(template.resources).flatMap(([resource, snippet]) => {
     spend(20);
-    const type = typeIn(given, resource, environment, files);
+    const type = typeIn(snippet, resource, environment, files);
     const source = Object.hasOwn(files, type) ? files[type] : undefined;
     if (source === undefined) return [];
-    const properties = isMap(given) ? at(given, 'properties') : undefined;
+    const properties = isMap(snippet) ? at(snippet, 'properties') : undefined;
     const parameters = isMap(properties) ? knownOf(properties, template, environment, files) : {};
     const content = { template: source, files, environment: { ...environment, parameters } };
     const within = nestedIn(content, isShown, depth + 1);

@@ -1,13 +1,12 @@
-/** What a change of properties means for a resource: nothing, a change in place, or a new one; each with its reason. */
+/** Classifies a change of properties as no change, an update in place or a replacement. */
 import { at, isEqual, type Value, type ValueMap } from '../template/value.ts';
 import type { ResourceType } from '../types/type.ts';
 
 export interface PropertyChange {
   readonly property: string;
   readonly before: Value;
-  /** Undefined when nobody can know it before it is there. */
+  /** Undefined if the value is known only during the update. */
   readonly after: Value | undefined;
-  /** Whether it takes a new resource. */
   readonly replaces: boolean;
 }
 
@@ -16,7 +15,7 @@ export interface Comparison {
   readonly changes: readonly PropertyChange[];
 }
 
-/** Properties that say how to change, and change nothing by themselves. */
+/** Policy properties control how an update is done, and cause none themselves. */
 const isPolicy = (name: string): boolean => name.endsWith('_policy');
 
 export function compare(
@@ -28,7 +27,7 @@ export function compare(
   unknown: ReadonlySet<string> = new Set(),
 ): Comparison {
   const names = new Set([...Object.keys(before), ...Object.keys(after), ...unknown]);
-  // What is not known yet will have some value.
+  // An unknown property is assumed to have some value.
   const assumed = { ...after, ...Object.fromEntries([...unknown].map((name) => [name, ''])) };
   const changes = [...names]
     .filter(

@@ -1,4 +1,4 @@
-/** What resources need of each other though no template says so: a port needs its network's subnets, a floating address a way in. */
+/** Implicit dependencies: ports need their subnets, and floating IPs a path through a router. */
 
 import type { ResourceDefinition } from '../template/definition.ts';
 import { spend } from '../template/meter.ts';
@@ -17,12 +17,12 @@ export function withImplicit(resources: Definitions): Definitions {
   const all = new Map(resources);
   const users = usersOf(resources);
   for (const one of resources.values()) {
-    const wanted = [...subnetsFor(one, subnets), ...(needsWay.has(one.standsFor) ? ways : [])];
-    if (wanted.length === 0) continue;
-    // Waiting for one of these would close a circle.
+    const implied = [...subnetsFor(one, subnets), ...(needsWay.has(one.standsFor) ? ways : [])];
+    if (implied.length === 0) continue;
+    // A dependency on one of these would create a cycle.
     const later = dependents(users, one.name);
-    const more = wanted.map(({ name }) => name).filter((name) => !later.has(name));
-    spend(wanted.length);
+    const more = implied.map(({ name }) => name).filter((name) => !later.has(name));
+    spend(implied.length);
     for (const name of more) users.get(name)?.push(one.name);
     if (more.length > 0)
       all.set(one.name, { ...one, requires: new Set([...one.requires, ...more]) });
@@ -38,7 +38,7 @@ const needsWay = new Set([
   'OS::Neutron::VPNService',
 ]);
 
-/** It is not known which subnet an address will be of, so all of the network are made before. */
+/** An address may come from any subnet of the network, so all of them are required. */
 function subnetsFor(
   { standsFor, properties }: ResourceDefinition,
   subnets: readonly ResourceDefinition[],
@@ -62,16 +62,16 @@ const networkOf = (properties: Value): Value | undefined =>
     ? (at(properties, 'network') ?? at(properties, 'network_id') ?? at(properties, 'uuid'))
     : undefined;
 
-const networksOf = (given: Value | undefined): (Value | undefined)[] =>
-  isList(given) ? given.map(networkOf) : [];
+const networksOf = (networks: Value | undefined): (Value | undefined)[] =>
+  isList(networks) ? networks.map(networkOf) : [];
 
-/** The resource and all that need it, directly or through others. */
+/** The resource and all its direct and indirect dependents. */
 function dependents(users: ReadonlyMap<string, readonly string[]>, name: string): Set<string> {
-  const found = new Set([name]);
-  for (const one of found) {
+  const reached = new Set([name]);
+  for (const one of reached) {
     const next = users.get(one) ?? [];
     spend(1 + next.length / 4);
-    for (const user of next) found.add(user);
+    for (const user of next) reached.add(user);
   }
-  return found;
+  return reached;
 }

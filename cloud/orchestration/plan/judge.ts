@@ -1,4 +1,4 @@
-/** What becomes of a resource that is there when a revision wants it so: plans say it, and changes do it, by this one rule. */
+/** Decides how a revision changes an existing resource. Plans and updates share this rule. */
 
 import type { ResourceRecord } from '../stack-resources/state.ts';
 import { at, isEqual, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
@@ -8,38 +8,38 @@ import { type Comparison, compare, type PropertyChange } from './compare.ts';
 
 export interface Wanted {
   readonly type: ResourceType;
-  /** What the environment puts in the place of its type. */
+  /** The type after the resource registry is applied. */
   readonly standsFor: string;
   readonly properties: ValueMap;
-  /** Properties that nobody knows yet. */
+  /** Properties whose values are not known yet. */
   readonly unknown?: ReadonlySet<string>;
-  /** Of the files and the environment, where it is a stack. */
+  /** For a nested stack: a hash of the files and the environment. */
   readonly surroundings: string;
-  /** Configurations that properties name. */
+  /** Finds the software configs that properties name. */
   readonly find: Configs['find'];
-  /** A rollback of this very resource: what was changed in place is changed back in place, whatever its update policies say. */
+  /** In a rollback, an update in place is reverted in place, regardless of update policies. */
   readonly isUndoing?: boolean;
 }
 
 export interface Judgement extends Comparison {
-  /** Why, where no property says it. */
+  /** Set when no property change explains the effect. */
   readonly reason: string | undefined;
   /** Why the change cannot be made. The resource then stays as it is. */
   readonly refusal: string | undefined;
-  /** Properties that may not have their applied value, and are set again. */
+  /** Properties that may differ from their applied value, and are set again. */
   readonly unsure: readonly string[];
 }
 
-/** In the data of a stack within: what it was made with beside its properties. */
+/** In a nested stack's data: the hash of the files and environment that it was built with. */
 export const surroundingsKey = 'surroundings';
 
-/** In the progress of a check: properties that others have changed, as they are now. */
+/** In the progress of a check: the current values of drifted properties. */
 export const driftKey = 'drift';
 
-/** In the progress of a check. A resource that a user marked unhealthy lacks it. */
+/** In the progress of a check. It is absent if a user marked the resource unhealthy. */
 export const checkedKey = 'isChecked';
 
-/** In the progress of an update: the judgement's `unsure`. */
+/** In the progress of an update: the properties to set again (`unsure`). */
 export const unsureKey = 'unsure';
 
 export const driftOf = ({ status, action, state }: ResourceRecord): ValueMap => {
@@ -47,8 +47,8 @@ export const driftOf = ({ status, action, state }: ResourceRecord): ValueMap => 
   return isMap(drift) ? drift : {};
 };
 
-export async function judge(current: ResourceRecord, wanted: Wanted): Promise<Judgement> {
-  const { type, properties, unknown, isUndoing = false } = wanted;
+export async function judge(current: ResourceRecord, target: Wanted): Promise<Judgement> {
+  const { type, properties, unknown, isUndoing = false } = target;
   const { row, state, status } = current;
   const isStack = type.visit !== undefined;
   const drift = driftOf(current);
@@ -56,7 +56,7 @@ export async function judge(current: ResourceRecord, wanted: Wanted): Promise<Ju
   const rules = isUndoing ? { ...type, replaces: undefined } : type;
   const compared = compare(rules, { ...before, ...drift }, properties, unknown);
   const unsure = unsureOf(current, type);
-  const changes = [...compared.changes, ...setAgain(current, unsure, compared, properties)];
+  const changes = [...compared.changes, ...reapplied(current, unsure, compared, properties)];
   const as = (effect: Comparison['effect'], reason?: string, refusal?: string): Judgement => ({
     effect,
     changes,
@@ -64,7 +64,7 @@ export async function judge(current: ResourceRecord, wanted: Wanted): Promise<Ju
     refusal,
     unsure,
   });
-  if (!isSameType(row.stands_for, wanted.standsFor))
+  if (!isSameType(row.stands_for, target.standsFor))
     return { ...as('replace', `Its type was ${row.type}`), changes: [] };
   if (status === 'FAILED' && isBroken(current, isStack)) return as('replace', row.reason);
   if (state.applied === null && !isStack) return as('replace', 'Its creation did not finish');
@@ -74,7 +74,7 @@ export async function judge(current: ResourceRecord, wanted: Wanted): Promise<Ju
     return as('replace', 'Every update replaces this resource');
   if (compared.effect === 'replace') return as('replace');
   const isChanged = compared.effect !== 'none';
-  if (isChanged && !isUndoing && (await type.renews?.(before, properties, wanted.find)) === true)
+  if (isChanged && !isUndoing && (await type.renews?.(before, properties, target.find)) === true)
     return as('replace', 'An input with replace_on_change has changed');
   const refusal = isUndoing ? undefined : type.forbids?.(before, properties);
   if (isChanged)
@@ -82,16 +82,16 @@ export async function judge(current: ResourceRecord, wanted: Wanted): Promise<Ju
   if (status === 'FAILED') return as('update', row.reason);
   const isElsewhere =
     isStack &&
-    (at(state.data, surroundingsKey) !== wanted.surroundings ||
-      row.stands_for !== wanted.standsFor);
+    (at(state.data, surroundingsKey) !== target.surroundings ||
+      row.stands_for !== target.standsFor);
   return isElsewhere ? as('update', 'Its files or its environment have changed') : as('none');
 }
 
-/** As in Heat, all templates are one type: a nested stack survives when its file is renamed or sent from another directory. */
+/** As in Heat, all templates are one type, so a nested stack survives a move of its file. */
 const isSameType = (one: string, other: string): boolean =>
   one === other || !(resourceTypes.has(one) || resourceTypes.has(other));
 
-/** In Heat's words. A property that is not known yet may turn out unchanged. */
+/** Uses Heat's message. Unknown properties are skipped, as they may turn out unchanged. */
 function immutableIn(
   { changes }: Comparison,
   { row }: ResourceRecord,
@@ -104,15 +104,15 @@ function immutableIn(
   return `Update to properties ${names.sort().join(', ')} of ${row.name} (${row.type}) is not supported.`;
 }
 
-/** What of a stack within has failed is judged there; all of it is broken when somebody has said so, and no check. */
-function isBroken(thing: ResourceRecord, isStack: boolean): boolean {
-  const { action, state } = thing;
+/** A nested stack repairs its own resources, and is replaced only if marked unhealthy. */
+function isBroken(resource: ResourceRecord, isStack: boolean): boolean {
+  const { action, state } = resource;
   if (isStack)
     return (
       action === 'CHECK' &&
       ['asked', checkedKey].every((key) => at(state.progress, key) === undefined)
     );
-  const isOther = Object.keys(driftOf(thing)).length > 0;
+  const isOther = Object.keys(driftOf(resource)).length > 0;
   return ['CREATE', 'DELETE', 'CHECK'].includes(action) && !isOther;
 }
 
@@ -121,19 +121,19 @@ export function unsureIn(progress: ValueMap): string[] {
   return isList(names) ? names.map(textOf) : [];
 }
 
-/** After an update that failed half way, the properties that it was about may have either value; and others have changed those that drifted. */
-function unsureOf(thing: ResourceRecord, type: ResourceType): string[] {
-  const { applied, wanted, progress } = thing.state;
-  if (applied === null || thing.status !== 'FAILED') return [];
+/** The properties of a failed update may have either value, and drifted ones have another. */
+function unsureOf(resource: ResourceRecord, type: ResourceType): string[] {
+  const { applied, wanted, progress } = resource.state;
+  if (applied === null || resource.status !== 'FAILED') return [];
   const untouched = type.untouched?.(progress) ?? [];
   const attempted = Object.keys(applied).filter(
     (name) =>
       !untouched.includes(name) && !isEqual(at(applied, name) ?? null, at(wanted, name) ?? null),
   );
-  return [...new Set([...unsureIn(progress), ...attempted, ...Object.keys(driftOf(thing))])];
+  return [...new Set([...unsureIn(progress), ...attempted, ...Object.keys(driftOf(resource))])];
 }
 
-function setAgain(
+function reapplied(
   { state }: ResourceRecord,
   unsure: readonly string[],
   { changes }: Comparison,

@@ -1,64 +1,64 @@
 /**
- * Whose turn it is. What a definition has is created or changed when all that it requires is as the newest revision wants it; what it has no
- * more goes at the end, users before what they use.
+ * Dependency order. A resource is created or updated when its dependencies match the newest
+ * revision. Obsolete resources are deleted last, dependents before their dependencies.
  */
 
 export interface Standing {
   readonly id: string;
   readonly name: string;
-  /** Whether it is the one that its name stands for now; another may have replaced it. */
+  /** False once another resource of the same name has replaced it. */
   readonly isCurrent: boolean;
-  /** The revision that it was last brought to, or is being brought to. */
+  /** The revision that it has converged to, or is converging to. */
   readonly revision: number;
   readonly status: 'IN_PROGRESS' | 'COMPLETE' | 'FAILED';
   readonly action: string;
   readonly requires: readonly string[];
 }
 
-interface Wanted {
+interface Dependencies {
   readonly requires: ReadonlySet<string>;
 }
 
-export type Definitions = ReadonlyMap<string, Wanted>;
+export type Definitions = ReadonlyMap<string, Dependencies>;
 
-const isReady = (standing: Standing | undefined, revision: number): boolean =>
-  standing !== undefined && standing.revision === revision && standing.status === 'COMPLETE';
+const isReady = (node: Standing | undefined, revision: number): boolean =>
+  node !== undefined && node.revision === revision && node.status === 'COMPLETE';
 
-/** Asked for once for each resource of a stack. */
+/** Cached, because it is needed once for each resource of a stack. */
 const currents = new WeakMap<readonly Standing[], ReadonlyMap<string, Standing>>();
 
-export function currentOf<T extends Standing>(standings: readonly T[]): ReadonlyMap<string, T> {
+export function currentOf<T extends Standing>(nodes: readonly T[]): ReadonlyMap<string, T> {
   const known =
-    currents.get(standings) ??
-    new Map(standings.filter((one) => one.isCurrent).map((one) => [one.name, one]));
-  currents.set(standings, known);
+    currents.get(nodes) ??
+    new Map(nodes.filter((one) => one.isCurrent).map((one) => [one.name, one]));
+  currents.set(nodes, known);
   return known as ReadonlyMap<string, T>;
 }
 
-/** For each resource, those that require it. */
-export function usersOf(wanted: Definitions): Map<string, string[]> {
-  const users = new Map([...wanted.keys()].map((name) => [name, [] as string[]]));
-  for (const [name, { requires }] of wanted)
+/** Maps each resource to its direct dependents. */
+export function usersOf(definitions: Definitions): Map<string, string[]> {
+  const users = new Map([...definitions.keys()].map((name) => [name, [] as string[]]));
+  for (const [name, { requires }] of definitions)
     for (const other of requires) users.get(other)?.push(name);
   return users;
 }
 
-/** Who is required requires instead: what uses others stops before them. */
-export const reversed = (wanted: Definitions): Definitions =>
-  new Map([...usersOf(wanted)].map(([name, users]) => [name, { requires: new Set(users) }]));
+/** Reverses the dependencies, so that dependents are suspended first. */
+export const reversed = (definitions: Definitions): Definitions =>
+  new Map([...usersOf(definitions)].map(([name, users]) => [name, { requires: new Set(users) }]));
 
-/** Nobody waits for anybody: where things are only looked at, what is wrong with one hides no other. */
-export const apart = (wanted: Definitions): Definitions =>
-  new Map([...wanted.keys()].map((name) => [name, { requires: new Set<string>() }]));
+/** Drops all dependencies, so that one failed check does not prevent the others. */
+export const apart = (definitions: Definitions): Definitions =>
+  new Map([...definitions.keys()].map((name) => [name, { requires: new Set<string>() }]));
 
-/** Names of resources to be created, changed or found unchanged now. */
+/** The names of the resources whose dependencies are complete, and that have not started. */
 export function startable(
-  wanted: Definitions,
-  standings: readonly Standing[],
+  definitions: Definitions,
+  nodes: readonly Standing[],
   revision: number,
 ): string[] {
-  const current = currentOf(standings);
-  return [...wanted]
+  const current = currentOf(nodes);
+  return [...definitions]
     .filter(([name, { requires }]) => {
       const own = current.get(name);
       if (own?.status === 'IN_PROGRESS' || own?.revision === revision) return false;
@@ -68,39 +68,39 @@ export function startable(
 }
 
 export const isAllReady = (
-  wanted: Definitions,
-  standings: readonly Standing[],
+  definitions: Definitions,
+  nodes: readonly Standing[],
   revision: number,
 ): boolean => {
-  const current = currentOf(standings);
-  return [...wanted.keys()].every((name) => isReady(current.get(name), revision));
+  const current = currentOf(nodes);
+  return [...definitions.keys()].every((name) => isReady(current.get(name), revision));
 };
 
-/** What nobody wants any more: replaced ones, and those that the definition has not. */
-export const unwanted = <T extends Standing>(wanted: Definitions, standings: readonly T[]): T[] =>
-  standings.filter((one) => !one.isCurrent || !wanted.has(one.name));
+/** Replaced resources, and those that the definition no longer has. */
+export const unwanted = <T extends Standing>(definitions: Definitions, nodes: readonly T[]): T[] =>
+  nodes.filter((one) => !one.isCurrent || !definitions.has(one.name));
 
-/** Which of these go now: whoever uses one of them goes first. */
-export function removable<T extends Standing>(going: readonly T[], revision: number): T[] {
-  // What is being made may go, too; who has been asked to go, or could not in this revision, is left alone.
+/** The obsolete resources that can be deleted now. Dependents go first. */
+export function removable<T extends Standing>(obsolete: readonly T[], revision: number): T[] {
+  // Includes resources in creation, but not those whose deletion began in this revision.
   const waits = ({ action, revision: own }: T) => !(action === 'DELETE' && own === revision);
-  const free = unused(going);
-  // Two revisions may have turned a dependency around: then nobody is first, and the services say who can go.
-  return (free.length > 0 ? free : going).filter(waits);
+  const free = unused(obsolete);
+  // Two revisions may have reversed a dependency, leaving a cycle. Then all are tried.
+  return (free.length > 0 ? free : obsolete).filter(waits);
 }
 
-/** Those that none of the others requires. */
+/** The resources that none of the others requires. */
 export function unused<T extends Standing>(all: readonly T[]): T[] {
   const used = new Set(all.flatMap((one) => one.requires.filter((name) => name !== one.name)));
   return all.filter((one) => !used.has(one.name));
 }
 
-/** Without the resources that were never begun. */
-export function begun(wanted: Definitions, standings: readonly Standing[]): Definitions {
-  const current = currentOf(standings);
+/** Omits the resources that were never started. */
+export function begun(definitions: Definitions, nodes: readonly Standing[]): Definitions {
+  const current = currentOf(nodes);
   const exists = (name: string) => current.has(name);
   return new Map(
-    [...wanted]
+    [...definitions]
       .filter(([name]) => exists(name))
       .map(([name, { requires }]) => [name, { requires: new Set([...requires].filter(exists)) }]),
   );

@@ -1,23 +1,23 @@
 /**
- * A scaling group's policies, with their alarms and schedules, played against a load that was.
+ * Simulates a scaling group's policies, alarms and schedules on past load.
  *
- * The load of a moment is what all members had together then; it is spread evenly over those that the group would have had. A member serves from the moment on
- * in which it is made.
+ * The total load of the real members is spread evenly over the simulated members. A new member is
+ * assumed to serve as soon as it is created.
  */
 import { badRequest } from '../failures.ts';
 import { at, textOf, type ValueMap } from '../template/value.ts';
 import { adjusted, affordable, type Schedule, sizeWithin } from '../types/heat/scaling.ts';
 
 export interface Load {
-  /** When the period begins. */
+  /** The start of the period. */
   readonly atUs: number;
-  /** Of all members, and how many they were. */
+  /** The total over all members, and the number of members. */
   readonly sum: number;
   readonly count: number;
 }
 
 export interface Watched {
-  /** Whom the alarm tells. */
+  /** The policy that the alarm signals. */
   readonly policy: string;
   readonly rule: ValueMap;
   readonly load: readonly Load[];
@@ -33,7 +33,7 @@ export interface Played {
   readonly group: ValueMap;
   readonly policies: readonly PlayedPolicy[];
   readonly watched: readonly Watched[];
-  /** Members at the beginning. */
+  /** The initial number of members. */
   readonly count: number;
   readonly memberPrice: number | undefined;
   readonly fromUs: number;
@@ -47,12 +47,11 @@ export interface Replayed {
     readonly from: number;
     readonly to: number;
   }[];
-  /** Members times hours. */
   readonly memberHours: number;
 }
 
 const hourUs = 3_600_000_000;
-/** Of one schedule: a week of minutes. */
+/** For each schedule: one week of minutes. */
 const timesMax = 10_080;
 
 const compare: Readonly<Record<string, (value: number, threshold: number) => boolean>> = {
@@ -67,7 +66,7 @@ const compare: Readonly<Record<string, (value: number, threshold: number) => boo
 interface Moment {
   readonly atUs: number;
   readonly policy: string;
-  /** Whether its policy acts; asked with the members that there are by then. */
+  /** Whether the policy fires, given the simulated number of members at that time. */
   acts(count: number): boolean;
   readonly isScheduled: boolean;
 }
@@ -87,12 +86,12 @@ export function play(played: Played): Replayed {
   for (const { atUs, policy: name, acts, isScheduled } of moments) {
     const policy = policies.find((one) => one.name === name);
     if (policy === undefined || !acts(count) || atUs > toUs) continue;
-    const rests = (thing: ValueMap, lastUs: number) =>
-      atUs - lastUs < Number(at(thing, 'cooldown') ?? 0) * 1e6;
+    const rests = (properties: ValueMap, lastUs: number) =>
+      atUs - lastUs < Number(at(properties, 'cooldown') ?? 0) * 1e6;
     const lastUs = scaledUs.get(name) ?? Number.NEGATIVE_INFINITY;
     if (!isScheduled && (rests(group, groupScaledUs) || rests(policy.properties, lastUs))) continue;
-    const wanted = sizeWithin(adjusted(count, policy.properties), group);
-    const next = sizeWithin(Math.min(wanted, affordable(count, memberPrice, group)), group);
+    const desired = sizeWithin(adjusted(count, policy.properties), group);
+    const next = sizeWithin(Math.min(desired, affordable(count, memberPrice, group)), group);
     if (next === count) continue;
     changes.push({ atUs, policy: name, from: count, to: next });
     memberUs += count * (atUs - sinceUs);
@@ -103,10 +102,10 @@ export function play(played: Played): Replayed {
   return { changes, memberHours: memberUs / hourUs };
 }
 
-/** An alarm is looked at when a period has ended, and acts each time that it is on. */
+/** An alarm is evaluated after each period, and fires whenever its condition holds. */
 function momentsOf({ policy, rule, load }: Watched): Moment[] {
   const periodUs = Number(at(rule, 'granularity')) * 1e6;
-  const wanted = Number(at(rule, 'evaluation_periods') ?? 1);
+  const periodsMin = Number(at(rule, 'evaluation_periods') ?? 1);
   const holds = compare[textOf(at(rule, 'comparison_operator') ?? 'eq')];
   const threshold = Number(at(rule, 'threshold'));
   const isWhole = at(rule, 'aggregation_method') === 'sum';
@@ -119,7 +118,7 @@ function momentsOf({ policy, rule, load }: Watched): Moment[] {
     acts: (count) => {
       const value = isWhole ? sum : Math.min(most, count === 0 ? Number.NaN : sum / count);
       inRow = holds?.(value, threshold) === true ? inRow + 1 : 0;
-      return inRow >= wanted;
+      return inRow >= periodsMin;
     },
   }));
 }
@@ -136,6 +135,6 @@ function timesOf({ name, schedule }: PlayedPolicy, fromUs: number, toUs: number)
   return moments;
 }
 
-/** Members times hours, as they were. */
+/** The actual member-hours. */
 export const hoursOf = ({ rule, load }: Watched): number =>
   (load.reduce((sum, { count }) => sum + count, 0) * Number(at(rule, 'granularity'))) / 3_600;

@@ -1,4 +1,4 @@
-/** Actions on a stack: over all that is there, or against a change that is under way. */
+/** Stack action routes: suspend, resume, check and cancel. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { updateRows } from '#cloud/state';
@@ -43,7 +43,7 @@ async function visit(core: StackCore, request: Request, action: string): Promise
   });
 }
 
-/** Back to what it was; or no further, and as it is. */
+/** Cancels the change in progress, with or without a rollback. */
 async function cancel(core: StackCore, request: Request, goesBack: boolean): Promise<void> {
   const stack = await liveStackOf(core, request);
   const { id, action, wanted } = stack;

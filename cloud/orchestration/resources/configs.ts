@@ -1,4 +1,4 @@
-/** Configurations of software, as texts with what goes in and comes out. */
+/** Software config routes. */
 import Type from 'typebox';
 import { type Route, readPage } from '#cloud/api';
 import { countAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
@@ -78,7 +78,7 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
 
 const pageMax = 1_000;
 
-/** Without their contents. A marker that is not found lists from the beginning. */
+/** Omits the contents. An unknown marker lists from the beginning. */
 async function listed(core: StackCore, request: Request) {
   const mine = core.db
     .selectFrom('stack_config')

@@ -1,4 +1,4 @@
-/** Deployments of configurations to servers, of stacks or by hand. */
+/** Software deployment routes. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { parameter, type Request, route, type StackCaller } from '../caller.ts';
@@ -44,7 +44,7 @@ const Create = Type.Intersect([
     server_id: Type.String({ minLength: 1, maxLength: 255 }),
   }),
 ]);
-type Wanted = Type.Static<typeof Change>;
+type ChangeBody = Type.Static<typeof Change>;
 
 export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
   const view = (row: DeploymentRow) => {
@@ -68,9 +68,9 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
     if (row === undefined) throw notFound('Software deployment', id);
     return row;
   };
-  /** With what is wanted of it; what is not said stays. */
-  const changed = async (row: DeploymentRow, wanted: Wanted): Promise<DeploymentRow> => {
-    const { config_id: config, action, status, status_reason: reason } = wanted;
+  /** Fields that the body omits are unchanged. */
+  const changed = async (row: DeploymentRow, body: ChangeBody): Promise<DeploymentRow> => {
+    const { config_id: config, action, status, status_reason: reason } = body;
     if (config && (await findConfig(core, row.project_id, config)) === undefined)
       throw badRequest(`The Software config (${config}) could not be found.`);
     const known = openDeployment(core, row);
@@ -81,8 +81,8 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
       status: status ?? row.status,
       reason: (reason ?? row.reason).slice(0, 2_000),
       content: encryptDeployment(core, row.id, {
-        inputs: (wanted.input_values as ValueMap | null | undefined) ?? known.inputs,
-        outputs: (wanted.output_values as ValueMap | null | undefined) ?? known.outputs,
+        inputs: (body.input_values as ValueMap | null | undefined) ?? known.inputs,
+        outputs: (body.output_values as ValueMap | null | undefined) ?? known.outputs,
       }),
     };
   };

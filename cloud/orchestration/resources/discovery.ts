@@ -1,4 +1,4 @@
-/** Versions of the API, and what runs it. */
+/** Routes for API versions, build information and services. */
 import { type Route, routesFor } from '#cloud/api';
 import { type Request, route, type StackCaller } from '../caller.ts';
 
@@ -22,7 +22,7 @@ export function discoveryRoutes(): Route<StackCaller>[] {
       policy: 'build_info:build_info',
       handle: () => ({ body: { api: { revision: 'pileus' }, engine: { revision: 'pileus' } } }),
     }),
-    // Whichever controller has time goes on with a stack: there is no engine to be listed.
+    // Any control plane can advance a stack, so there are no engines to list.
     route.get('/services', {
       policy: 'service:index',
       handle: () => ({ body: { services: [] } }),

@@ -1,4 +1,4 @@
-/** What has happened to a stack: clients follow it to see when a change has ended. */
+/** Stack event routes. Clients poll them to see when a change has ended. */
 
 import { sql } from 'kysely';
 import { type Route, readPage } from '#cloud/api';
@@ -63,7 +63,7 @@ export function eventRoutes(core: StackCore): Route<StackCaller>[] {
   ];
 }
 
-/** The stack, and those within it as deep as is asked for. */
+/** The stack and its nested stacks, down to `depth`. */
 async function family(core: StackCore, root: StackRow, depth: number): Promise<StackRow[]> {
   const all = [root];
   let level = [root.id];

@@ -1,4 +1,4 @@
-/** A stack as data: to be looked at, or to let its resources go on without it; and what has no stack, as data for one. */
+/** Routes that export or abandon a stack, and that generate adoption data for a project. */
 
 import type { Route } from '#cloud/api';
 import { deleteRows, findRow, findRows } from '#cloud/state';
@@ -52,13 +52,13 @@ async function exported(view: StackView): Promise<Readonly<Record<string, unknow
   };
 }
 
-/** Those that are stacks themselves have theirs within. */
+/** Includes the resources of nested stacks recursively. */
 async function resourcesOf({ core, stack, content, things }: StackView) {
   const around = { core, stack, content, siblings: things };
   const all: Record<string, unknown> = {};
-  for (const thing of things.filter(({ isCurrent }) => isCurrent)) {
-    const { name, row, action, status, state } = thing;
-    const nested = await findStack(core, thing.id);
+  for (const resource of things.filter(({ isCurrent }) => isCurrent)) {
+    const { name, row, action, status, state } = resource;
+    const nested = await findStack(core, resource.id);
     const within =
       nested === undefined || nested.deleted_at_us !== null
         ? undefined
@@ -69,7 +69,7 @@ async function resourcesOf({ core, stack, content, things }: StackView) {
       action,
       status,
       type: row.type,
-      physical_name: new LiveResource(thing, around, {}).physicalName,
+      physical_name: new LiveResource(resource, around, {}).physicalName,
       metadata: state.metadata,
       resource_data: state.data,
       ...(within === undefined
@@ -83,16 +83,16 @@ async function resourcesOf({ core, stack, content, things }: StackView) {
   return all;
 }
 
-/** The stack goes, what it made stays. */
+/** Deletes the stack and leaves its physical resources. */
 async function abandon(core: StackCore, request: Request) {
   const stack = await liveStackOf(core, request);
   const body = await exported(await viewFor(core, request));
   await core.change(async (tx) => {
     const now = numbered(await findRow(tx, 'stack', { id: stack.id }));
-    // Its operation may be there a little longer than it has anything to do.
+    // Checks the status, because the operation may outlive the stack's last change.
     if (now !== undefined && statusOf(now) === 'IN_PROGRESS')
       throw stackFailure('action-in-progress', { name: stack.name, action: stack.action });
-    await forget(core, tx, stack.id);
+    await abandonTree(core, tx, stack.id);
     await writeEvents(core, tx, [
       ofStack(stack, { action: 'DELETE', status: 'COMPLETE', reason: 'Stack abandoned' }),
     ]);
@@ -100,9 +100,9 @@ async function abandon(core: StackCore, request: Request) {
   return { body };
 }
 
-async function forget(core: StackCore, tx: Tx, id: string): Promise<void> {
+async function abandonTree(core: StackCore, tx: Tx, id: string): Promise<void> {
   for (const nested of await findRows(tx, 'stack', { parent_id: id }, ['id']))
-    await forget(core, tx, nested.id);
+    await abandonTree(core, tx, nested.id);
   await deleteRows(tx, 'stack_resource', { stack_id: id });
   await deleteRows(tx, 'stack_snapshot', { stack_id: id });
   await tx

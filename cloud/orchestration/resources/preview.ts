@@ -1,4 +1,4 @@
-/** A stack as it would be, with all that is within it, before anything is made. */
+/** The route that previews a new stack, including its nested stacks. */
 import type { Route } from '#cloud/api';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
@@ -22,7 +22,7 @@ export const previewRoute = (core: StackCore): Route<StackCaller> =>
     handle: (request) => preview(core, request),
   });
 
-/** As if it were there, with an id that says that it is not. */
+/** As in Heat, the previewed stack has the id `None`. */
 async function preview(core: StackCore, request: Request<StackRequest>) {
   const caller = callerOf(request);
   const body = await fetched(core, request);

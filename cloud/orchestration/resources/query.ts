@@ -1,8 +1,8 @@
-/** Query strings of listings. */
+/** Query parameters of listings. */
 import { badRequest } from '../failures.ts';
 import { misspelling } from '../template/checks/misspelling.ts';
 
-/** Like Heat, listings ignore unknown parameters. A misspelt filter is refused: it would list more than was asked for. */
+/** Heat ignores unknown parameters. A misspelled filter is refused, as it would list too much. */
 export function refuseMisspeltFilters(query: URLSearchParams, known: readonly string[]): void {
   for (const name of new Set(query.keys())) {
     const hint = misspelling(name, known);
@@ -10,9 +10,8 @@ export function refuseMisspeltFilters(query: URLSearchParams, known: readonly st
   }
 }
 
-/** Undefined when the query does not say. */
 export function directionOf(query: URLSearchParams): 'asc' | 'desc' | undefined {
-  const given = query.get('sort_dir')?.toLowerCase() || undefined;
-  if (given === undefined || given === 'asc' || given === 'desc') return given;
-  throw badRequest(`Unknown sort direction "${given}", must be 'desc' or 'asc'`);
+  const direction = query.get('sort_dir')?.toLowerCase() || undefined;
+  if (direction === undefined || direction === 'asc' || direction === 'desc') return direction;
+  throw badRequest(`Unknown sort direction "${direction}", must be 'desc' or 'asc'`);
 }

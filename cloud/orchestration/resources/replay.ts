@@ -1,4 +1,4 @@
-/** What a scaling group would have done in the last days. */
+/** The route that simulates a scaling group on the load of the last days. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { isoSeconds } from '#common';
@@ -10,11 +10,11 @@ import { viewFor } from '../stacks/find.ts';
 import { type Replay, replay } from '../stacks/replay.ts';
 import { StackBody } from '../stacks/request.ts';
 
-/** As long as the measures of a minute are kept. */
+/** The retention of one-minute measures. */
 export const replayDaysUsual = 7;
 const daysMax = 30;
 
-/** What is said of the stack beside the days is as for an update that keeps the rest. */
+/** The other fields are those of a PATCH of the stack. */
 const Body = Type.Object({
   ...StackBody.properties,
   days: Type.Optional(Type.Integer({ minimum: 1, maximum: daysMax })),
@@ -30,17 +30,17 @@ export const replayRoute = (core: StackCore): Route<StackCaller> =>
       const body = await fetched(core, request);
       const intent = { kind: 'plan', former: view.content } as const;
       const { definition } = await prepareStack(core, view.stack, body, intent);
-      const found = await replay(view, {
+      const result = await replay(view, {
         group: parameter(request, 'resource_name'),
         days: request.body.days ?? replayDaysUsual,
         definition,
       });
-      return { body: { replay: viewOf(found) } };
+      return { body: { replay: viewOf(result) } };
     },
   });
 
-export function viewOf(found: Replay) {
-  const { group, fromUs, toUs, changes, memberHours, wasMemberHours, price } = found;
+export function viewOf(result: Replay) {
+  const { group, fromUs, toUs, changes, memberHours, wasMemberHours, price } = result;
   const cost = (hours: number) => Number((hours * (price?.amount ?? 0)).toFixed(5));
   return {
     group,

@@ -1,10 +1,8 @@
 /**
- * What a caller sees of a stack's secrets.
+ * Masks a stack's secrets according to the caller's rights.
  *
- * | | Parameters, environment, a nested stack's template | Outputs, attributes, metadata, reasons, template and files |
- * |---|---|---|
- * | who may export the stack | without hidden values | whole |
- * | a reader | without any secret | without any secret |
+ * Readers see no secret. Callers who may export the stack see everything, except for hidden values
+ * in parameters, the environment and a nested stack's template.
  */
 import { callerOf, type Request } from '../caller.ts';
 import type { StackCore } from '../core.ts';
@@ -23,7 +21,7 @@ import { blanked, mask } from '../template/mask.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 import { environmentView, stackDetail } from '../views.ts';
 
-/** An export holds every secret of a stack, so nothing is gained by keeping one from those who may ask for it. */
+/** An export contains every secret, so masking is pointless for callers who may export. */
 export const seesSecrets = (request: Request): boolean =>
   request.may('stacks:export', { project_id: projectOf(request) });
 
@@ -53,7 +51,7 @@ export class Screen {
     return this.isReader && (await this.secrets()).isOpaque;
   }
 
-  /** Evaluates outputs and attributes for the caller. Pass what it returns through `shown` or `rows`. */
+  /** Evaluates outputs and attributes. Pass the results through `shown` or `rows`. */
   async values(view: StackView): Promise<StackValues> {
     let token: Promise<string> | undefined;
     const tokenOf = () => {
@@ -74,34 +72,40 @@ export class Screen {
     return await maskedFields((values) => this.shown(values), rows, fields);
   }
 
-  /** A value that the stack has computed and stored, such as a resource's metadata. */
+  /** Masks a value that the stack has computed and stored, such as a resource's metadata. */
   async stored(value: Value): Promise<Value> {
     return await this.shown((await this.isOpaque()) ? blanked(value) : value);
   }
 
-  /** A template or parameters. Those of a root stack are as their author sent them, and clients send them back. */
+  /**
+   * Masks a template or parameters. A root stack's are left intact for members, because clients
+   * send them back.
+   */
   async input(value: Value): Promise<Value> {
     if (this.stack.parent_id === null) return await this.shown(value);
     if (this.isReader) return await this.stored(value);
     return await masked(this, await this.secrets(), value);
   }
 
-  /** Masks the reason of a stack, which quotes others only after a failure. */
+  /** Masks a stack's status reason, which quotes other services only after a failure. */
   async summary<T extends { readonly stack_status_reason: string }>(summary: T): Promise<T> {
     if (this.stack.failure === null && this.stack.cause === null) return summary;
     return { ...summary, stack_status_reason: await this.shown(summary.stack_status_reason) };
   }
 
-  async detail(wanted: WantedStack) {
-    const detail = await this.summary(stackDetail(this.request, wanted));
+  async detail(current: WantedStack) {
+    const detail = await this.summary(stackDetail(this.request, current));
     return { ...detail, parameters: await this.parameters(detail.parameters) };
   }
 
-  /** By name. The names stay, and so do the pseudo parameters. */
-  private async parameters(given: ValueMap): Promise<ValueMap> {
-    const own = Object.entries(given).filter(([name]) => !/^(OS|AWS)::/.test(name));
+  /** Masks the values, except those of pseudo parameters. */
+  private async parameters(parameters: ValueMap): Promise<ValueMap> {
+    const own = Object.entries(parameters).filter(([name]) => !/^(OS|AWS)::/.test(name));
     const values = (await this.input(own.map(([, value]) => value))) as readonly Value[];
-    return { ...given, ...Object.fromEntries(own.map(([name], at) => [name, values[at] ?? null])) };
+    return {
+      ...parameters,
+      ...Object.fromEntries(own.map(([name], at) => [name, values[at] ?? null])),
+    };
   }
 
   async environment(environment: Environment, { template }: StackDefinition) {

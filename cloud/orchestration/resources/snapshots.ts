@@ -1,4 +1,4 @@
-/** Snapshots of a stack: taken, listed, shown, gone back to, deleted. */
+/** Stack snapshot routes: create, list, show, restore and delete. */
 
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
@@ -30,7 +30,7 @@ import { reviseFor } from './stack.ts';
 const own = '/stacks/:stack_name/:stack_id/snapshots';
 const one = `${own}/:snapshot_id`;
 
-/** Of a stack. */
+/** For each stack. */
 const snapshotsMax = 100;
 
 const Body = Type.Union([
@@ -59,7 +59,7 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
       handle: async (request) => {
         const stack = await liveStackOf(core, request);
         const row = await take(core, request, stack, request.body?.name ?? null);
-        // Bare, unlike that of every other answer: clients print its fields.
+        // Unlike other responses, this one has no envelope: clients print its fields.
         return { body: await viewOf(core, request, stack, row) };
       },
     }),
@@ -108,8 +108,8 @@ async function take(
   const contentFor = await visitedContent(core, callerOf(request), seen);
   const delegation = await core.delegations.delegate(callerOf(request).token);
   return await core.change(async (tx) => {
-    const found = await findRow(tx, 'stack', { id });
-    const stack = numbered(found);
+    const stackRow = await findRow(tx, 'stack', { id });
+    const stack = numbered(stackRow);
     if (stack === undefined || stack.deleted_at_us !== null) throw notFound('Stack', id);
     if (statusOf(stack) === 'IN_PROGRESS')
       throw stackFailure('action-in-progress', { name: stack.name, action: stack.action });
@@ -128,7 +128,7 @@ async function take(
   });
 }
 
-/** A change that came in between has ended the snapshot, but not yet what was being made for it. */
+/** A later change can end a snapshot while its images and backups are still being created. */
 async function isBeingWritten(core: StackCore, stackId: string, id: string): Promise<boolean> {
   const rows = await findRows(
     core.db,

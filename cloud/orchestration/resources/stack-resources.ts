@@ -1,4 +1,4 @@
-/** The resources of a stack: listed, shown, signalled, and marked as broken. */
+/** Stack resource routes: list, show, signal and mark unhealthy. */
 
 import Type from 'typebox';
 import { type Route, routesFor } from '#cloud/api';
@@ -44,7 +44,7 @@ const own = '/stacks/:stack_name/:stack_id/resources';
 
 const withValues = ['attributes', 'resource_status_reason'] as const;
 
-interface Asker {
+interface Viewer {
   readonly request: Request;
   readonly screen: Screen;
 }
@@ -57,10 +57,10 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
         const view = await viewFor(core, request);
         const depth = Math.min(countAsked(request, 'nested_depth') ?? 0, core.settings.depthMax);
         const screen = new Screen(core, request, view.stack);
-        const found = (await listed({ request, screen }, view, depth)).filter(
+        const matching = (await listed({ request, screen }, view, depth)).filter(
           filterOf(request.query),
         );
-        return { body: { resources: await screen.rows(found, withValues) } };
+        return { body: { resources: await screen.rows(matching, withValues) } };
       },
     }),
     route.get(`${own}/:resource_name`, {
@@ -71,7 +71,7 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
         const one = waiting.find(({ name }) => name === parameter(request, 'resource_name'));
         const resource =
           one === undefined
-            ? await detailed(request, view, thingIn(view, request))
+            ? await detailed(request, view, resourceIn(view, request))
             : awaitedView(request, view.stack, one, usersIn(view, waiting)(one.name));
         return { body: { resource } };
       },
@@ -91,7 +91,7 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
       handle: (request) => mark(core, request),
     }),
     declare({
-      // The token is in the address, so that it can be given to programs that know no more.
+      // The token is in the URL, so that programs without credentials can signal.
       method: 'POST',
       path: '/v1/:project_id/signals/:token',
       policy: 'public',
@@ -107,45 +107,45 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
   ];
 }
 
-/** Of a server that is set up by deployments with these, and with where answers go for those who may see secrets. */
+/** Adds a server's deployments. Only callers who may see secrets get the signal URLs. */
 async function metadataFor(core: StackCore, request: Request): Promise<Value> {
-  const { view, thing } = await thingOf(core, request);
-  const { metadata } = thing.state;
+  const { view, thing: resource } = await resourceOf(core, request);
+  const { metadata } = resource.state;
   const shown = await new Screen(core, request, view.stack).stored(metadata);
-  if (!isSetUp(thing) || thing.row.physical_id === null || !isMap(shown)) return shown;
-  const guest = { serverId: thing.row.physical_id, projectId: view.stack.project_id };
+  if (!isSetUp(resource) || resource.row.physical_id === null || !isMap(shown)) return shown;
+  const guest = { serverId: resource.row.physical_id, projectId: view.stack.project_id };
   const deployments = seesSecrets(request)
     ? await deploymentsShown(core, guest, signalAddresses(core))
     : (await configsFor(core, guest)).map((one) => configForReader(one.view));
   return { ...shown, deployments };
 }
 
-async function thingOf(
+async function resourceOf(
   core: StackCore,
   request: Request,
 ): Promise<{ readonly view: StackView; readonly thing: ResourceRecord }> {
   const view = await viewFor(core, request);
-  return { view, thing: thingIn(view, request) };
+  return { view, thing: resourceIn(view, request) };
 }
 
-function thingIn({ things }: StackView, request: Request): ResourceRecord {
+function resourceIn({ things }: StackView, request: Request): ResourceRecord {
   const name = parameter(request, 'resource_name');
   const current = currentOf(things);
-  // A physical id names it as well.
-  const thing =
+  // A resource can also be addressed by its physical id.
+  const resource =
     current.get(name) ?? [...current.values()].find(({ row }) => row.physical_id === name);
-  if (thing === undefined) throw notFound('Resource', name);
-  return thing;
+  if (resource === undefined) throw notFound('Resource', name);
+  return resource;
 }
 
-/** Resources whose turn has not come. */
+/** Resources that still wait for their dependencies. */
 function notBegun({ stack, definition, things }: StackView): readonly ResourceDefinition[] {
   if (stack.action === 'DELETE') return [];
   const current = currentOf(things);
   return [...definition.resources.values()].filter(({ name }) => !current.has(name));
 }
 
-/** For each resource, those that need it, `waiting` ones too. */
+/** Maps each resource to its dependents, including the `waiting` ones. */
 function usersIn({ things }: StackView, waiting: readonly ResourceDefinition[]) {
   const all = [...things.filter((one) => one.isCurrent), ...waiting];
   const users = usersOf(
@@ -154,30 +154,31 @@ function usersIn({ things }: StackView, waiting: readonly ResourceDefinition[]) 
   return (name: string): readonly string[] => users.get(name) ?? [];
 }
 
-/** With those of the stacks within, as deep as is asked for. */
+/** Includes the resources of nested stacks, down to `depth`. */
 async function listed(
-  asker: Asker,
+  viewer: Viewer,
   view: StackView,
   depth: number,
 ): Promise<ReturnType<typeof resourceView>[]> {
-  const { request } = asker;
+  const { request } = viewer;
   const { core, stack } = view;
   const all = [];
   const waiting = notBegun(view);
   const requiredBy = usersIn(view, waiting);
-  const values = isAsked(request, 'with_detail') ? await asker.screen.values(view) : undefined;
-  for (const thing of currentOf(view.things).values()) {
-    const nested = await findStack(core, thing.id);
-    const detail = values && forAnswer(core, await attributesOf(request, { view, values }, thing));
+  const values = isAsked(request, 'with_detail') ? await viewer.screen.values(view) : undefined;
+  for (const resource of currentOf(view.things).values()) {
+    const nested = await findStack(core, resource.id);
+    const detail =
+      values && forAnswer(core, await attributesOf(request, { view, values }, resource));
     all.push(
-      resourceView(request, stack, thing, {
+      resourceView(request, stack, resource, {
         nested,
-        requiredBy: requiredBy(thing.name),
+        requiredBy: requiredBy(resource.name),
         ...detail,
       }),
     );
     if (nested !== undefined && depth > 0)
-      all.push(...(await listed(asker, await viewOf(core, nested), depth - 1)));
+      all.push(...(await listed(viewer, await viewOf(core, nested), depth - 1)));
   }
   const later = waiting.map((one) => awaitedView(request, stack, one, requiredBy(one.name)));
   return [...all, ...later];
@@ -191,8 +192,8 @@ function filterOf(query: URLSearchParams) {
   return (resource: ReturnType<typeof resourceView>): boolean => {
     const [, action = '', status = ''] = /^([A-Z]+)_(.*)$/.exec(resource.resource_status) ?? [];
     const fits = (name: string, value: string) => {
-      const wanted = query.getAll(name);
-      return wanted.length === 0 || wanted.includes(value);
+      const accepted = query.getAll(name);
+      return accepted.length === 0 || accepted.includes(value);
     };
     return (
       fits('type', resource.resource_type) &&
@@ -207,44 +208,47 @@ function filterOf(query: URLSearchParams) {
 async function attributesOf(
   request: Request,
   { view, values }: { readonly view: StackView; readonly values: StackValues },
-  thing: ResourceRecord,
+  resource: ResourceRecord,
 ) {
-  const { type, thing: live } = values.liveOf(thing.name);
+  const { type, thing: live } = values.liveOf(resource.name);
   const more: Record<string, Value> = {};
   for (const name of request.query.getAll('with_attr'))
     more[name] = (await type.attribute?.(live, name, [])) ?? null;
   const attributes = live.physicalId === undefined ? {} : await allOf(type, live);
   return {
     attributes: { ...attributes, ...more },
-    description: view.definition.resources.get(thing.name)?.description ?? '',
+    description: view.definition.resources.get(resource.name)?.description ?? '',
   };
 }
 
-async function detailed(request: Request, view: StackView, thing: ResourceRecord) {
-  const nested = await findStack(view.core, thing.id);
+async function detailed(request: Request, view: StackView, resource: ResourceRecord) {
+  const nested = await findStack(view.core, resource.id);
   const screen = new Screen(view.core, request, view.stack);
   const parts = {
     nested,
-    requiredBy: usersIn(view, notBegun(view))(thing.name),
-    ...(await attributesOf(request, { view, values: await screen.values(view) }, thing)),
+    requiredBy: usersIn(view, notBegun(view))(resource.name),
+    ...(await attributesOf(request, { view, values: await screen.values(view) }, resource)),
   };
-  const [shown] = await screen.rows([resourceView(request, view.stack, thing, parts)], withValues);
+  const [shown] = await screen.rows(
+    [resourceView(request, view.stack, resource, parts)],
+    withValues,
+  );
   return shown;
 }
 
 async function signal(core: StackCore, request: Request<Readonly<Record<string, unknown>> | null>) {
-  const { view, thing } = await thingOf(core, request);
+  const { view, thing: resource } = await resourceOf(core, request);
   const allowed = callerOf(request).signals;
-  if (allowed !== undefined && allowed.resourceId !== thing.id)
+  if (allowed !== undefined && allowed.resourceId !== resource.id)
     throw stackFailure('forbidden-action', { action: 'resource:signal' });
   const details = (request.body ?? {}) as ValueMap;
   const hook = allowed === undefined ? hookToClear(details) : undefined;
-  if (hook === undefined) await deliverSignal(core, { view, thing }, details);
-  // The one that goes may be another than the one that has taken its place.
+  if (hook === undefined) await deliverSignal(core, { view, thing: resource }, details);
+  // The hook may be on a replaced resource of the same name.
   else
     await clearHook(
       core,
-      view.things.filter(({ name }) => name === thing.name),
+      view.things.filter(({ name }) => name === resource.name),
       hook,
     );
   return { body: null };
@@ -256,34 +260,34 @@ async function mark(core: StackCore, request: Request<Readonly<Record<string, un
     throw badRequest(`Invalid keys in resource mark unhealthy ${Object.keys(odd).join(', ')}`);
   if (unhealthy === undefined)
     throw badRequest('Missing mandatory (mark_unhealthy) key from mark unhealthy request');
-  const word = String(unhealthy).toLowerCase();
-  if (word !== 'true' && word !== 'false')
+  const flag = String(unhealthy).toLowerCase();
+  if (flag !== 'true' && flag !== 'false')
     throw badRequest(
       `Unrecognized value "${unhealthy}" for "mark_unhealthy", acceptable values are: true, false`,
     );
-  const { thing } = await thingOf(core, request);
-  const isBroken = word === 'true';
+  const { thing: resource } = await resourceOf(core, request);
+  const isBroken = flag === 'true';
   const marked = { action: 'CHECK', status: isBroken ? 'FAILED' : 'COMPLETE' } as const;
   const reason = String(why).slice(0, 255) || 'state changed by resource mark unhealthy';
   await core.change(async (tx) => {
-    const query = tx.selectFrom('stack_resource').selectAll().where('id', '=', thing.id);
+    const query = tx.selectFrom('stack_resource').selectAll().where('id', '=', resource.id);
     const row = await query.executeTakeFirst();
-    const stack = await findStack({ db: tx }, thing.row.stack_id);
-    if (row === undefined || stack === undefined) throw notFound('Resource', thing.name);
+    const stack = await findStack({ db: tx }, resource.row.stack_id);
+    if (row === undefined || stack === undefined) throw notFound('Resource', resource.name);
     const known = openResource(core.sealer, row);
-    // One that the change under way has done with would make it fail, and those that use it have been told its id.
+    // Marking a resource that this change has completed would fail it: dependents have its id.
     const isDoneWith = statusOf(stack) === 'IN_PROGRESS' && known.revision === stack.wanted;
     if (isDoneWith || known.status === 'IN_PROGRESS')
       throw stackFailure('action-in-progress', { name: stack.name, action: stack.action });
-    // Only what was found broken can be well again.
+    // Only an unhealthy resource can be marked healthy.
     if (!isBroken && `${known.action}_${known.status}` !== 'CHECK_FAILED') return;
-    // Whoever says so wants another one, whatever a check had found.
+    // Clearing the progress forces a replacement, whatever an earlier check found.
     const changed = withChange(known, { ...marked, reason }, { progress: {} });
     const { state } = encryptedRow(core.sealer, changed);
     await tx
       .updateTable('stack_resource')
       .set({ ...marked, state, reason, updated_at_us: core.nowUs() })
-      .where('id', '=', thing.id)
+      .where('id', '=', resource.id)
       .execute();
     const { stack_id, name: resource_name, physical_id, type } = row;
     await writeEvents(core, tx, [

@@ -1,4 +1,4 @@
-/** One stack: shown, changed, deleted, and what it is made of. */
+/** Routes for one stack: show, update, preview an update, delete, template and outputs. */
 
 import type { Route } from '#cloud/api';
 import { callerOf, isAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
@@ -41,7 +41,7 @@ export function stackRoutes(core: StackCore): Route<StackCaller>[] {
       body: StackBody,
       isQuestion: true,
       handle: async (request) => {
-        const { view, definition, content, token } = await wantedBy(
+        const { view, definition, content, token } = await prepareUpdate(
           core,
           request,
           method === 'PATCH',
@@ -70,27 +70,26 @@ export function stackRoutes(core: StackCore): Route<StackCaller>[] {
 }
 
 async function show(core: StackCore, request: Request) {
-  const wanted = await wantedFor(core, request);
-  const screen = new Screen(core, request, wanted.stack);
-  const detail = await screen.detail(wanted);
+  const current = await wantedFor(core, request);
+  const screen = new Screen(core, request, current.stack);
+  const detail = await screen.detail(current);
   if (
-    wanted.stack.deleted_at_us !== null ||
+    current.stack.deleted_at_us !== null ||
     (request.query.has('resolve_outputs') && !isAsked(request, 'resolve_outputs'))
   )
     return { body: { stack: detail } };
-  const view = await viewOf(core, wanted.stack);
+  const view = await viewOf(core, current.stack);
   const outputs = await outputsOf(screen, view, [...view.definition.outputs.values()]);
   return { body: { stack: { ...detail, outputs } } };
 }
 
 async function outputsOf(screen: Screen, view: StackView, outputs: readonly OutputDefinition[]) {
   const values = await screen.values(view);
-  const found = await Promise.all(outputs.map((one) => outputOf(values, one)));
-  return await screen.rows(found, ['output_value', 'output_error']);
+  const views = await Promise.all(outputs.map((one) => outputOf(values, one)));
+  return await screen.rows(views, ['output_value', 'output_error']);
 }
 
-/** A change as a request wants it, looked over. */
-async function wantedBy(core: StackCore, request: Request<StackRequest>, isPatch: boolean) {
+async function prepareUpdate(core: StackCore, request: Request<StackRequest>, isPatch: boolean) {
   const stack = await liveStackOf(core, request);
   const view = await viewOf(core, stack);
   const body = await fetched(core, request);
@@ -116,7 +115,7 @@ async function wantedBy(core: StackCore, request: Request<StackRequest>, isPatch
 }
 
 async function update(core: StackCore, request: Request<StackRequest>, isPatch: boolean) {
-  const { content, view } = await wantedBy(core, request, isPatch);
+  const { content, view } = await prepareUpdate(core, request, isPatch);
   const { timeoutMins, rollback, tags } = termsFrom(request.body);
   await reviseFor(core, request, view.stack.id, () => ({
     action: 'UPDATE',
@@ -134,7 +133,7 @@ async function update(core: StackCore, request: Request<StackRequest>, isPatch: 
   return accepted;
 }
 
-/** In one transaction with what the stack is by then. */
+/** Builds and writes the revision in one transaction with the stack's current row. */
 export async function reviseFor(
   core: StackCore,
   request: Request,
@@ -159,7 +158,7 @@ export async function reviseFor(
 async function remove(core: StackCore, request: Request) {
   const stack = await stackOf(core, request);
   if (stack.deleted_at_us !== null) return { status: 204 };
-  // Asked again while it goes: it goes.
+  // A repeated deletion succeeds without a new revision.
   if (stack.action === 'DELETE' && stack.failure === null) return { status: 204 };
   await reviseFor(core, request, stack.id, async ({ wanted }, tx) => ({
     action: 'DELETE',
@@ -176,7 +175,7 @@ function byEffect(stack: StackRow, changes: readonly PlannedChange[]) {
         resource_name: name,
         resource_type: type,
         physical_resource_id: physicalId,
-        // Beyond upstream: why, property by property.
+        // An extension of Heat's API: the reason and the changed properties.
         reason: reason ?? null,
         property_changes: properties,
         ...harmView(harm),
@@ -198,12 +197,12 @@ function byEffect(stack: StackRow, changes: readonly PlannedChange[]) {
 }
 
 function partRoutes(core: StackCore): Route<StackCaller>[] {
-  const part = (name: string, read: (screen: Screen, wanted: WantedStack) => Promise<unknown>) =>
+  const part = (name: string, read: (screen: Screen, current: WantedStack) => Promise<unknown>) =>
     route.get(`${own}/${name}`, {
       policy: `stacks:${name}`,
       handle: async (request) => {
-        const wanted = await wantedFor(core, request);
-        return { body: await read(new Screen(core, request, wanted.stack), wanted) };
+        const current = await wantedFor(core, request);
+        return { body: await read(new Screen(core, request, current.stack), current) };
       },
     });
   return [

@@ -1,4 +1,4 @@
-/** Stacks of a project: listed, created, previewed, and found by their names. */
+/** Routes for a project's stacks: list, create, preview and look up by name. */
 
 import { setImmediate } from 'node:timers/promises';
 import { sql } from 'kysely';
@@ -72,13 +72,18 @@ async function list(core: StackCore, request: Request) {
   const everywhere = isAsked(request, 'global_tenant');
   if (everywhere && !request.may('stacks:global_index')) throw notFound('Stack', 'global_tenant');
   const { isAdmin } = callerOf(request);
-  const asked = countAsked(request, 'limit');
-  const limit = Math.min(asked || pageMax, pageMax);
-  const page = await select(core, request, { limit, linksFullPage: Boolean(asked) }, everywhere);
+  const requested = countAsked(request, 'limit');
+  const limit = Math.min(requested || pageMax, pageMax);
+  const page = await select(
+    core,
+    request,
+    { limit, linksFullPage: Boolean(requested) },
+    everywhere,
+  );
   const stacks = [];
   for (const row of page.rows) {
     stacks.push(await new Screen(core, request, row).summary(stackSummary(request, row, isAdmin)));
-    // Masking a reason may have read the stack's templates.
+    // Yield, because masking a reason may have parsed the stack's templates.
     if (row.failure !== null || row.cause !== null) await setImmediate();
   }
   // Heat counts all matches, also those before the marker.
@@ -151,7 +156,7 @@ function filterOf(query: URLSearchParams): (stack: StackRow) => boolean {
         values.includes(read(stack)) || (name === 'status' && values.includes(whole(stack))),
     ];
   });
-  // Beside Heat's filters, as Cinder's: a part of the name, whatever its case.
+  // An extension, as in Cinder: a case-insensitive substring of the name.
   const part = query.get('name~')?.toLowerCase();
   if (part !== undefined) tests.push(({ name }) => name.toLowerCase().includes(part));
   const whole = query.getAll('stack_status');
@@ -189,11 +194,11 @@ const sortColumns = new Map<string, SortColumn>([
 /** Newest first by default. Like Heat, it ignores unknown sort keys. */
 function orderOf(query: URLSearchParams): Sort[] {
   const direction = directionOf(query);
-  const asked = listIn(query, 'sort_keys', 'sort_key')
+  const sorts = listIn(query, 'sort_keys', 'sort_key')
     .flatMap((key) => sortColumns.get(key) ?? [])
     .map((column): Sort => [column, direction ?? 'asc']);
-  const byAge = asked.length === 0 ? (direction ?? 'desc') : 'desc';
-  return [...asked, ['created_at_us', byAge], ['id', byAge === 'desc' ? 'asc' : 'desc']];
+  const byAge = sorts.length === 0 ? (direction ?? 'desc') : 'desc';
+  return [...sorts, ['created_at_us', byAge], ['id', byAge === 'desc' ? 'asc' : 'desc']];
 }
 
 async function create(core: StackCore, request: Request<StackRequest>) {
@@ -203,8 +208,10 @@ async function create(core: StackCore, request: Request<StackRequest>) {
   const isAdopted = Boolean(body.adopt_stack_data);
   const { timeoutMins, rollback, tags } = termsFrom(request.body);
   const projectId = projectOf(request);
-  const place = { id: core.newId(), name, project_id: projectId };
-  const prepared = await prepareStack(core, place, body, { kind: isAdopted ? 'adopt' : 'create' });
+  const identity = { id: core.newId(), name, project_id: projectId };
+  const prepared = await prepareStack(core, identity, body, {
+    kind: isAdopted ? 'adopt' : 'create',
+  });
   await validateStack(core, caller.token, prepared);
   const { content } = prepared;
   const delegation = await core.delegations.delegate(caller.token);
@@ -213,7 +220,7 @@ async function create(core: StackCore, request: Request<StackRequest>) {
       core,
       tx,
       {
-        id: place.id,
+        id: identity.id,
         projectId,
         userId: caller.userId,
         userName: caller.userName,
@@ -235,7 +242,7 @@ async function create(core: StackCore, request: Request<StackRequest>) {
   };
 }
 
-/** `/stacks/NAME` leads to `/stacks/NAME/ID`. */
+/** `/stacks/NAME` redirects to `/stacks/NAME/ID`. */
 function lookupRoutes(core: StackCore): Route<StackCaller>[] {
   const lookUpAt = (rest: string) => async (request: Request) => {
     const stack = await lookUp(core, request, parameter(request, 'stack_name'));

@@ -1,4 +1,4 @@
-/** What templates may be written with: types of resources, versions of the language, and whether a template is right. */
+/** Routes for resource types, template versions and template validation. */
 import type { Route } from '#cloud/api';
 import { isAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
@@ -73,11 +73,11 @@ async function listTypes(core: StackCore, request: Request) {
     throw badRequest(`Invalid support status and should be one of ${supportStatuses.join(', ')}`);
   const stack = { project_id: projectOf(request) };
   const named = await compute({ core, stack }, typeNamesJob, query.get('name') ?? '');
-  // Every type is supported, and none names a version of Heat.
-  const found = status === 'SUPPORTED' && !query.get('version') ? named : [];
+  // Every type is supported, and none has a Heat version.
+  const matching = status === 'SUPPORTED' && !query.get('version') ? named : [];
   const types = isAsked(request, 'with_description')
-    ? found.map((one) => ({ resource_type: one, description: '' }))
-    : found;
+    ? matching.map((one) => ({ resource_type: one, description: '' }))
+    : matching;
   return { body: { resource_types: types } };
 }
 
@@ -172,7 +172,6 @@ const parameterTypes = {
   any: 'string',
 } as const;
 
-/** A template of one resource, whose properties are its parameters. */
 const templateOf = ({ name, properties, attributes }: ResourceType) => ({
   heat_template_version: '2016-10-14',
   description: `Initial template of ${name.split('::').at(-1)}`,

@@ -1,4 +1,4 @@
-/** Guests signal with a token of the resource that waits for them: it is good for that and nothing else. */
+/** Signal tokens. Each one authorizes signals to a single resource, and nothing else. */
 import { timingSafeEqual } from 'node:crypto';
 import { findRow } from '#cloud/state';
 import type { StackCaller } from '../caller.ts';
@@ -12,41 +12,45 @@ export interface Signalled {
   readonly thing: ResourceRecord;
 }
 
-/** Whom a token is for; nobody when it is none, or its resource has gone. */
+/** Returns the token's resource; undefined if the token is invalid or the resource deleted. */
 export async function signalledBy(core: StackCore, token: string): Promise<Signalled | undefined> {
   if (!token.startsWith(signalPrefix)) return undefined;
   const [stackId = '', resourceId = ''] = token.slice(signalPrefix.length).split('.');
   const stack = await findStack(core, stackId);
   if (stack === undefined || stack.deleted_at_us !== null) return undefined;
   const view = await viewOf(core, stack);
-  const thing = view.things.find(({ id }) => id === resourceId);
-  if (thing === undefined) return undefined;
+  const resource = view.things.find(({ id }) => id === resourceId);
+  if (resource === undefined) return undefined;
   const around = { core, stack, siblings: view.things, content: view.content };
-  const expected = Buffer.from(new LiveResource(thing, around, {}).signalling().token);
-  const given = Buffer.from(token);
-  if (expected.length !== given.length || !timingSafeEqual(expected, given)) return undefined;
-  return { view, thing };
+  const expected = Buffer.from(new LiveResource(resource, around, {}).signalling().token);
+  const actual = Buffer.from(token);
+  if (expected.length !== actual.length || !timingSafeEqual(expected, actual)) return undefined;
+  return { view, thing: resource };
 }
 
-/** Where a resource is signalled by whoever reaches the API; the address is all that it takes. Remembers the stacks that it has looked at. */
+/** Returns a function that builds signal URLs, which need no other credential. It caches stacks. */
 export function signalAddresses(
   core: StackCore,
 ): (resourceId: string) => Promise<string | undefined> {
   const views = new Map<string, Promise<StackView | undefined>>();
-  const look = async (id: string) => {
+  const loadView = async (id: string) => {
     const stack = await findStack(core, id);
     return stack && (await viewOf(core, stack));
   };
   return async (resourceId) => {
     const row = await findRow(core.db, 'stack_resource', { id: resourceId }, ['stack_id']);
     if (row === undefined) return undefined;
-    const looked = views.get(row.stack_id) ?? look(row.stack_id);
-    views.set(row.stack_id, looked);
-    const view = await looked;
-    const thing = view?.things.find(({ id }) => id === resourceId);
-    if (view === undefined || thing === undefined) return undefined;
+    const loading = views.get(row.stack_id) ?? loadView(row.stack_id);
+    views.set(row.stack_id, loading);
+    const view = await loading;
+    const resource = view?.things.find(({ id }) => id === resourceId);
+    if (view === undefined || resource === undefined) return undefined;
     const { stack, things: siblings, content } = view;
-    const { token } = new LiveResource(thing, { core, stack, siblings, content }, {}).signalling();
+    const { token } = new LiveResource(
+      resource,
+      { core, stack, siblings, content },
+      {},
+    ).signalling();
     return `${core.url}/v1/${stack.project_id}/signals/${token}`;
   };
 }

@@ -1,4 +1,4 @@
-/** Gives a signal to the resource that waits for it, and wakes its stack. */
+/** Delivers a signal to its resource, and wakes the stack. */
 
 import { findRow, updateRows } from '#cloud/state';
 import type { StackCore } from '../core.ts';
@@ -18,37 +18,37 @@ import type { Signalled } from './caller.ts';
 import { scaleBy } from './scale.ts';
 import { tellOf } from './tell.ts';
 
-/** Of all that one resource keeps. */
+/** The total size of the signals that one resource stores. */
 const signalBytesMax = 4 * 2 ** 20;
 
 export async function deliverSignal(
   core: StackCore,
-  { view, thing }: Signalled,
+  { view, thing: resource }: Signalled,
   details: Value,
 ): Promise<void> {
   refuseDeep(details);
   const type = typeOf(
-    { type: thing.row.type, standsFor: thing.row.stands_for },
+    { type: resource.row.type, standsFor: resource.row.stands_for },
     view.content.files,
   );
-  if (type.isScaling === true) return await scaleBy(core, { view, thing }, details);
-  if (type.isDeployment === true) return await deliverDeployment(core, thing, details);
+  if (type.isScaling === true) return await scaleBy(core, { view, thing: resource }, details);
+  if (type.isDeployment === true) return await deliverDeployment(core, resource, details);
   const receive = type.signal;
   if (receive === undefined)
     throw stackFailure('not-supported', {
-      feature: `Signal resource during ${thing.action}: ${thing.row.type}`,
+      feature: `Signal resource during ${resource.action}: ${resource.row.type}`,
     });
   await core.change(async (tx) => {
-    const row = await findRow(tx, 'stack_resource', { id: thing.id });
-    if (row === undefined) throw notFound('Resource', thing.name);
+    const row = await findRow(tx, 'stack_resource', { id: resource.id });
+    if (row === undefined) throw notFound('Resource', resource.name);
     const now = openResource(core.sealer, row);
     const { data, reason } = receive(now.state.data, details);
     if (JSON.stringify(data).length > signalBytesMax)
       throw limitExceeded(
-        `The signals to ${thing.name} have more than ${signalBytesMax} bytes. Send less data.`,
+        `The signals to ${resource.name} have more than ${signalBytesMax} bytes. Send less data.`,
       );
     const { state } = encryptedRow(core.sealer, withChange(now, {}, { data }));
-    await updateRows(tx, 'stack_resource', { id: thing.id }, { state });
+    await updateRows(tx, 'stack_resource', { id: resource.id }, { state });
     await tellOf(core, tx, row, reason);
   });
 }
@@ -60,7 +60,7 @@ async function deliverDeployment(
 ): Promise<void> {
   await core.change(async (tx) => {
     const row = await findRow(tx, 'stack_deployment', { id });
-    const said = row === undefined ? undefined : await signalDeployment(core, tx, row, details);
-    if (said !== undefined) await tellOf(core, tx, resource, said);
+    const reason = row === undefined ? undefined : await signalDeployment(core, tx, row, details);
+    if (reason !== undefined) await tellOf(core, tx, resource, reason);
   });
 }

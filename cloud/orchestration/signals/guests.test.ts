@@ -1,4 +1,4 @@
-/** What guests and alarms tell stacks, and what stacks tell guests. */
+/** Software deployments, signals from guests and alarms, and scaling groups. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { systemClock } from '#common';
@@ -18,7 +18,7 @@ const own = async (name: string) =>
   new URL((await cloud.call('member', 'GET', `/stacks/${name}`)).location ?? '').pathname;
 
 describe('a stack', () => {
-  test('sets up a server, which finds what to do and says what came of it', async () => {
+  test('deploys a software config to a server, which fetches it and signals the result', async () => {
     const template = `${head}
 resources:
   server:
@@ -53,26 +53,26 @@ outputs:
     const listed = (await cloud.call('member', 'GET', '/software_deployments')).body;
     const [{ server_id: serverId, id }] = listed.software_deployments;
     const userData = String(cloud.services.things.get(`/servers/${serverId}`)?.user_data);
-    const said = Buffer.from(userData, 'base64').toString();
-    expect(said).toContain('169.254.169.254/openstack/latest/deployments.json');
-    expect(said).toContain('#!/bin/sh');
+    const script = Buffer.from(userData, 'base64').toString();
+    expect(script).toContain('169.254.169.254/openstack/latest/deployments.json');
+    expect(script).toContain('#!/bin/sh');
     const guest = { serverId, projectId: 'p'.repeat(32) };
-    const found = JSON.parse((await cloud.deploymentsFor(guest)) ?? '');
+    const document = JSON.parse((await cloud.deploymentsFor(guest)) ?? '');
     expect(await cloud.deploymentsFor({ ...guest, projectId: 'q'.repeat(32) })).toBeUndefined();
-    expect(found).toMatchObject({
+    expect(document).toMatchObject({
       colour: 'red',
       deployments: [{ group: 'script', config: 'echo' }],
     });
-    const inputs = found.deployments[0].inputs.map((one: { name: string; value: string }) => [
+    const inputs = document.deployments[0].inputs.map((one: { name: string; value: string }) => [
       ...[one.name, one.value],
     ]);
     const { who, more, deploy_signal_id: url } = Object.fromEntries(inputs);
     expect([who, more]).toEqual(['me', 1]);
     const name = url.slice(url.lastIndexOf('/') + 1);
     const answer = { deploy_stdout: 'fine', deploy_status_code: 0, said: 'yes' };
-    const tell = (from: string) =>
+    const signalFrom = (from: string) =>
       cloud.takeSignal({ ...guest, serverId: from, name, body: JSON.stringify(answer) });
-    await expect(tell('another')).rejects.toMatchObject({ kind: 'missing' });
+    await expect(signalFrom('another')).rejects.toMatchObject({ kind: 'missing' });
     const over = { ...guest, name: 'deployment.over', body: '' };
     expect(await cloud.takeSignal(over)).toBe(false);
     const shown = async (who: string) => {
@@ -89,9 +89,9 @@ outputs:
     expect(address).toMatch(/^\/v1\/p+\/signals\/signal\./);
     expect((await cloud.call('', 'POST', `${address}x`, {})).status).toBe(401);
     expect((await cloud.call('', 'POST', address, answer)).status).toBe(200);
-    const made = await cloud.settled('setup');
-    expect(made.stack_status).toBe('CREATE_COMPLETE');
-    expect(made.outputs.map((one: { output_value: string }) => one.output_value)).toEqual([
+    const created = await cloud.settled('setup');
+    expect(created.stack_status).toBe('CREATE_COMPLETE');
+    expect(created.outputs.map((one: { output_value: string }) => one.output_value)).toEqual([
       ...['yes', 'fine'],
     ]);
     const metadata = await cloud.call(
@@ -120,7 +120,7 @@ outputs:
     );
   });
 
-  test('scales a group by signals, and says when it does not', async () => {
+  test('scales a group on signals, and writes an event when it cannot', async () => {
     const template = `${head}
 resources:
   group:
@@ -156,20 +156,20 @@ outputs:
     expect(await signal('more')).toContain('group scales from 1 to 2');
     await until(async () => expect(await size()).toBe(2));
     expect(await signal('more')).toContain('cooldown ends in');
-    // Each costs a tenth.
+    // Each member costs 0.1 an hour.
     expect(await signal('all')).toContain(
       'group scales from 2 to 3, since 9 would cost more than 0.3 an hour',
     );
     await until(async () => expect(await size()).toBe(3));
-    // A change of the template leaves it as large as signals have made it.
+    // A template update keeps the size that signals have set.
     await cloud.call('member', 'PUT', path, {
       template: template.replace('cooldown: 60', 'cooldown: 1'),
     });
     const { outputs } = await cloud.settled('grows');
     expect([outputs[0].output_value, outputs[1].output_value.length]).toEqual([3, 3]);
 
-    const look = () => cloud.schedules.step(new AbortController().signal);
-    await look();
+    const runSchedules = () => cloud.schedules.step(new AbortController().signal);
+    await runSchedules();
     expect(await size()).toBe(3);
     const soon = template.replace(
       'start: 0 0 1 1 *',
@@ -183,18 +183,18 @@ outputs:
     await cloud.operations.restore.begin('command', 0);
     // The schedule is due every second.
     await systemClock.sleep(1_100);
-    await look();
+    await runSchedules();
     expect([(await cloud.settled('grows')).stack_status, await size()]).toEqual([
       'UPDATE_COMPLETE',
       3,
     ]);
     await cloud.operations.restore.finish();
-    await until(async () => expect([await look(), await size()]).toEqual(['idle', 2]));
-    // Who has left the list is there for a while, and then goes.
+    await until(async () => expect([await runSchedules(), await size()]).toEqual(['idle', 2]));
+    // A member that is no longer listed drains for a while before it is deleted.
     const nets = () =>
       [...cloud.services.things.keys()].filter((path) => path.startsWith('/v2.0/networks/')).length;
     const before = nets();
-    await until(async () => expect([await look(), nets()]).toEqual(['idle', before - 1]));
+    await until(async () => expect([await runSchedules(), nets()]).toEqual(['idle', before - 1]));
   });
 
   test('is left as it is when its held operation is cancelled', async () => {
@@ -269,7 +269,7 @@ outputs:
     await until(async () => expect(await listed()).toEqual([2, 2]));
   });
 
-  test('tells what a group would have done with the load that there was', async () => {
+  test('replays a scaling group on past load', async () => {
     const template = `${head}
 parameters: {threshold: {type: number, default: 80}}
 resources:
@@ -291,7 +291,7 @@ resources:
 `;
     await create('played', template);
     await cloud.settled('played');
-    // An hour of one member, which from the tenth minute to the fortieth has as much to do as two and a half could.
+    // An hour with one member, whose load from minute 10 to minute 40 needs 2.5 members.
     const firstMs = Math.floor(Date.now() / 1_000) * 1_000 - 7_200_000;
     cloud.services.load = Array.from({ length: 60 }, (_, minute) => ({
       atUs: (firstMs + minute * 60_000) * 1_000,
@@ -302,7 +302,7 @@ resources:
     const play = async (group: string, more: object) =>
       await cloud.call('member', 'POST', `${path}/${group}/replay`, { days: 1, ...more });
     const { replay } = (await play('group', {})).body;
-    // Twice as many two minutes after the load rises, and half as many two minutes after it falls.
+    // The group doubles two minutes after the load rises, and halves two minutes after it falls.
     const seen = replay.changes.map((one: { at: string; from: number; to: number }) => [
       ...[(Date.parse(one.at) - firstMs) / 60_000, one.from, one.to],
     ]);
@@ -325,7 +325,7 @@ resources:
     expect((await play('none', {})).status).toBe(404);
   });
 
-  test('is made of a template of CloudFormation, too', async () => {
+  test('can be created from a CloudFormation template', async () => {
     const template = {
       AWSTemplateFormatVersion: '2010-09-09',
       Parameters: { Size: { Type: 'String', Default: 'b', AllowedValues: ['a', 'b'] } },
@@ -358,15 +358,15 @@ resources:
     await until(async () =>
       expect(await web()).toMatchObject({ flavorRef: 'small', imageRef: 'blank' }),
     );
-    const told = Buffer.from(String((await web())?.user_data), 'base64').toString();
-    const [, name = ''] = /tell http\S+\/(\S+)/.exec(told) ?? [];
+    const userData = Buffer.from(String((await web())?.user_data), 'base64').toString();
+    const [, name = ''] = /tell http\S+\/(\S+)/.exec(userData) ?? [];
     const guest = { serverId: 's', projectId: 'p', name };
     await cloud.takeSignal({
       ...guest,
       body: '{"Status": "SUCCESS", "UniqueId": "one", "Data": "done"}',
     });
-    const made = await cloud.settled('cfn');
-    expect([made.stack_status, made.outputs[0].output_value]).toEqual([
+    const created = await cloud.settled('cfn');
+    expect([created.stack_status, created.outputs[0].output_value]).toEqual([
       'CREATE_COMPLETE',
       '{"one": "done"}',
     ]);

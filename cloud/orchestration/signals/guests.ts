@@ -1,4 +1,4 @@
-/** Signals that come by the metadata address, which every guest reaches whatever its network is. */
+/** Signals sent to the metadata address, which guests reach from any network. */
 
 import { findRow } from '#cloud/state';
 import type { StackCore } from '../core.ts';
@@ -13,17 +13,17 @@ import { deliverSignal } from './deliver.ts';
 import { tellOf } from './tell.ts';
 
 export interface GuestSignal extends Guest {
-  /** The token of a resource; or a deployment, which the server that it is on may speak for. */
+  /** A resource's signal token, or the name of a deployment on the signaling server. */
   readonly name: string;
   readonly body: string;
 }
 
 const uuid = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
-// Guests may call signals of their own whatever they like.
+// The patterns are strict, because guests may send signals of their own under any name.
 const ofDeployment = new RegExp(`^${deploymentPrefix}(${uuid})$`);
 const ofResource = new RegExp(`^${signalPrefix}${uuid}\\.${uuid}\\.`);
 
-/** Returns whether it was for a stack; fails when it was, and nobody there takes it. */
+/** Returns whether the signal was for a stack. Fails if it was, but has no recipient. */
 export async function takeGuestSignal(core: StackCore, signal: GuestSignal): Promise<boolean> {
   const { name, body } = signal;
   const [, deployment] = ofDeployment.exec(name) ?? [];
@@ -47,10 +47,10 @@ async function takeAnswer(
   await core.change(async (tx) => {
     const row = await findDeployment(tx, projectId, id);
     if (row === undefined || row.server_id !== serverId) throw notFound('Software deployment', id);
-    const said = await signalDeployment(core, tx, row, details);
-    // One that was made by hand is no resource of a stack.
+    const reason = await signalDeployment(core, tx, row, details);
+    // A deployment that was created through its own API has no stack resource.
     const resource = await findRow(tx, 'stack_resource', { id });
-    if (said !== undefined && resource !== undefined) await tellOf(core, tx, resource, said);
+    if (reason !== undefined && resource !== undefined) await tellOf(core, tx, resource, reason);
   });
 }
 

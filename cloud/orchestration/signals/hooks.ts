@@ -1,4 +1,4 @@
-/** Where an environment wants it, a resource waits before or after a change until somebody lets it go on: `openstack stack hook clear`. */
+/** Clears a hook, as `openstack stack hook clear` does, so that a paused resource continues. */
 
 import { findRow } from '#cloud/state';
 import type { StackCore } from '../core.ts';
@@ -17,26 +17,26 @@ import { wakeStack } from './tell.ts';
 
 export async function clearHook(
   core: StackCore,
-  things: readonly ResourceRecord[],
-  wanted: Value,
+  records: readonly ResourceRecord[],
+  requested: Value,
 ): Promise<void> {
-  const hook = textOf(wanted);
+  const hook = textOf(requested);
   if (!hookNames.includes(hook)) throw badRequest(`Invalid hook type "${hook}"`);
-  const found = things.find((thing) => hookOf(thing) === hook);
-  if (found === undefined) throw badRequest(`The "${hook}" hook is not defined on the resource`);
-  const { id, name } = found;
+  const paused = records.find((resource) => hookOf(resource) === hook);
+  if (paused === undefined) throw badRequest(`The "${hook}" hook is not defined on the resource`);
+  const { id, name } = paused;
   await core.change(async (tx) => {
     const row = await findRow(tx, 'stack_resource', { id });
     if (row === undefined) throw notFound('Resource', name);
-    const thing = openResource(core.sealer, row);
-    // Cleared twice at once is cleared.
-    if (hookOf(thing) !== hook) return;
-    const { [hookKey]: _, ...progress } = thing.state.progress;
-    const changed = withChange(thing, {}, { progress });
+    const resource = openResource(core.sealer, row);
+    // A concurrent request has cleared it.
+    if (hookOf(resource) !== hook) return;
+    const { [hookKey]: _, ...progress } = resource.state.progress;
+    const changed = withChange(resource, {}, { progress });
     const { state } = encryptedRow(core.sealer, changed);
     await tx
       .updateTable('stack_resource')
-      // What it waits for by itself begins now.
+      // The resource's own timeouts start now.
       .set({ state, reason: 'state changed', begun_at_us: core.nowUs() })
       .where('id', '=', id)
       .execute();
@@ -47,7 +47,7 @@ export async function clearHook(
         resource_name,
         physical_id,
         type,
-        ...shownOf(thing),
+        ...shownOf(resource),
         reason: `Hook ${hook} is cleared`,
       },
     ]);
@@ -55,6 +55,6 @@ export async function clearHook(
   });
 }
 
-/** `{"unset_hook": "pre-create"}`, which is no signal for the type. */
+/** `{"unset_hook": "pre-create"}` clears a hook, and is not passed to the resource's type. */
 export const hookToClear = (details: Readonly<Record<string, Value>>): Value | undefined =>
   at(details, 'unset_hook');

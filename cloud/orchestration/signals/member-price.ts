@@ -1,11 +1,11 @@
-/** What a member of a scaling group costs an hour: what all of them have now, by today's prices. */
+/** The average hourly price of a scaling group's current members. */
 import type { StackCore } from '../core.ts';
 import type { ResourceRecord } from '../stack-resources/state.ts';
 import type { StackView } from '../stacks/view.ts';
 import type { ResourceRow } from '../tables.ts';
 import { at } from '../template/value.ts';
 
-/** Undefined while there is nobody whose price could be known, and where nothing has one. */
+/** Undefined without a price limit, a complete member or any price. */
 export async function memberPrice(
   { core }: Pick<StackView, 'core'>,
   group: ResourceRecord,
@@ -19,14 +19,16 @@ export async function priceOf(
   core: StackCore,
   group: ResourceRecord,
 ): Promise<{ readonly amount: number; readonly currency: string } | undefined> {
-  // Those that are still being made may have no price yet.
-  const members = (await thingsIn(core, [group.id])).filter(({ status }) => status === 'COMPLETE');
+  // Members that are still being created may have no price yet.
+  const members = (await resourcesIn(core, [group.id])).filter(
+    ({ status }) => status === 'COMPLETE',
+  );
   if (members.length === 0) return undefined;
   const all = [...members];
-  // What is a stack itself has the id of its resource.
+  // A nested stack has the id of its resource.
   let within: readonly Within[] = members;
   for (let depth = 1; depth < core.settings.depthMax && within.length > 0; depth++) {
-    within = await thingsIn(
+    within = await resourcesIn(
       core,
       within.map(({ id }) => id),
     );
@@ -38,7 +40,7 @@ export async function priceOf(
 
 type Within = Pick<ResourceRow, 'id' | 'physical_id' | 'status'>;
 
-const thingsIn = (core: StackCore, stacks: readonly string[]): Promise<readonly Within[]> =>
+const resourcesIn = (core: StackCore, stacks: readonly string[]): Promise<readonly Within[]> =>
   core.db
     .selectFrom('stack_resource')
     .select(['id', 'physical_id', 'status'])

@@ -1,4 +1,4 @@
-/** A signal to a scaling policy is a new revision of the group's stack. An event tells what came of it, also when nothing did. */
+/** Applies a scaling policy by revising the group's nested stack, and records an event. */
 
 import { findRow, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
@@ -36,24 +36,24 @@ import type { Signalled } from './caller.ts';
 import { memberPrice } from './member-price.ts';
 import { tellOf } from './tell.ts';
 
-/** When a thing was last scaled, in its data. */
+/** In a resource's data: the time of the last scaling. */
 const scaledKey = 'scaled_at_ms';
-/** The latest time of its schedule that a policy has seen to. */
+/** In a policy's data: the latest scheduled time that has been handled. */
 const scheduledKey = 'scheduled_at_ms';
 
 export async function scaleBy(
   core: StackCore,
-  { view, thing }: Signalled,
+  { view, thing: resource }: Signalled,
   details: Value,
 ): Promise<void> {
-  // A restored group may not know its members: scaling would delete or duplicate servers.
+  // A restored group's member list may be stale, so scaling could delete or duplicate servers.
   if (await core.operations.restore.holdsDeletions()) {
-    const said = 'not scaled: the control plane was restored and its recovery is not finished';
-    return await core.change((tx) => tellOf(core, tx, thing.row, said));
+    const reason = 'not scaled: the control plane was restored and its recovery is not finished';
+    return await core.change((tx) => tellOf(core, tx, resource.row, reason));
   }
-  const priced = await memberPrice(view, groupOf(view, thing));
+  const priced = await memberPrice(view, groupOf(view, resource));
   await core.change(async (tx) => {
-    const policy = await read(core, tx, thing);
+    const policy = await read(core, tx, resource);
     const group = await read(core, tx, groupOf(view, policy));
     const { said, data } = isAlarm(details)
       ? await scale(view, tx, { policy, group, priced, isScheduled: false })
@@ -63,15 +63,18 @@ export async function scaleBy(
   });
 }
 
-/** At a time of the policy's own: once for each, whoever else looks. False while the group is being changed, which has to end first. */
+/**
+ * Applies a scheduled policy once for each time, across all processes. Returns false while the
+ * group is being changed.
+ */
 export async function scaleOnTime(
   core: StackCore,
-  { view, thing }: Signalled,
+  { view, thing: resource }: Signalled,
   timeMs: number,
 ): Promise<boolean> {
-  const priced = await memberPrice(view, groupOf(view, thing));
+  const priced = await memberPrice(view, groupOf(view, resource));
   return await core.change(async (tx) => {
-    const policy = await read(core, tx, thing);
+    const policy = await read(core, tx, resource);
     const group = await read(core, tx, groupOf(view, policy));
     if (Number(at(policy.state.data, scheduledKey) ?? 0) >= timeMs) return true;
     if (await isBeingChanged(tx, view.stack, group)) return false;
@@ -104,7 +107,7 @@ async function read(
   return openResource(core.sealer, row);
 }
 
-/** Also while an update of a stack around it may still be rolled back to members that scaling would delete. */
+/** Also true while a parent's update can still roll back to members that scaling would delete. */
 async function isBeingChanged(tx: Tx, around: StackRow, group: ResourceRecord): Promise<boolean> {
   if (group.status === 'IN_PROGRESS') return true;
   const find = (id: string) => findStack({ db: tx }, id);
@@ -117,15 +120,15 @@ async function isBeingChanged(tx: Tx, around: StackRow, group: ResourceRecord): 
 interface Scaling {
   readonly policy: ResourceRecord;
   readonly group: ResourceRecord;
-  /** What a member costs an hour. */
+  /** The hourly price of a member. */
   readonly priced: number | undefined;
-  /** Then nobody rests from an earlier change. */
+  /** Scheduled scaling ignores the cooldown. */
   readonly isScheduled: boolean;
 }
 
 interface Scaled {
   readonly said: string;
-  /** For the policy to keep. */
+  /** Stored in the policy's data. */
   readonly data: ValueMap;
 }
 
@@ -145,17 +148,19 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
   const leftS = isScheduled ? 0 : Math.ceil(Math.max(...restS));
   if (leftS > 0) return only(`${group.name} was not scaled: its cooldown ends in ${leftS} s`);
   const before = members.names.length;
-  const wanted = resized(members, adjusted(before, propertiesOf(policy)), properties);
+  const desired = resized(members, adjusted(before, propertiesOf(policy)), properties);
   const paid = affordable(before, priced, properties);
-  const room = wanted.names.length > before ? await roomFor(view, tx, group, before) : before;
-  const most = Math.min(paid, room);
-  const next = wanted.names.length > most ? resized(members, most, properties) : wanted;
+  const capacity =
+    desired.names.length > before ? await capacityOf(view, tx, group, before) : before;
+  const most = Math.min(paid, capacity);
+  const next = desired.names.length > most ? resized(members, most, properties) : desired;
   const after = next.names.length;
   const why =
-    room < paid
+    capacity < paid
       ? 'exceed the limits of a stack (orchestration.resourcesPerStack, orchestration.requestBytesMax)'
       : `cost more than ${textOf(at(properties, 'hourly_price_max') ?? '')} an hour`;
-  const limit = after === wanted.names.length ? '' : `, since ${wanted.names.length} would ${why}`;
+  const limit =
+    after === desired.names.length ? '' : `, since ${desired.names.length} would ${why}`;
   if (before === after) return only(`${group.name} stays at size ${after}${limit}`);
   const leaving = withLeaving(group, members, next, nowMs);
   await reviseGroup(view, tx, group, [...leaving.names, ...next.names]);
@@ -167,8 +172,8 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
   };
 }
 
-/** How many members the group can have, if new ones are as large as those that it has. */
-async function roomFor(
+/** The maximum size of the group, assuming that new members are as large as existing ones. */
+async function capacityOf(
   { core, stack }: StackView,
   tx: Tx,
   group: ResourceRecord,
@@ -184,7 +189,7 @@ async function roomFor(
   return Math.min(byBytes, count + Math.max(0, Math.floor((max - all.wanted) / each)));
 }
 
-/** Those who are not listed any more stay for a while, if the group says so. */
+/** With `drain_seconds`, removed members keep running for that time. */
 function withLeaving(
   group: ResourceRecord,
   before: Members,
@@ -214,21 +219,21 @@ async function reviseGroup(
     action: 'UPDATE',
     content: {
       ...contentWithin(content, { template, parameters: {} }, group.name),
-      // The group's properties and the stack's environment differ in their authors after a failed update.
+      // After a failed update, the group's properties and the environment have different authors.
       author: weaker(core, authorOf({ stack, content }), authorOfApplied(group)),
     },
     delegation: await rootAuthor(core, tx, stack),
   });
 }
 
-/** Lets those go whose time to leave has come. */
+/** Deletes the members whose drain time has ended. */
 export async function dismiss(
   core: StackCore,
-  { view, thing }: Signalled,
+  { view, thing: resource }: Signalled,
   nowMs: number,
 ): Promise<void> {
   await core.change(async (tx) => {
-    const group = await read(core, tx, thing);
+    const group = await read(core, tx, resource);
     const { names, untilMs } = leavingIn(group.state.data);
     const members = membersIn(group.state.data);
     const isDue = names.length > 0 && untilMs <= nowMs;
@@ -242,16 +247,16 @@ export async function dismiss(
 async function write(
   core: StackCore,
   tx: Tx,
-  thing: ResourceRecord,
+  resource: ResourceRecord,
   data: ValueMap,
 ): Promise<void> {
   if (Object.keys(data).length === 0) return;
-  // A group that has scaled since a failed update no longer has the members from before it.
+  // A group that has scaled since a failed update no longer has its original members.
   const changed = withChange(
-    thing,
+    resource,
     {},
-    { data: { ...thing.state.data, ...data }, undo: undefined },
+    { data: { ...resource.state.data, ...data }, undo: undefined },
   );
   const { state } = encryptedRow(core.sealer, changed);
-  await updateRows(tx, 'stack_resource', { id: thing.id }, { state });
+  await updateRows(tx, 'stack_resource', { id: resource.id }, { state });
 }

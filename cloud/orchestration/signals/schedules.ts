@@ -1,8 +1,8 @@
 /**
- * What scaling groups do at a time, and not by a signal: policies act by their schedules, and members go some time after they have left the list.
+ * Background work for scaling groups: runs scheduled policies and deletes drained members.
  *
- * Each look reads the policies that there are; what a schedule says is remembered as long as the policy's row is the same. A time that passed while nobody looked
- * is made up for, the last one of each policy.
+ * Each pass reads all policies, and caches a schedule until its policy's row changes. If scheduled
+ * times were missed, only the latest one of each policy is run.
  */
 import { LRUCache } from 'lru-cache';
 import { findRow } from '#cloud/state';
@@ -23,10 +23,10 @@ import { dismiss, propertiesOf, scaleOnTime } from './scale.ts';
 const knownMax = 10_000;
 
 interface Known {
-  /** Of the policy's row. */
+  /** Changes whenever the policy's row does. */
   readonly stamp: string;
   readonly schedule: Schedule | undefined;
-  /** Up to here all is seen to. */
+  /** Scheduled times up to this one have been handled. */
   readonly doneMs: number;
 }
 
@@ -47,7 +47,7 @@ export function scheduleWork(core: StackCore): BackgroundWork {
         const stamp = String(updated_at_us);
         let one = known.get(id);
         if (one?.stamp !== stamp) {
-          // What lay before the policy was as it is now is no time of it.
+          // Scheduled times before the policy's last update are skipped.
           const doneMs = Number(updated_at_us) / 1_000;
           one = { stamp, schedule: await scheduleIn(core, id), doneMs };
           known.set(id, one);
@@ -77,27 +77,29 @@ const settled = (core: StackCore, type: string) =>
 const policies = (core: StackCore) =>
   settled(core, scalingPolicy.name).select(['id', 'stack_id', 'updated_at_us']).execute();
 
-/** What a group keeps changes without its row saying so, so each is opened. */
+/** A group's data changes without any other column changing, so every row is decrypted. */
 async function dismissAll(core: StackCore): Promise<void> {
   const nowMs = core.nowUs() / 1_000;
   for (const row of await settled(core, autoScalingGroup.name).selectAll().execute()) {
     const { names, untilMs } = leavingIn(openResource(core.sealer, row).state.data);
     if (names.length === 0 || untilMs > nowMs) continue;
-    await withThing(core, row.stack_id, row.id, (found) => dismiss(core, found, nowMs));
+    await withResource(core, row.stack_id, row.id, (target) => dismiss(core, target, nowMs));
   }
 }
 
-/** Nothing happens when it has gone meanwhile. */
-async function withThing<T>(
+/** Does nothing if the resource has been deleted meanwhile. */
+async function withResource<T>(
   core: StackCore,
   stackId: string,
   id: string,
-  work: (found: Signalled) => Promise<T>,
+  work: (target: Signalled) => Promise<T>,
 ): Promise<T | undefined> {
   const stack = await findStack(core, stackId);
   const view = stack && (await viewOf(core, stack));
-  const thing = view?.things.find((one) => one.id === id);
-  return view === undefined || thing === undefined ? undefined : await work({ view, thing });
+  const resource = view?.things.find((one) => one.id === id);
+  return view === undefined || resource === undefined
+    ? undefined
+    : await work({ view, thing: resource });
 }
 
 async function scheduleIn(core: StackCore, id: string): Promise<Schedule | undefined> {
@@ -105,10 +107,12 @@ async function scheduleIn(core: StackCore, id: string): Promise<Schedule | undef
   return row && scheduleOf(propertiesOf(openResource(core.sealer, row)));
 }
 
-/** Whether this time is over and done with. */
+/** Returns false if this scheduled time must be retried. */
 async function act(core: StackCore, { id, stackId, timeMs }: Due): Promise<boolean> {
   try {
-    const isDone = await withThing(core, stackId, id, (found) => scaleOnTime(core, found, timeMs));
+    const isDone = await withResource(core, stackId, id, (target) =>
+      scaleOnTime(core, target, timeMs),
+    );
     return isDone ?? true;
   } catch (error) {
     core.log.warn({ err: error, policy: id }, `scheduled scaling failed: ${messageOf(error)}`);

@@ -1,4 +1,4 @@
-/** An event says that there was a signal, and the stack looks at what it has changed. */
+/** Writes the event for a signal, and wakes the stack's operation. */
 
 import { findRow } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';

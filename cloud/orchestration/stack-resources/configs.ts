@@ -11,8 +11,8 @@ import { timeOf } from '../views.ts';
 
 export function configsOf(core: StackCore, projectId: string, id: string): Configs {
   return {
-    find: async (wanted) => {
-      const row = await findConfig(core, projectId, wanted);
+    find: async (configId) => {
+      const row = await findConfig(core, projectId, configId);
       return row && openConfig(core, row);
     },
     ensure: async (config) => {
@@ -22,7 +22,7 @@ export function configsOf(core: StackCore, projectId: string, id: string): Confi
         await tx
           .insertInto('stack_config')
           .values(row)
-          // The id of an adopted config is a user's claim.
+          // The id of an adopted config is user input, so it may belong to another project.
           .onConflict((conflict) =>
             conflict
               .column('id')
@@ -62,7 +62,7 @@ export const configRow = (
   created_at_us: core.nowUs(),
 });
 
-/** As clients read one, and guests. */
+/** The representation for clients and guests. */
 export function configView(core: Pick<StackCore, 'sealer'>, row: ConfigRow) {
   const { config, inputs, outputs, options } = openConfig(core, row);
   return { ...configSummary(row), config, inputs, outputs, options };

@@ -1,4 +1,4 @@
-/** A resource as its type sees it: with services to ask, stacks of its own, and secrets that are the same at every try. */
+/** Implements `Resource`: service calls, nested stacks and deterministic secrets for types. */
 
 import { createHash, createHmac, hkdfSync } from 'node:crypto';
 import type { StackCore } from '../core.ts';
@@ -33,7 +33,7 @@ export interface Surroundings {
   readonly stack: StackRow;
   readonly content: Content;
   readonly siblings: readonly ResourceRecord[];
-  /** While a template's functions are evaluated; without it, the resource acts for its own author. */
+  /** Set while intrinsic functions are evaluated. Otherwise the resource acts as its author. */
   readonly evaluation?: Evaluation;
 }
 
@@ -55,13 +55,13 @@ export class LiveResource implements Resource {
   readonly progress: ValueMap;
   readonly begunMs: number;
   readonly nowMs: number;
-  /** What `created` was told. */
+  /** The id that was passed to `created`. */
   createdId: string | undefined;
   private readonly record: ResourceRecord;
   private readonly around: Surroundings;
   private within: NestedStacks | undefined;
 
-  /** `properties` with ids in the place of names. */
+  /** In `properties`, names have been resolved to ids. */
   constructor(
     record: ResourceRecord,
     around: Surroundings,
@@ -109,10 +109,10 @@ export class LiveResource implements Resource {
 
   async ask(request: ServiceRequest): Promise<ValueMap | undefined> {
     const { row } = this.record;
-    const asker = { key: `${this.id}.${row.action}.${row.revision}`, token: () => this.token() };
-    const ask = (one: ServiceRequest) => askService(this.around.core, asker, one);
+    const caller = { key: `${this.id}.${row.action}.${row.revision}`, token: () => this.token() };
+    const send = (one: ServiceRequest) => askService(this.around.core, caller, one);
     const adopted = { projectId: this.stack.projectId, physicalId: this.physicalId };
-    return await (row.adopted_by === null ? ask(request) : askAsAdopted(ask, request, adopted));
+    return await (row.adopted_by === null ? send(request) : askAsAdopted(send, request, adopted));
   }
 
   private async token(): Promise<string> {
@@ -136,7 +136,7 @@ export class LiveResource implements Resource {
     return compute(this.around, job, input);
   }
 
-  // An arrow: types that wrap others call it on an object that inherits from this one.
+  // An arrow function, because wrapping types call it on an object that inherits from this.
   readonly created = (physicalId: string): void => {
     this.createdId = physicalId;
   };
@@ -237,13 +237,13 @@ export class LiveResource implements Resource {
   }
 }
 
-/** Data of an adopted resource: what it is called where nobody has said so. */
+/** In an adopted resource's data: its default physical name. */
 export const nameKey = 'physical_name';
 
-/** Progress of a deletion: why it is made. */
+/** In the progress of a deletion: its `Removal`. */
 export const removalKey = 'removal';
 
-/** Progress of a change: the `update_policy` by which it is made. */
+/** In the progress of a change: the resolved `update_policy`. */
 export const policyKey = 'policy';
 
 export const signalPrefix = 'signal.';

@@ -1,25 +1,25 @@
-/** Things of services that templates call by name: found, or refused in upstream's words. */
+/** Resolves the names of other services' resources to ids, with Heat's error messages. */
 import { problem } from '../template/problem.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import type { Lookup, Property, Schema } from '../types/schema.ts';
 import type { Service, ServiceRequest } from '../types/type.ts';
 
-type Ask = (request: ServiceRequest) => Promise<ValueMap | undefined>;
+type SendRequest = (request: ServiceRequest) => Promise<ValueMap | undefined>;
 
-interface Place {
+interface Endpoint {
   readonly service: Service;
-  /** Of one, by id; and of those with a name. */
+  /** The collection's path. `byName` gives the path of a search by name. */
   readonly path: string;
   readonly byName?: (name: string) => string;
   readonly one: string;
   readonly many: string;
   readonly says: string;
   readonly version?: string;
-  /** Its requests want the name, and its id is a mere number. */
+  /** Requests use the name, because the id is only a number. */
   readonly isNamed?: true;
 }
 
-const network = (entity: string, says: string, plural = `${entity}s`): Place => ({
+const network = (entity: string, says: string, plural = `${entity}s`): Endpoint => ({
   service: 'network',
   path: `/v2.0/${plural.replaceAll('_', '-')}`,
   one: entity,
@@ -27,7 +27,7 @@ const network = (entity: string, says: string, plural = `${entity}s`): Place => 
   says,
   byName: (name) => `/v2.0/${plural.replaceAll('_', '-')}?name=${name}`,
 });
-const volume = (entity: string, path: string, says: string): Place => ({
+const volume = (entity: string, path: string, says: string): Endpoint => ({
   service: 'volume',
   path: `/${path}`,
   one: entity,
@@ -37,7 +37,7 @@ const volume = (entity: string, path: string, says: string): Place => ({
   byName: (name) => `/${path}?name=${name}`,
 });
 
-const octavia = (one: string, many = `${one}s`): Place => ({
+const octavia = (one: string, many = `${one}s`): Endpoint => ({
   service: 'load_balancer',
   path: `/v2/lbaas/${many}`,
   one,
@@ -46,7 +46,7 @@ const octavia = (one: string, many = `${one}s`): Place => ({
   byName: (name) => `/v2/lbaas/${many}?name=${name}`,
 });
 
-const places: Readonly<Record<Lookup, Place>> = {
+const endpoints: Readonly<Record<Lookup, Endpoint>> = {
   'nova.flavor': {
     service: 'compute',
     path: '/flavors',
@@ -112,50 +112,50 @@ const places: Readonly<Record<Lookup, Place>> = {
   },
 };
 
-export const isLookup = (name: string): name is Lookup => Object.hasOwn(places, name);
+export const isLookup = (name: string): name is Lookup => Object.hasOwn(endpoints, name);
 
-/** What a lookup costs of a budget: it takes one or two requests to a service. */
+/** The budget cost of a lookup, which takes one or two requests to a service. */
 export const lookupValues = 1_000;
 
-/** Remembers for the length of one look at a stack. */
+/** Caches results for one convergence pass. */
 export class Lookups {
-  private readonly ask: Ask;
+  private readonly send: SendRequest;
   private readonly own: ReadonlySet<string>;
   private readonly known = new Map<string, Promise<string>>();
 
-  /** `own`: ids that are known to be ids, so that nobody is asked for them. */
-  constructor(ask: Ask, own: ReadonlySet<string> = new Set()) {
-    this.ask = ask;
+  /** `own` has ids that are known to be valid, and need no request. */
+  constructor(send: SendRequest, own: ReadonlySet<string> = new Set()) {
+    this.send = send;
     this.own = own;
   }
 
   find(lookup: Lookup, named: string): Promise<string> {
     if (this.own.has(named)) return Promise.resolve(named);
     const key = `${lookup} ${named}`;
-    const known = this.known.get(key) ?? this.look(places[lookup], named);
+    const known = this.known.get(key) ?? this.resolve(endpoints[lookup], named);
     this.known.set(key, known);
     return known;
   }
 
-  private async look(place: Place, named: string): Promise<string> {
-    const { service, path, byName, one, many, says, version } = place;
+  private async resolve(endpoint: Endpoint, named: string): Promise<string> {
+    const { service, path, byName, one, many, says, version } = endpoint;
     const more = { service, method: 'GET', ...(version === undefined ? {} : { version }) } as const;
     const missing = () => problem(`The ${says} (${named}) could not be found.`);
     if (named === '') throw missing();
     const encoded = encodeURIComponent(named);
-    const direct = await this.ask({ ...more, path: `${path}/${encoded}` }).catch(notAnId);
-    if (direct !== undefined && place.isNamed === true) return named;
+    const direct = await this.send({ ...more, path: `${path}/${encoded}` }).catch(notAnId);
+    if (direct !== undefined && endpoint.isNamed === true) return named;
     if (direct !== undefined) {
-      const thing = one === '' ? direct : at(direct, one);
-      return textOf((isMap(thing) ? (at(thing, 'id') ?? at(thing, 'name')) : undefined) ?? named);
+      const item = one === '' ? direct : at(direct, one);
+      return textOf((isMap(item) ? (at(item, 'id') ?? at(item, 'name')) : undefined) ?? named);
     }
     if (byName === undefined) throw missing();
-    const answer = await this.ask({ ...more, path: byName(encoded) });
+    const answer = await this.send({ ...more, path: byName(encoded) });
     const listed = answer && at(answer, many);
-    const found = (isList(listed) ? listed : [])
+    const matches = (isList(listed) ? listed : [])
       .filter(isMap)
-      .filter((thing) => at(thing, 'name') === named);
-    const [first, second] = found;
+      .filter((item) => at(item, 'name') === named);
+    const [first, second] = matches;
     if (first === undefined) throw missing();
     if (second !== undefined)
       throw problem(`Multiple physical resources were found with name (${named}).`);
@@ -163,13 +163,12 @@ export class Lookups {
   }
 }
 
-/** Services that refuse what cannot be an id say the same as those that find nothing. */
+/** A service that refuses a malformed id is treated as if it had found nothing. */
 function notAnId(error: unknown): undefined {
   if (error instanceof Error && 'kind' in error && error.kind === 'invalid') return undefined;
   throw error;
 }
 
-/** The names that `withIds` would look up. */
 export function* namesIn(schema: Schema, properties: ValueMap): Generator<[Lookup, string]> {
   for (const [name, value] of Object.entries(properties)) {
     const { finds, item, fields } = (Object.hasOwn(schema, name) && schema[name]) || {};
@@ -180,7 +179,7 @@ export function* namesIn(schema: Schema, properties: ValueMap): Generator<[Looku
   }
 }
 
-/** The same properties with ids in the place of names. */
+/** Returns the properties with names resolved to ids. */
 export async function withIds(
   lookups: Lookups,
   schema: Schema,

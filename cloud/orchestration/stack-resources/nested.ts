@@ -1,4 +1,4 @@
-/** The stack that a resource is. Its id is the resource's, so that making it twice makes it once. */
+/** The nested stack of a resource. It has the resource's id, which makes creation idempotent. */
 
 import { Failure } from '#common';
 import { isPassing } from '../failures.ts';
@@ -26,11 +26,11 @@ export function nestedStacks(
   const { id } = record;
   const open = async () => {
     const nested = await findStack(core, id);
-    if (nested === undefined || nested.deleted_at_us !== null) throw gone();
+    if (nested === undefined || nested.deleted_at_us !== null) throw missing();
     const view = await viewOf(core, nested);
     return { view, values: evaluation?.within(view) ?? new StackValues(view) };
   };
-  // A group asks once for each member.
+  // Cached, because a group needs it for each member.
   let opened: ReturnType<typeof open> | undefined;
   const values = () => {
     opened ??= open();
@@ -51,29 +51,29 @@ export function nestedStacks(
   const { rollback, defers = stack.rollback === 1 ? 'always' : 'while-room' } = around.content;
   const undoing = rollback === undefined ? {} : { rollback };
   return {
-    ensure: async (wanted) => {
+    ensure: async (spec) => {
       const { action } = stack;
-      await compute(around, weighJob, wanted);
-      const given = contentWithin(around.content, wanted, record.name, action);
+      await compute(around, weighJob, spec);
+      const inherited = contentWithin(around.content, spec, record.name, action);
       const nested = await findStack(core, id);
       const own = weaker(core, record.row.delegation, authorOf(around));
       const author =
-        wanted.keepsDefinitions === true && nested !== undefined
+        spec.keepsDefinitions === true && nested !== undefined
           ? weaker(core, own, authorOf(await wantedOf(core, nested)))
           : own;
-      const within = { ...(await withFacade(around, record, given)), author };
-      // Going back to the same snapshot twice is done twice, and so is looking at what is there.
-      const isAgain = within.restore !== undefined || within.converge === true;
-      const content = isAgain ? { ...within, visit: record.revision } : within;
-      if (nested === undefined) return await begin(around, record, name, wanted, content);
+      const within = { ...(await withFacade(around, record, inherited)), author };
+      // A restore and a converging update run again even if their content is unchanged.
+      const isRepeatable = within.restore !== undefined || within.converge === true;
+      const content = isRepeatable ? { ...within, visit: record.revision } : within;
+      if (nested === undefined) return await begin(around, record, name, spec, content);
       const is = await contentOf(core, id, nested.wanted);
       const isThere = nested.failure === null && nested.action !== 'DELETE';
-      const { rollback: _, defers: _defers, ...asked } = is;
-      if (isThere && isEqual(plain(isAgain ? asked : lasting(is)), plain(content))) return;
+      const { rollback: _, defers: _defers, ...requested } = is;
+      if (isThere && isEqual(plain(isRepeatable ? requested : lasting(is)), plain(content))) return;
       await change({
         action: content.restore === undefined ? 'UPDATE' : 'RESTORE',
         delegation,
-        content: { ...content, ...undoing, ...(wanted.cleansUp === true ? {} : { defers }) },
+        content: { ...content, ...undoing, ...(spec.cleansUp === true ? {} : { defers }) },
       });
     },
     makeRoom: async () => {
@@ -94,7 +94,7 @@ export function nestedStacks(
     },
     visit: async (action) => {
       const nested = await findStack(core, id);
-      if (nested === undefined || nested.deleted_at_us !== null) throw gone();
+      if (nested === undefined || nested.deleted_at_us !== null) throw missing();
       const { visit, ...is } = await contentOf(core, id, nested.wanted);
       if (visit === record.revision && nested.action === action) return;
       const outer = around.content.snapshot ?? {
@@ -138,11 +138,11 @@ export function nestedStacks(
     },
     references: async (only) => {
       const { view, values: all } = await values();
-      const isMade = ({ action, status }: ResourceRecord) =>
+      const isCreated = ({ action, status }: ResourceRecord) =>
         action !== 'CREATE' || status === 'COMPLETE';
       const names = view.things
         .filter((one) => view.definition.resources.has(one.name))
-        .filter((one) => one.isCurrent && (only === undefined || isMade(one)))
+        .filter((one) => one.isCurrent && (only === undefined || isCreated(one)))
         .map((one) => one.name);
       return Object.fromEntries(names.map((one) => [one, all.reference(one)]));
     },
@@ -150,7 +150,7 @@ export function nestedStacks(
   };
 }
 
-const gone = () =>
+const missing = () =>
   new Failure(
     'missing',
     'resource-gone',
@@ -160,7 +160,7 @@ const gone = () =>
     },
   );
 
-/** An output that cannot be computed is null, as upstream has it. */
+/** As in Heat, an output that cannot be computed is null. */
 function nullUnlessPassing(error: unknown): null {
   if (isPassing(error) || isLimit(error)) throw error;
   return null;

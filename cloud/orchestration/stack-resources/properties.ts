@@ -1,4 +1,4 @@
-/** A resource's properties by now, in their types; or what of them can be known before anything is there. */
+/** Validates and converts a resource's properties, or those known before it is created. */
 import { isFailure } from '#common';
 import {
   evaluateIn,
@@ -15,16 +15,16 @@ import type { ResourceType } from '../types/type.ts';
 
 export const propertiesPath = (name: string): Path => ['resources', name, 'properties'];
 
-/** Fails with the place of what is wrong. For use within a job, as is `foresee`. */
+/** Fails with the template path of the error. Call it, like `foresee`, only within a job. */
 export function checked(
   type: Pick<ResourceType, 'properties' | 'anyProperty' | 'refuses' | 'afford'>,
   { name }: Pick<ResourceDefinition, 'name'>,
-  given: ValueMap,
+  input: ValueMap,
   unknown: ReadonlySet<string> = new Set(),
 ): ValueMap {
-  if (type.anyProperty === true) return given;
+  if (type.anyProperty === true) return input;
   const path = propertiesPath(name);
-  const properties = readProperties(type.properties, given, path, unknown);
+  const properties = readProperties(type.properties, input, path, unknown);
   const why = unknown.size === 0 ? type.refuses?.(properties) : undefined;
   if (why !== undefined) throw placed(problem(why), ['resources', name]);
   try {
@@ -37,15 +37,15 @@ export function checked(
 
 export interface Foreseen {
   readonly properties: ValueMap;
-  /** Properties that stand on what is not there yet. */
+  /** Properties that depend on resources that do not exist yet. */
   readonly unknown: ReadonlySet<string>;
 }
 
-/** Clients look for upstream's words here. */
+/** Clients match on Heat's message here. */
 const missingParameter = (error: unknown, path: Path): unknown =>
   problem(`Property error: : ${pathText(path)}: : ${bareOf(error)}`, 'parameter-missing', path);
 
-/** `resources` of what is there already, for changes of a stack. */
+/** For an update, `resources` resolves the resources that already exist. */
 export function foresee(
   definition: StackDefinition,
   type: ResourceType,

@@ -1,4 +1,7 @@
-/** A stack's values for a reader. Secrets are replaced before any function gets them, so that no output can give away a part of one. */
+/**
+ * A stack's values for a reader. Secrets are masked before any function receives them, so that no
+ * output can reveal a part of one.
+ */
 import type { StackView } from '../stacks/view.ts';
 import { blanked, mask } from '../template/mask.ts';
 import type { ResourceType } from '../types/type.ts';
@@ -7,15 +10,14 @@ import { type Live, StackValues } from './values.ts';
 export class ReaderValues extends StackValues {
   private readonly isOpaque: boolean;
 
-  /** `isOpaque`: see `Secrets`. */
   constructor(view: StackView, token: () => Promise<string>, isOpaque: boolean) {
     super(withoutHidden(view, isOpaque), token);
     this.isOpaque = isOpaque;
   }
 
   protected override newLive(name: string): Live {
-    const { thing, type } = super.newLive(name);
-    return { thing, type: withoutSecrets(type, this.isOpaque) };
+    const { thing: resource, type } = super.newLive(name);
+    return { thing: resource, type: withoutSecrets(type, this.isOpaque) };
   }
 
   protected override within(nested: StackView): StackValues {
@@ -44,8 +46,8 @@ function withoutSecrets(type: ResourceType, isOpaque: boolean): ResourceType {
   return {
     ...type,
     ...('reference' in secret && { reference: () => mask }),
-    attribute: async (thing, name, path) => {
-      const value = (await type.attribute?.(thing, name, path)) ?? null;
+    attribute: async (resource, name, path) => {
+      const value = (await type.attribute?.(resource, name, path)) ?? null;
       return secret.attribute?.(name) === true ? blanked(value) : value;
     },
   };

@@ -1,13 +1,13 @@
-/** Requests to the other services for a resource: with the asker's token, and with what they refuse in their words. */
+/** Sends a resource's requests to other services, and converts their errors to failures. */
 import { Failure, type FailureKind } from '#common';
 import type { ServiceReply, StackCore } from '../core.ts';
 import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { ServiceRequest } from '../types/type.ts';
 
 export interface Asker {
-  /** Asked for each request: tokens end. */
+  /** Called for each request, because tokens expire. */
   token(): Promise<string>;
-  /** Makes a POST happen once; the same for every try. */
+  /** The idempotency key of POSTs, which is the same for every retry. */
   readonly key: string;
 }
 
@@ -22,7 +22,7 @@ const names: Readonly<Record<number, string>> = {
 
 export async function askService(
   core: StackCore,
-  asker: Asker,
+  caller: Asker,
   request: ServiceRequest,
 ): Promise<ValueMap | undefined> {
   const { service, method, path, body, version, step = '', contentType, accept } = request;
@@ -41,7 +41,7 @@ export async function askService(
     );
   const header = version === undefined || version.includes(' ') ? version : `${service} ${version}`;
   const reply = await core.call({
-    token: await asker.token(),
+    token: await caller.token(),
     service,
     method,
     path,
@@ -51,7 +51,7 @@ export async function askService(
       ...(contentType === undefined ? {} : { 'content-type': contentType }),
       ...(accept === undefined ? {} : { accept }),
       ...(method === 'POST'
-        ? { 'idempotency-key': `${asker.key}.${step}`.replace(/[^!-~]/g, '_').slice(0, 255) }
+        ? { 'idempotency-key': `${caller.key}.${step}`.replace(/[^!-~]/g, '_').slice(0, 255) }
         : {}),
     },
     ...(body === undefined ? {} : { body }),
@@ -63,7 +63,7 @@ export async function askService(
   throw refusal(reply);
 }
 
-/** A server is changed by one at a time, and a port that is deleted changes its server, too. */
+/** A server runs one task at a time, and deleting a port is also a task of its server. */
 const isAtWork = /while it is in task_state/;
 
 function refusal({ status, body, requestId }: ServiceReply): Failure {

@@ -1,8 +1,9 @@
 /**
- * Whose rights a request to another service has. Two users are involved, and it gets only the roles that both have:
+ * The rights of a request to another service. It gets only the roles that both users have:
  *
- * - the **author**, who wrote the content or the resource's properties. It runs as this user.
- * - the **requester**, who asked for the newest revision (`stack.delegation`). It runs as this user only if the author's delegation has ended.
+ * - The **author** wrote the content or the resource's properties. The request runs as this user.
+ * - The **requester** started the newest revision (`stack.delegation`). The request runs as this
+ *   user only if the author's delegation has ended.
  */
 import { Failure } from '#common';
 import type { Delegations, StackCore } from '../core.ts';
@@ -12,7 +13,7 @@ import type { ResourceRecord } from './state.ts';
 
 type Core = Pick<StackCore, 'delegations'>;
 
-/** Marks a delegation that an earlier release stored, and that may not be the author's. It has a member's roles at most. */
+/** Marks a delegation of an earlier release, which may not be the author's. Member roles only. */
 const unprovenMark = 'unproven:';
 
 const opened = (delegations: Delegations, stored: string): string =>
@@ -30,7 +31,7 @@ export const limited = ({ delegations }: Core, delegation: string, bound: string
 export const exceeds = (core: Core, delegation: string, other: string): boolean =>
   limited(core, delegation, other) !== opened(core.delegations, delegation);
 
-/** The author of what two users wrote together. */
+/** The author of content that two users wrote together. */
 export const weaker = (core: Core, one: string, other: string): string =>
   exceeds(core, one, other) ? limited(core, other, one) : one;
 
@@ -43,7 +44,7 @@ export const hasEnded = async ({ delegations }: Core, delegation: string): Promi
 export const authorOf = (of: { readonly stack: StackRow; readonly content: Content }): string =>
   of.content.author ?? of.stack.inherited_author ?? of.stack.delegation;
 
-/** The author of the properties that a resource has, which an unfinished update has not changed. */
+/** The author of the applied properties, which an unfinished update has not changed. */
 export const authorOfApplied = ({ row, state }: ResourceRecord): string =>
   state.appliedBy ?? row.delegation;
 

@@ -1,4 +1,4 @@
-/** The secrets that a stack may hold. Values pass between a stack and those nested in it, so these are the secrets of the whole tree. */
+/** Collects a stack's secrets. Values pass between nested stacks, so it covers the whole tree. */
 
 import { findRow } from '#cloud/state';
 import type { StackCore } from '../core.ts';
@@ -13,16 +13,16 @@ import { resourceTypes } from '../types/all.ts';
 import { openResource } from './state.ts';
 
 export interface Secrets extends Masking {
-  /** Of hidden parameters. */
+  /** The names of hidden parameters. */
   readonly names: ReadonlySet<string>;
   /** The stack may have stored a secret in a form that masking does not recognize. */
   readonly isOpaque: boolean;
 }
 
 export interface SecretsWanted {
-  /** Only the values of `hidden` parameters, or `all`: also what resources have generated. */
+  /** `hidden` selects hidden parameters only; `all` adds the secrets that resources generate. */
   readonly which: 'hidden' | 'all';
-  /** What is no revision of the stack: a snapshot's content, or a planned one. */
+  /** Further content that is not a revision: a snapshot's or a plan's. */
   readonly also?: Content | undefined;
 }
 
@@ -50,19 +50,22 @@ async function withAncestors(core: StackCore, stack: StackRow): Promise<StackRow
   return [stack, ...(parent === undefined ? [] : await withAncestors(core, parent))];
 }
 
-/** Until an update is complete, resources hold the values of earlier revisions. Beside the last complete one, this many are read. */
+/**
+ * Until an update completes, resources hold values of earlier revisions. This many are read, in
+ * addition to the last complete one.
+ */
 const revisionsMax = 8;
 
 async function hiddenOfRevisions(core: StackCore, stack: StackRow): Promise<Hidden[]> {
   const { id, wanted, settled, committed } = stack;
   const recent = Array.from({ length: revisionsMax }, (_, back) => wanted - back);
   const numbers = new Set([...recent.filter((one) => one > settled), settled, committed]);
-  const found: Hidden[] = [];
+  const all: Hidden[] = [];
   for (const number of numbers) {
     const known = core.hidden.get(`${id}/${number}`) ?? (await readHidden(core, stack, number));
-    if (known !== undefined) found.push(known);
+    if (known !== undefined) all.push(known);
   }
-  return found;
+  return all;
 }
 
 /** Undefined for revision 0, and for one that has been deleted meanwhile. */
@@ -84,11 +87,11 @@ export const hiddenIn = (
 ): Promise<Hidden> =>
   compute({ core, stack }, hiddenJob, { template, environment, files }, 'stored');
 
-/** For each resource of the tree whose type has secrets, those that it stores. */
+/** The stored secrets of each resource in the tree whose type has any. */
 async function holdersIn(core: StackCore, root: StackRow): Promise<string[][]> {
   const types = [...resourceTypes.values()].filter(({ secret }) => secret !== undefined);
   const names = types.map(({ name }) => name);
-  const found: string[][][] = [];
+  const levels: string[][][] = [];
   for (let level = [root.id]; level.length > 0; level = await nestedIn(core, level)) {
     const rows = await core.db
       .selectFrom('stack_resource')
@@ -96,7 +99,7 @@ async function holdersIn(core: StackCore, root: StackRow): Promise<string[][]> {
       .where('stack_id', 'in', level)
       .where('stands_for', 'in', names)
       .execute();
-    found.push(
+    levels.push(
       rows.map((row) => {
         const key = resourceTypes.get(row.stands_for)?.secret?.data;
         if (key === undefined) return [];
@@ -104,7 +107,7 @@ async function holdersIn(core: StackCore, root: StackRow): Promise<string[][]> {
       }),
     );
   }
-  return found.flat();
+  return levels.flat();
 }
 
 async function nestedIn(core: StackCore, parents: readonly string[]): Promise<string[]> {

@@ -7,24 +7,24 @@ import { parseJson } from '../template/json.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 
 export interface ResourceState {
-  /** Properties as the template gives them: those that it has, and those that the action under way gives it. */
+  /** `applied` has the properties in effect, and `wanted` those of the action in progress. */
   readonly applied: ValueMap | null;
   readonly wanted: ValueMap;
-  /** During and after an unfinished update: the author of `applied`. The row's delegation is then the author of `wanted`. */
+  /** Until an update completes: the author of `applied`. The row has the author of `wanted`. */
   readonly appliedBy?: string | undefined;
-  /** What the type keeps. */
+  /** Data that the resource type stores. */
   readonly data: ValueMap;
-  /** Of the action under way. */
+  /** The state of the action in progress. */
   readonly progress: ValueMap;
   readonly metadata: Value;
-  /** What its type noted for a rollback, and in which revision. */
+  /** Values that the type saved for a rollback, with their revision. */
   readonly undo?: { readonly revision: number; readonly values: ValueMap } | undefined;
 }
 
 export interface ResourceRecord extends Standing {
   readonly row: ResourceRow;
   readonly state: ResourceState;
-  /** Whether its state is other than what was read. */
+  /** Whether the state has changed since it was read. */
   readonly hasNewState: boolean;
 }
 
@@ -36,8 +36,8 @@ export const noState: ResourceState = {
   metadata: {},
 };
 
-export function openResource(sealer: Cipher, row: ResourceRow): ResourceRecord {
-  return recordOf(row, parseJson<ResourceState>(sealer.open(row.id, row.state)));
+export function openResource(cipher: Cipher, row: ResourceRow): ResourceRecord {
+  return recordOf(row, parseJson<ResourceState>(cipher.open(row.id, row.state)));
 }
 
 export const recordOf = (
@@ -57,12 +57,11 @@ export const recordOf = (
   requires: JSON.parse(row.requires_json) as string[],
 });
 
-export const encryptedRow = (sealer: Cipher, { row, state }: ResourceRecord): ResourceRow => ({
+export const encryptedRow = (cipher: Cipher, { row, state }: ResourceRecord): ResourceRow => ({
   ...row,
-  state: sealer.seal(row.id, JSON.stringify(state)),
+  state: cipher.seal(row.id, JSON.stringify(state)),
 });
 
-/** The same with some of it changed. */
 export const withChange = (
   record: ResourceRecord,
   row: Partial<ResourceRow>,
@@ -74,16 +73,19 @@ export const withChange = (
     record.hasNewState || state !== undefined,
   );
 
-/** A row's id follows from the revision that creates it, so that deciding twice decides the same. */
+/** The id derives from the revision that creates the row, so a repeated decision is identical. */
 export function rowIdOf(stackId: string, name: string, revision: number): string {
   const hex = createHash('sha256').update(`${stackId}/${name}/${revision}`).digest('hex');
   return hex.slice(0, 32).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
-/** Whether it existed when its stack last committed to a revision. */
-export function isCommitted({ id, committed, wanted }: StackRow, thing: ResourceRecord): boolean {
+/** Whether the resource existed when its stack last committed to a revision. */
+export function isCommitted(
+  { id, committed, wanted }: StackRow,
+  resource: ResourceRecord,
+): boolean {
   for (let revision = committed + 1; revision <= wanted; revision++)
-    if (rowIdOf(id, thing.name, revision) === thing.id) return false;
+    if (rowIdOf(id, resource.name, revision) === resource.id) return false;
   return true;
 }
 

@@ -1,4 +1,4 @@
-/** How large a stack is together with the stacks nested in it. */
+/** The size of a stack together with its nested stacks. */
 import { sql } from 'kysely';
 import { findRow } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';
@@ -7,13 +7,13 @@ import type { StackRow } from '../tables.ts';
 export interface TreeSize {
   /** Resources that exist, without replaced ones. */
   readonly existing: number;
-  /** Without those that a change under way has not reached: it may be about to remove them. */
+  /** Omits resources that the change in progress has not reached, as it may remove them. */
   readonly wanted: number;
   /** Those that were created before `sinceUs`. */
   readonly older: number;
 }
 
-const isWanted = sql`(r.action <> 'DELETE' and (
+const isDesired = sql`(r.action <> 'DELETE' and (
   r.revision = s.wanted or s.failure is not null or (s.wanted = s.settled and s.has_leftovers = 0)))`;
 
 /** A nested stack has the id of its resource. */
@@ -21,7 +21,7 @@ const treeOf = (rootId: string) => sql`
   with recursive tree (id, is_wanted) as (
     select id, 1 from stack where id = ${rootId}
     union all
-    select child.id, case when tree.is_wanted = 1 and r.is_current = 1 and ${isWanted} then 1 else 0 end
+    select child.id, case when tree.is_wanted = 1 and r.is_current = 1 and ${isDesired} then 1 else 0 end
     from tree
     join stack s on s.id = tree.id
     join stack child on child.parent_id = tree.id
@@ -31,7 +31,7 @@ const treeOf = (rootId: string) => sql`
 export async function treeSizeOf(db: Db | Tx, rootId: string, sinceUs = 0): Promise<TreeSize> {
   const { rows } = await sql<TreeSize>`${treeOf(rootId)}
     select count(*) as existing,
-      sum(case when tree.is_wanted = 1 and ${isWanted} then 1 else 0 end) as wanted,
+      sum(case when tree.is_wanted = 1 and ${isDesired} then 1 else 0 end) as wanted,
       sum(case when r.created_at_us < ${sinceUs} then 1 else 0 end) as older
     from tree
     join stack s on s.id = tree.id
@@ -41,7 +41,7 @@ export async function treeSizeOf(db: Db | Tx, rootId: string, sinceUs = 0): Prom
   return { existing: Number(existing), wanted: Number(wanted), older: Number(older) };
 }
 
-/** Of the resources' properties and data, as they are stored. */
+/** The stored size of the resources' properties and data. */
 export async function treeBytesOf(db: Db | Tx, rootId: string): Promise<number> {
   const { rows } = await sql<{ bytes: number | null }>`${treeOf(rootId)}
     select sum(length(r.state)) as bytes
@@ -63,7 +63,7 @@ export async function rootOf(db: Db | Tx, stack: Root): Promise<Root> {
   return parent === undefined ? stack : await rootOf(db, parent);
 }
 
-/** A stack that is larger than the setting allows, since an earlier version or setting did, can be updated as long as it does not grow. */
+/** A stack that already exceeds the setting can be updated as long as it does not grow. */
 export async function resourcesAllowed({ db, settings }: StackCore, id: string): Promise<number> {
   const max = settings.resourcesPerStack;
   return max < 0 ? max : Math.max(max, (await treeSizeOf(db, id)).existing);

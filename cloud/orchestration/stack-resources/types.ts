@@ -1,4 +1,4 @@
-/** The type that a resource of a stack has: one of ours, or a template of its files. */
+/** Finds a resource's type: a built-in type, or a template among the stack's files. */
 import { isFailure } from '#common';
 import type { ResourceDefinition } from '../template/definition.ts';
 import { isLimit, type ProblemCode, problem } from '../template/problem.ts';
@@ -14,10 +14,10 @@ interface Unreadable {
   readonly path: string | undefined;
 }
 
-/** By the name of the file. */
+/** Keyed by file name. */
 export type Interfaces = ReadonlyMap<string, TemplateInterface | Unreadable>;
 
-/** Templates are read by jobs, which leave here what `typeOf` needs of them. */
+/** Jobs parse the templates, and cache here the interfaces that `typeOf` needs. */
 const learnt = new WeakMap<Files, Map<string, TemplateInterface | Unreadable>>();
 
 function interfacesIn(files: Files) {
@@ -33,7 +33,7 @@ export function learn(files: Files, interfaces: Interfaces): void {
 const isFile = (files: Files, name: string) =>
   !resourceTypes.has(name) && Object.hasOwn(files, name);
 
-/** The types among `names` that are files, and have not been read yet. */
+/** The types among `names` that are files and are not cached yet. */
 export const unlearnt = (files: Files, names: readonly string[]): string[] =>
   [...new Set(names)].filter((name) => isFile(files, name) && !interfacesIn(files).has(name));
 
@@ -50,9 +50,9 @@ function read(files: Files, name: string): TemplateInterface | Unreadable {
     return remember({ why: error.message, code: error.code as ProblemCode, path });
   }
 
-  function remember(found: TemplateInterface | Unreadable) {
-    known.set(name, found);
-    return found;
+  function remember(result: TemplateInterface | Unreadable) {
+    known.set(name, result);
+    return result;
   }
 }
 
@@ -69,7 +69,7 @@ export function typeOf(
         ? `Could not fetch remote template "${standsFor}": it is not among the files. Add it to "files"`
         : `The Resource Type (${type}) could not be found.`,
     );
-  const found = read(files, standsFor);
-  if ('why' in found) throw problem(found.why, found.code, found.path?.split('.'));
-  return templateType(type, source, found);
+  const result = read(files, standsFor);
+  if ('why' in result) throw problem(result.why, result.code, result.path?.split('.'));
+  return templateType(type, source, result);
 }

@@ -1,4 +1,4 @@
-/** What templates ask of resources that exist: it answers the questions of an evaluation (`jobs/evaluate.ts`), each of them once. */
+/** Resolves the references and attributes that `jobs/evaluate.ts` needs, each of them once. */
 import { compute } from '../jobs/compute.ts';
 import { checkJob, evaluateJob, type Question } from '../jobs/evaluate.ts';
 import { withLine } from '../jobs/read-stack.ts';
@@ -30,7 +30,7 @@ export class StackValues {
 
   private readonly willChange: (name: string, what: 'reference' | 'attribute') => boolean;
 
-  /** `token` of whoever asks; without it, the author's. `willChange`: what nobody knows before a change is done. */
+  /** `token` defaults to the author's. `willChange` marks values that are unknown in a plan. */
   constructor(
     view: StackView,
     token?: string | (() => Promise<string>),
@@ -45,39 +45,39 @@ export class StackValues {
     this.current = currentOf(view.things);
   }
 
-  /** Of another definition, where one is planned. */
+  /** A plan passes its own `definition`. */
   async resolve(value: Value, path: Path, definition = this.view.definition): Promise<Value> {
     if (!isList(value) && !isMap(value)) return value;
     const { inputs } = definition;
     const answers = new Map<string, Value | undefined>();
     const failures = new Map<string, unknown>();
     for (;;) {
-      const found = await compute(this.view, evaluateJob, { inputs, value, path, answers }).catch(
+      const result = await compute(this.view, evaluateJob, { inputs, value, path, answers }).catch(
         async (error) => Promise.reject(await withLine(this.view, definition, error)),
       );
-      if ('value' in found) return found.value;
-      if ('failed' in found) throw failures.get(found.failed);
-      for (const [key, question] of found.questions)
+      if ('value' in result) return result.value;
+      if ('failed' in result) throw failures.get(result.failed);
+      for (const [key, question] of result.questions)
         try {
           answers.set(key, await this.answer(question));
         } catch (error) {
           if (isLimit(error)) throw error;
-          // It counts only if the evaluation reaches it.
+          // The failure matters only if the evaluation reaches this lookup.
           answers.set(key, undefined);
           failures.set(key, error);
         }
     }
   }
 
-  /** Properties in their types; fails with the place of what is wrong. */
+  /** Validates and converts properties. Fails with the template path of the error. */
   async checked(
     type: ResourceType,
     { name, standsFor }: ResourceDefinition,
-    given: ValueMap,
+    input: ValueMap,
     unknown: ReadonlySet<string> = new Set(),
   ): Promise<ValueMap> {
     const known = resourceTypes.has(standsFor) ? standsFor : type.properties;
-    return await compute(this.view, checkJob, { type: known, name, given, unknown });
+    return await compute(this.view, checkJob, { type: known, name, given: input, unknown });
   }
 
   private async answer({ resource, path }: Question): Promise<Value> {
@@ -118,18 +118,18 @@ export class StackValues {
   }
 
   reference(name: string): Value {
-    const { type, thing } = this.liveOf(name);
-    return type.reference === undefined ? (thing.physicalId ?? null) : type.reference(thing);
+    const { type, thing: resource } = this.liveOf(name);
+    return type.reference === undefined ? (resource.physicalId ?? null) : type.reference(resource);
   }
 
   async attribute(name: string, path: readonly Value[]): Promise<Value> {
-    const { type, thing } = this.liveOf(name);
+    const { type, thing: resource } = this.liveOf(name);
     const [first, ...rest] = path;
-    // Only the types of groups look at the rest of the path.
+    // Only group types use the rest of the path.
     const key = JSON.stringify([name, type.anyAttribute === true ? path : path.slice(0, 1)]);
     const whole =
       this.attributes.get(key) ??
-      (first === undefined ? allOf(type, thing) : one(type, thing, textOf(first), rest));
+      (first === undefined ? allOf(type, resource) : one(type, resource, textOf(first), rest));
     this.attributes.set(key, whole);
     return select(await whole, rest, null);
   }
@@ -137,26 +137,26 @@ export class StackValues {
 
 async function one(
   type: ResourceType,
-  thing: LiveResource,
+  resource: LiveResource,
   name: string,
   rest: readonly Value[],
 ): Promise<Value> {
-  if (name === 'show') return (await type.show?.(thing)) ?? null;
+  if (name === 'show') return (await type.show?.(resource)) ?? null;
   if (!Object.hasOwn(type.attributes, name) && type.anyAttribute !== true)
     throw problem(
-      `The Referenced Attribute (${thing.name} ${name}) is incorrect.`,
+      `The Referenced Attribute (${resource.name} ${name}) is incorrect.`,
       'template-attribute',
     );
-  return (await type.attribute?.(thing, name, rest)) ?? null;
+  return (await type.attribute?.(resource, name, rest)) ?? null;
 }
 
-/** Those that cannot be had are null: the others are no worse for it. */
-export async function allOf(type: ResourceType, thing: LiveResource): Promise<ValueMap> {
-  const shown = await type.show?.(thing);
+/** An attribute that cannot be read is null, and does not affect the others. */
+export async function allOf(type: ResourceType, resource: LiveResource): Promise<ValueMap> {
+  const shown = await type.show?.(resource);
   if (isMap(shown)) return shown;
   const entries = Object.keys(type.attributes).map(async (name): Promise<[string, Value]> => {
     try {
-      return [name, (await type.attribute?.(thing, name, [])) ?? null];
+      return [name, (await type.attribute?.(resource, name, [])) ?? null];
     } catch (error) {
       if (isLimit(error)) throw error;
       return [name, null];

@@ -1,4 +1,4 @@
-/** A stack made of what is there already: data that `stack abandon` or `stack export` has given, here or in another cloud. */
+/** Stack adoption, from the output of `stack abandon` or `stack export` in any cloud. */
 
 import { contentFrom } from '../jobs/request-content.ts';
 import { typeOf } from '../stack-resources/types.ts';
@@ -12,12 +12,12 @@ import type { ResourceType } from '../types/type.ts';
 import type { Content } from './content.ts';
 import type { StackRequest } from './request.ts';
 
-/** What the request sends beside the data rules over it. */
-export function adoptedFrom({ adopt_stack_data: given, ...body }: StackRequest): Content {
+/** The request's own fields override the adoption data. */
+export function adoptedFrom({ adopt_stack_data: adoptData, ...body }: StackRequest): Content {
   const data =
-    typeof given === 'string'
-      ? parseYaml(given, { what: 'adopt data' }).value
-      : spendOn(given as Value);
+    typeof adoptData === 'string'
+      ? parseYaml(adoptData, { what: 'adopt data' }).value
+      : spendOn(adoptData as Value);
   if (!isMap(data))
     throw badRequest(
       'Invalid adopt data: it must be a map, as `openstack stack abandon` writes it',
@@ -39,16 +39,16 @@ export function adoptedFrom({ adopt_stack_data: given, ...body }: StackRequest):
     readEnvironment(at(data, 'environment')),
     readEnvironment(body.environment as Value | undefined),
   );
-  const asked = contentFrom({
+  const requested = contentFrom({
     ...body,
     template: (body.template || template) as NonNullable<StackRequest['template']>,
     environment: { ...environment },
     files,
   });
-  return { ...asked, adopt: map('resources') };
+  return { ...requested, adopt: map('resources') };
 }
 
-/** Fails when the data do not say what a resource is, or it is of a kind that can only be made. */
+/** Fails if the data do not identify a resource, or its type cannot be adopted. */
 export function refuseUnadoptable({ resources }: StackDefinition, { adopt, files }: Content): void {
   for (const { name, ...definition } of resources.values()) {
     const why = unadoptable(typeOf(definition, files), at(adopt ?? {}, name));
@@ -56,7 +56,7 @@ export function refuseUnadoptable({ resources }: StackDefinition, { adopt, files
   }
 }
 
-/** Why a resource of this type cannot be what the data say of it; of a stack within, they have its resources. */
+/** Returns why the resource cannot be adopted. A nested stack needs `resources` in its data. */
 export function unadoptable(
   { name, adopts, visit }: ResourceType,
   known: Value | undefined,

@@ -1,4 +1,7 @@
-/** Who is the author of a revision's content. Only a request that sends all of the content makes its caller the author with all roles. */
+/**
+ * Determines a revision's author. A caller becomes the author with all roles only by sending the
+ * whole content.
+ */
 import type { StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import {
@@ -14,14 +17,14 @@ import { type Content, contentOf, lasting } from './content.ts';
 import type { StackRequest } from './request.ts';
 import { findStack, type WantedStack, wantedOf } from './view.ts';
 
-/** For a change that keeps content written by `former`: a PATCH or a restore. The result never has a role that `former` lacks. */
+/** The author of a PATCH or a restore. It never has a role that `former` lacks. */
 export async function jointAuthor(
   core: StackCore,
   caller: StackCaller,
   former: string,
 ): Promise<string> {
   const own = await core.delegations.delegate(caller.token);
-  // An administrator's user has key pairs and private secrets, which no role stands for.
+  // An administrator's user also owns key pairs and private secrets, which roles do not limit.
   const helps = caller.isAdmin && exceeds(core, own, former) && !(await hasEnded(core, former));
   return helps ? former : limited(core, own, former);
 }
@@ -39,8 +42,8 @@ export function keepsContent(body: StackRequest, { files, environment }: Content
 }
 
 /**
- * How a check, a snapshot, a suspension or a resumption gets its content: unchanged, with its author. An author whose credential has ended renews it
- * by such an action, without gaining a role.
+ * The content for a check, snapshot, suspension or resumption: unchanged, with its author. Such an
+ * action renews an author's expired credential, without adding a role.
  */
 export async function visitedContent(
   core: StackCore,
@@ -57,7 +60,7 @@ export async function visitedContent(
   };
 }
 
-/** The author of the outermost stack, who is the requester of what signals and schedules change. */
+/** The root stack's author, who is the requester of changes by signals and schedules. */
 export async function rootAuthor(core: StackCore, tx: Tx, stack: StackRow): Promise<string> {
   const parent =
     stack.parent_id === null ? undefined : await findStack({ db: tx }, stack.parent_id);
@@ -65,15 +68,15 @@ export async function rootAuthor(core: StackCore, tx: Tx, stack: StackRow): Prom
   return authorOf({ stack, content: await contentOf(core, stack.id, stack.wanted, tx) });
 }
 
-/** The token for evaluating a stack's outputs and attributes: the caller's, without an administrator's roles that the author lacks. */
+/** The token for outputs and attributes: the caller's, without admin roles the author lacks. */
 export async function readingToken(
   core: StackCore,
   caller: StackCaller,
-  wanted: WantedStack,
+  current: WantedStack,
 ): Promise<string> {
   if (!caller.isAdmin) return caller.token;
   const own = await core.delegations.delegate(caller.token);
-  const author = authorOf(wanted);
+  const author = authorOf(current);
   return exceeds(core, own, author)
     ? await tokenFor(core, own, { delegation: author })
     : caller.token;

@@ -1,4 +1,4 @@
-/** Every change of a stack is a new revision and an operation that brings the resources to it: creating, updating, deleting, going back. */
+/** Starts a change of a stack: writes a revision, and starts or wakes its operation. */
 import type { Operations } from '#cloud/operations';
 import { insertRows, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
@@ -12,7 +12,7 @@ import { reasonOf } from './status.ts';
 export interface Revision {
   readonly action: string;
   readonly content: Content;
-  /** Of the user who asks for it. The revision runs with no role that this user or the content's author lacks. */
+  /** The requester's. The revision runs with no role that the requester or the author lacks. */
   readonly delegation?: string;
   readonly set?: Partial<Pick<StackRow, 'rollback' | 'timeout_mins' | 'tags_json' | 'cause'>>;
 }
@@ -27,12 +27,11 @@ export interface NewStack {
   readonly rollback: boolean;
   readonly timeoutMins: number | undefined;
   readonly tags: readonly string[];
-  /** Of what is there already. */
   readonly isAdopted?: boolean;
   readonly parent?: { readonly id: string; readonly resource: string; readonly depth: number };
 }
 
-/** Fails when there is one of this name. */
+/** Fails if the project already has a stack of this name. */
 export async function createStack(
   core: StackCore,
   tx: Tx,
@@ -40,7 +39,7 @@ export async function createStack(
   content: Content,
 ): Promise<StackRow> {
   const { parent, projectId, name } = stack;
-  if (parent === undefined) await checkRoom(core, tx, projectId, name);
+  if (parent === undefined) await checkNameAndQuota(core, tx, projectId, name);
   const now = core.nowUs();
   const row: StackRow = {
     id: stack.id,
@@ -77,7 +76,12 @@ export async function createStack(
   });
 }
 
-async function checkRoom(core: StackCore, tx: Tx, projectId: string, name: string): Promise<void> {
+async function checkNameAndQuota(
+  core: StackCore,
+  tx: Tx,
+  projectId: string,
+  name: string,
+): Promise<void> {
   const mine = tx
     .selectFrom('stack')
     .where('project_id', '=', projectId)
@@ -95,7 +99,7 @@ async function checkRoom(core: StackCore, tx: Tx, projectId: string, name: strin
     });
 }
 
-/** Begins or wakes the stack's one operation. */
+/** Writes the revision, and starts or wakes the stack's single operation. */
 export async function revise(
   core: StackCore,
   tx: Tx,
@@ -137,7 +141,7 @@ export async function revise(
   return changed;
 }
 
-/** The revision that undoes the newest one: the last committed content, or nothing if the stack never had any. */
+/** The rollback revision: the last committed content, or an empty stack if there is none. */
 export async function rollbackOf(
   core: StackCore,
   tx: Tx,
@@ -151,7 +155,7 @@ export async function rollbackOf(
   return { action: 'ROLLBACK', content: { ...content, rollback }, set: { cause } };
 }
 
-/** Not once its cleanup has begun; and never to an empty stack, unless it is the creation that is undone. */
+/** False once the cleanup has begun. Only a creation can roll back to an empty stack. */
 export const canRollBack = ({ action, committed, wanted }: StackRow): boolean =>
   committed !== wanted && (action === 'CREATE' || (action === 'UPDATE' && committed > 0));
 

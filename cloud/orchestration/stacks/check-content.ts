@@ -1,4 +1,4 @@
-/** What a request may not bring into a stack, and whether it brings anything new at all. */
+/** Validates the templates of a request, and compares them with the stored ones. */
 
 import { isFailure } from '#common';
 import { checkTemplate } from '../template/checks/check-template.ts';
@@ -25,13 +25,13 @@ export function checkTemplates(content: Content): void {
   });
 }
 
-/** A type that is a template may read its `update_policy` with `resource_facade`. */
+/** A template resource may read its `update_policy` with `resource_facade`. */
 function refuseUnusedPolicies({ resources }: Template, registry: ValueMap): void {
-  for (const [name, given] of Object.entries(resources).slice(0, resourcesMax)) {
-    if (!isMap(given)) continue;
-    const policy = at(given, 'update_policy');
+  for (const [name, snippet] of Object.entries(resources).slice(0, resourcesMax)) {
+    if (!isMap(snippet)) continue;
+    const policy = at(snippet, 'update_policy');
     const [first] = Object.keys(isMap(policy) ? policy : {});
-    const type = resourceTypes.get(typeFor(registry, textOf(at(given, 'type') ?? ''), name));
+    const type = resourceTypes.get(typeFor(registry, textOf(at(snippet, 'type') ?? ''), name));
     if (first === undefined || type === undefined || type.policies || type.anyProperty) continue;
     throw placed(problem(`Unknown Property ${first}: ${type.name} has no update policy`), [
       ...['resources', name, 'update_policy'],
@@ -43,10 +43,10 @@ const versionKey = /heat_template_version|(?:AWS|Heat)TemplateFormatVersion/;
 
 export const isTemplateText = (text: string): boolean => versionKey.test(text);
 
-/** Whether two YAML or JSON documents say the same, however they are written. */
+/** Whether two YAML or JSON documents have the same value, regardless of formatting. */
 export function isSameDocument(one: Value, other: Value | undefined): boolean {
   if (one === other || other === undefined) return one === other;
-  const read = (given: Value) => (typeof given === 'string' ? parseYaml(given).value : given);
+  const read = (source: Value) => (typeof source === 'string' ? parseYaml(source).value : source);
   try {
     const value = read(one);
     return isMap(value) && isEqual(value, read(other));

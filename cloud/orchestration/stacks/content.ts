@@ -1,4 +1,4 @@
-/** What a revision of a stack is made of, as people gave it. */
+/** The content of a revision: the template, environment and files that the user sent. */
 
 import { createHash } from 'node:crypto';
 import type { Cipher, Db, StackCore, Tx } from '../core.ts';
@@ -13,42 +13,45 @@ import { at, isMap, jsonOf, type Value, type ValueMap } from '../template/value.
 import type { NestedStack } from '../types/type.ts';
 
 export interface Content {
-  /** Text, or what was text. */
+  /** Source text, or an already parsed document. */
   readonly template: Value;
   readonly environment: Environment;
   readonly files: Readonly<Record<string, string>>;
-  /** The delegation of the user who wrote it. Content of earlier releases has none: use `authorOf`. */
+  /** The author's delegation. Earlier releases stored none, so use `authorOf`. */
   readonly author?: string;
-  /** Of a nested stack whose template uses `resource_facade`. */
+  /** For a nested stack whose template uses `resource_facade`. */
   readonly facade?: ValueMap;
-  /** Of a way back to a snapshot: what was kept of resources, by name. */
+  /** For a restore: the snapshot data of each resource, by name. */
   readonly restore?: ValueMap;
-  /** Of a stack that is made of what is there: what its resources are, by name. */
+  /** For an adoption: the adoption data of each resource, by name. */
   readonly adopt?: ValueMap;
-  /** Of a stack within, in a snapshot of the one around all: which, and under what path what is kept goes there. */
+  /** For a nested stack in a snapshot: the root's snapshot, and this stack's path in it. */
   readonly snapshot?: { readonly id: string; readonly path: string };
-  /** Of a stack within: the revision of the stack around it that wanted all that it has to be suspended, checked and so on. */
+  /** For a nested stack: the parent's revision that requested a suspension, check or the like. */
   readonly visit?: number;
-  /** Of a change: whether each resource is looked at first, and what others have changed is changed back. */
+  /** For an update: whether each resource is inspected first, and its drift repaired. */
   readonly converge?: boolean;
-  /** Of a rollback, here or in a stack around: when the change began that it undoes. */
+  /** For a rollback of this stack or an ancestor: the start of the change that it undoes. */
   readonly rollback?: { readonly sinceUs: number };
-  /** Of a nested stack: it keeps what it replaces until the stack around it commits. A rolling update may stop doing so `while-room` runs out. */
+  /**
+   * For a nested stack: it keeps replaced resources until its parent commits. With `while-room`, a
+   * rolling update may delete them earlier if it runs out of capacity.
+   */
   readonly defers?: 'always' | 'while-room';
-  /** Of a nested stack: this revision only deletes what earlier ones have kept. */
+  /** For a nested stack: this revision only deletes what earlier ones have left. */
   readonly isCleanup?: true;
-  /** Of the deletion of a nested stack: an update asked for it, not a user. */
+  /** For the deletion of a nested stack: an update requested it, not a user. */
   readonly isAutomatic?: true;
 }
 
-/** Without what one revision alone was for. */
+/** Drops the fields that apply to a single revision. */
 export function lasting({ template, environment, files, facade, author }: Content): Content {
   return { template, environment, files, ...(facade && { facade }), ...(author && { author }) };
 }
 
 /**
- * Types, defaults and files are those of the stack around it; parameters are its own. So is what it is made of or goes back to, where the stack around
- * it is adopted or restored.
+ * A nested stack inherits its parent's registry, defaults and files, and has its own parameters. It
+ * also gets its part of the parent's adoption or restore data.
  */
 export function contentWithin(
   { environment, files, ...around }: Content,
@@ -70,7 +73,7 @@ export function contentWithin(
   };
 }
 
-/** What stacks within get beside their own template and parameters. */
+/** A hash of the files and environment that nested stacks inherit. */
 export function surroundingsOf({ environment, files }: Content): string {
   const { parameters: _, ...around } = environment;
   const hash = createHash('sha256').update(jsonOf(around as unknown as ValueMap));
@@ -81,18 +84,18 @@ export function surroundingsOf({ environment, files }: Content): string {
 const purposeOf = (stackId: string, number: number) => `stack/${stackId}/${number}`;
 
 export const encryptContent = (
-  sealer: Cipher,
+  cipher: Cipher,
   stackId: string,
   number: number,
   content: Content,
-): string => sealer.seal(purposeOf(stackId, number), JSON.stringify(content));
+): string => cipher.seal(purposeOf(stackId, number), JSON.stringify(content));
 
 export const openContent = (
-  sealer: Cipher,
+  cipher: Cipher,
   stackId: string,
   number: number,
-  sealed: string,
-): Content => parseJson<Content>(sealer.open(purposeOf(stackId, number), sealed));
+  ciphertext: string,
+): Content => parseJson<Content>(cipher.open(purposeOf(stackId, number), ciphertext));
 
 export async function contentOf(
   core: StackCore,
@@ -109,7 +112,7 @@ export async function contentOf(
   return openContent(core.sealer, stackId, number, row.content);
 }
 
-/** A stack that is to have nothing: one that is deleted, or whose creation is taken back. */
+/** The content of a stack without resources, for a deletion or the rollback of a creation. */
 export const emptied = (content: Content): Content => ({
   template: { heat_template_version: '2021-04-16' },
   environment: { ...content.environment, parameters: {}, parameter_defaults: {} },
@@ -119,7 +122,7 @@ export const emptied = (content: Content): Content => ({
 
 export type StackIdentity = Pick<StackRow, 'id' | 'name' | 'project_id'>;
 
-/** For use within a job; elsewhere `defined` (`jobs/read-stack.ts`) runs it. */
+/** Call it only within a job. Elsewhere use `readDefinition` in `jobs/read-stack.ts`. */
 export function definitionOf(
   core: Pick<StackCore, 'region'>,
   stack: StackIdentity,

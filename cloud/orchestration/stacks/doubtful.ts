@@ -1,4 +1,4 @@
-/** Stacks that an earlier version stored, and that would now be refused or evaluated to other values. */
+/** Lists stored stacks that today's rules would refuse or evaluate to other values. */
 import { type DoubtfulDocument, type DoubtfulSource, messageOf } from '#common';
 import type { StackCore } from '../core.ts';
 import { compute } from '../jobs/compute.ts';

@@ -8,7 +8,7 @@ import { writeEvents } from './events.ts';
 const database = new TestDatabase('sqlite');
 afterAll(() => database.remove());
 
-test('events have later times than those before them, though the clock stands still', async () => {
+test('event times increase strictly even when the clock stands still', async () => {
   const state = await database.open([orchestrationMigrations]);
   let ids = 0;
   const core = {

@@ -1,4 +1,4 @@
-/** What has happened to a stack and its resources, in order; the oldest are forgotten. */
+/** Writes stack events in order, and prunes the oldest. */
 
 import { insertRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
@@ -22,7 +22,7 @@ export async function writeEvents(
     .limit(1)
     .executeTakeFirst();
   const from = Number(last?.number ?? 0) + 1;
-  // Lists go by time first: what happened later is later, though the clock says the same.
+  // Listings sort by time, so times must increase even if the clock does not.
   const atUs = Math.max(core.nowUs(), Number(last?.at_us ?? 0) + 1);
   await insertRows(
     tx,

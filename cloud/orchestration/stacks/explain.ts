@@ -1,4 +1,4 @@
-/** What a stack waits for: each resource that is not as it shall be, and why. */
+/** Explains what a stack waits for: each resource that has not converged, and why. */
 
 import type { StackCore } from '../core.ts';
 import { currentOf, unwanted } from '../plan/order.ts';
@@ -9,7 +9,7 @@ import { findStack, type StackView, viewOf } from './view.ts';
 export interface Explained {
   readonly resource: string;
   readonly type: string;
-  /** `waits` for others, is `under way`, has `failed`, or `goes` when all else is done. */
+  /** `waits` is blocked by dependencies; `goes` is deleted when all others are complete. */
   readonly state: 'waits' | 'under way' | 'failed' | 'goes';
   readonly waitsFor: readonly string[];
   readonly forSeconds: number | undefined;
@@ -37,18 +37,18 @@ async function within(view: StackView, prefix: string): Promise<Explained[]> {
   const { core, stack, definition, things } = view;
   const current = currentOf(things);
   const isReady = (name: string) => {
-    const thing = current.get(name);
-    return thing?.status === 'COMPLETE' && thing.revision === stack.wanted;
+    const resource = current.get(name);
+    return resource?.status === 'COMPLETE' && resource.revision === stack.wanted;
   };
   const all: Explained[] = [];
   const begun = [...current.values(), ...things.filter((one) => !one.isCurrent)].filter(
     (one) => one.status !== 'COMPLETE',
   );
-  for (const thing of begun) all.push(...(await explained(core, thing, prefix)));
-  // After a failure nothing waits: somebody has to say what shall be.
+  for (const resource of begun) all.push(...(await explained(core, resource, prefix)));
+  // A failed stack waits for nothing until its next update.
   if (statusOf(stack) !== 'IN_PROGRESS') return all;
-  const wanted = view.content.isCleanup === true ? [] : definition.resources.values();
-  for (const { name, type, requires } of wanted) {
+  const desired = view.content.isCleanup === true ? [] : definition.resources.values();
+  for (const { name, type, requires } of desired) {
     if (isReady(name) || begun.some((one) => one.name === name)) continue;
     const waitsFor = [...requires]
       .filter((other) => !isReady(other))
@@ -62,22 +62,22 @@ async function within(view: StackView, prefix: string): Promise<Explained[]> {
       reason: undefined,
     });
   }
-  const going = unwanted(definition.resources, things).filter((one) => !begun.includes(one));
+  const obsolete = unwanted(definition.resources, things).filter((one) => !begun.includes(one));
   const goes = { state: 'goes', waitsFor: [], forSeconds: undefined, reason: undefined } as const;
   return [
     ...all,
-    ...going.map(({ name, row }) => ({ resource: prefix + name, type: row.type, ...goes })),
+    ...obsolete.map(({ name, row }) => ({ resource: prefix + name, type: row.type, ...goes })),
   ];
 }
 
-/** With what is within, where it is a stack: the reason is in the leaf. */
+/** Descends into nested stacks, because the reason is in the leaf. */
 async function explained(
   core: StackCore,
-  thing: ResourceRecord,
+  resource: ResourceRecord,
   prefix: string,
 ): Promise<Explained[]> {
-  const { row, name } = thing;
-  const isFailed = thing.status === 'FAILED';
+  const { row, name } = resource;
+  const isFailed = resource.status === 'FAILED';
   const own: Explained = {
     resource: prefix + name,
     type: row.type,
@@ -86,7 +86,7 @@ async function explained(
     forSeconds: isFailed ? undefined : Math.round((core.nowUs() - Number(row.begun_at_us)) / 1e6),
     reason: isFailed ? row.reason : row.action,
   };
-  const nested = await findStack(core, thing.id);
+  const nested = await findStack(core, resource.id);
   if (nested === undefined || nested.deleted_at_us !== null) return [own];
   return [own, ...(await within(await viewOf(core, nested), `${prefix}${name}.`))];
 }

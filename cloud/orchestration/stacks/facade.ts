@@ -1,4 +1,4 @@
-/** What `resource_facade` tells a nested template about the resource that it implements. */
+/** The values that `resource_facade` gives a nested template about its parent resource. */
 import type { StackCore } from '../core.ts';
 import type { ResourceRecord } from '../stack-resources/state.ts';
 import { StackValues } from '../stack-resources/values.ts';
@@ -8,14 +8,14 @@ import { textOf } from '../template/value.ts';
 import type { Content } from './content.ts';
 import { viewOf } from './view.ts';
 
-/** Only a template that asks gets it, so that other nested stacks are not updated when their parent's metadata change. */
+/** Added only if the template uses it, so that a metadata change updates no other nested stack. */
 export async function withFacade(
   { core, stack }: { readonly core: StackCore; readonly stack: StackRow },
   { name, state }: ResourceRecord,
   content: Content,
 ): Promise<Content> {
-  const asks = /resource_facade|Fn::ResourceFacade/.test(textOf(content.template));
-  if (!asks || editionOf(content.environment) === 1) return content;
+  const usesFacade = /resource_facade|Fn::ResourceFacade/.test(textOf(content.template));
+  if (!usesFacade || editionOf(content.environment) === 1) return content;
   const view = await viewOf(core, stack);
   const { deletionPolicy = 'Delete', updatePolicy = {} } =
     view.definition.resources.get(name) ?? {};

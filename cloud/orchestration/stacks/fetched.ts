@@ -1,4 +1,4 @@
-/** Templates and files that a request names instead of sending them. */
+/** Fetches the templates and files that a request names by URL or container. */
 import { sourceOfBody } from '#cloud/api';
 import { decodeText, isFailure, messageOf } from '#common';
 import { callerOf, type Request } from '../caller.ts';
@@ -11,7 +11,7 @@ import { templateCharactersMax } from '../template/template.ts';
 import { projectOf } from './find.ts';
 import { refuseMistypedFields, type StackRequest } from './request.ts';
 
-/** As much as a request may send itself. */
+/** The same limit as for a request body. */
 const filesBytesMax = 2 * 2 ** 20;
 
 export interface TemplateReader {
@@ -20,9 +20,9 @@ export interface TemplateReader {
 }
 
 export interface TemplateStore {
-  /** Undefined for addresses that nothing may be fetched from. */
+  /** Undefined for a URL that is not allowed. */
   read(url: string, reader: TemplateReader, bytesMax: number): Promise<Uint8Array | undefined>;
-  /** Every object of a container of the project, by name. */
+  /** Reads every object in one of the project's containers. */
   readAll(
     container: string,
     reader: TemplateReader,
@@ -30,7 +30,7 @@ export interface TemplateStore {
   ): Promise<Readonly<Record<string, Uint8Array>>>;
 }
 
-/** The request with what it names; what it sends itself rules. */
+/** Adds the fetched template and files to the request. Those that it sends take precedence. */
 export async function fetched(
   core: StackCore,
   request: Request<StackRequest>,
@@ -42,7 +42,7 @@ export async function fetched(
   const template = url && !body.template ? await templateAt(templates, url, reader) : body.template;
   const sent = { ...body, ...(template === undefined ? {} : { template }) };
   if (!container) return sent;
-  const files = await said(`Files of the container ${container}`, async () =>
+  const files = await withFetchError(`Files of the container ${container}`, async () =>
     textsOf(await templates.readAll(container, reader, filesBytesMax), sent),
   );
   return { ...sent, files: { ...files, ...body.files } };
@@ -62,7 +62,7 @@ export async function templateAt(
   url: string,
   reader: TemplateReader,
 ): Promise<string> {
-  const text = await said('Could not retrieve template', async () => {
+  const text = await withFetchError('Could not retrieve template', async () => {
     const bytes = await templates.read(url, reader, templateCharactersMax);
     return bytes && decodeText(bytes, url);
   });
@@ -72,7 +72,7 @@ export async function templateAt(
   );
 }
 
-/** A container may hold other objects too, so one that is not text is refused only if the request or another file mentions it. */
+/** A container may hold other objects, so a binary one is refused only if it is referenced. */
 function textsOf(
   objects: Readonly<Record<string, Uint8Array>>,
   request: StackRequest,
@@ -91,7 +91,7 @@ function textsOf(
   return Object.fromEntries(texts);
 }
 
-async function said<T>(what: string, read: () => Promise<T>): Promise<T> {
+async function withFetchError<T>(what: string, read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (error) {

@@ -1,4 +1,4 @@
-/** Finding stacks for requests: those of other projects are not there. */
+/** Finds the stack that a request names. Stacks of other projects are reported as missing. */
 import { callerOf, parameter, type Request } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { notFound } from '../failures.ts';
@@ -33,15 +33,15 @@ export async function liveStackOf(core: StackCore, request: Request): Promise<St
 export const viewFor = async (core: StackCore, request: Request): Promise<StackView> =>
   viewOf(core, await stackOf(core, request));
 
-/** Without its resources, which those who wait for a stack need not read each time. */
+/** Skips the resources, which clients that poll a stack's status do not need. */
 export const wantedFor = async (core: StackCore, request: Request): Promise<WantedStack> =>
   wantedOf(core, await stackOf(core, request));
 
-/** The project that the path names: policies have let nobody else through but its own people. */
+/** The project in the path. Policy has already refused callers from other projects. */
 export const projectOf = (request: Request): string =>
   callerOf(request).projectId ?? parameter(request, 'project_id');
 
-/** By name, or by id; only those that are there. */
+/** Finds a live stack by name or id. */
 export async function lookUp(core: StackCore, request: Request, named: string): Promise<StackRow> {
   const rows = await core.db
     .selectFrom('stack')

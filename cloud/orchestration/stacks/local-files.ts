@@ -1,6 +1,7 @@
 /**
- * Collects a template, its environments and the files that they name from a disk, under the `file:` URLs that the `openstack` client gives
- * them. A name that the stack has as it is written, as stacks from the dashboard have, stays as it is.
+ * Collects a template, its environments and their files from disk, under the `file:` URLs that the
+ * `openstack` client uses. A name that the stack already stores as written, as stacks from the
+ * dashboard do, is left unchanged.
  */
 
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -17,7 +18,6 @@ export interface LocalPaths {
 
 export interface LocalDisk {
   read(path: string): Uint8Array;
-  /** The names of the files that the stack has. */
   readonly stored: ReadonlySet<string>;
 }
 
@@ -53,11 +53,11 @@ export function collectLocalFiles(paths: LocalPaths, { read, stored }: LocalDisk
       text = decodeText(read(path), path);
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // The stack's own copy stands in for one that is not on this machine.
+      // The stack's stored copy is used if the file is not on this machine.
       if (error.kind === 'missing' && stored.has(name)) return name;
       throw new Failure(error.kind, error.code, `${error.message} (named in ${from})`);
     }
-    // Set before its own references are followed: they may lead back to it.
+    // Set before its references are followed, because they may form a cycle.
     files.set(name, text);
     if (isTemplateText(text)) files.set(name, linked(text, path, inTemplate));
     return name;
@@ -88,7 +88,7 @@ export function collectLocalFiles(paths: LocalPaths, { read, stored }: LocalDisk
   };
 }
 
-/** The client escapes the folder, and not the name that is joined to it; a stored name that means the same file counts. */
+/** The client escapes the folder but not the file name, so an equivalent stored name wins. */
 function urlAsTheClient({ href }: URL, stored: ReadonlySet<string>): string {
   return [...stored].find((name) => URL.parse(name)?.href === href) ?? href;
 }

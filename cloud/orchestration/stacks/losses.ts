@@ -6,14 +6,14 @@ import type { HeldData } from '../types/type.ts';
 import { findStack, type StackView, viewOf } from './view.ts';
 
 export interface DataLoss {
-  /** Its name, after those of the nested stacks that it is in: `web/0/disk`. */
+  /** The resource's path through nested stacks, such as `web/0/disk`. */
   readonly resource: string;
   readonly physicalId: string | null;
   /** Such as "the contents of the volume". */
   readonly what: string;
   /** False if it depends on values that are known only during the update. */
   readonly isCertain: boolean;
-  /** For how long afterwards it can be restored; 0 for not at all. */
+  /** How long the data stays restorable; 0 if it does not. */
   readonly restorableSeconds: number;
 }
 
@@ -36,39 +36,44 @@ export const uncertain = (losses: readonly DataLoss[]): DataLoss[] =>
   losses.map((one) => ({ ...one, isCertain: false }));
 
 /** Undefined unless the resource is a nested stack that exists. */
-export async function nestedView(view: StackView, thing: ResourceRecord) {
-  if (thing.row.physical_id !== thing.id) return undefined;
-  const nested = await findStack(view.core, thing.id);
+export async function nestedView(view: StackView, resource: ResourceRecord) {
+  if (resource.row.physical_id !== resource.id) return undefined;
+  const nested = await findStack(view.core, resource.id);
   return nested?.deleted_at_us === null ? await viewOf(view.core, nested) : undefined;
 }
 
-export async function lostWith(view: StackView, thing: ResourceRecord): Promise<DataLoss[]> {
-  const { row, state } = thing;
+export async function lostWith(view: StackView, resource: ResourceRecord): Promise<DataLoss[]> {
+  const { row, state } = resource;
   if (row.deletion_policy === 'Retain' || row.physical_id === null) return [];
   const holds = resourceTypes.get(row.stands_for)?.holds;
-  if (holds === undefined) return await lostWithin(view, thing);
+  if (holds === undefined) return await lostWithin(view, resource);
   const isUnfinished = state.applied === null && row.action === 'CREATE';
-  return isUnfinished ? [] : lossOf(view, thing, holds, holds.what(state.applied ?? state.wanted));
+  return isUnfinished
+    ? []
+    : lossOf(view, resource, holds, holds.what(state.applied ?? state.wanted));
 }
 
-/** If every resource of a nested stack is deleted. */
-export async function lostWithin(view: StackView, thing: ResourceRecord): Promise<DataLoss[]> {
-  const nested = await nestedView(view, thing);
+/** The losses if every resource of a nested stack is deleted. */
+export async function lostWithin(view: StackView, resource: ResourceRecord): Promise<DataLoss[]> {
+  const nested = await nestedView(view, resource);
   if (nested === undefined) return [];
   const losses: DataLoss[] = [];
   for (const one of nested.things) losses.push(...(await lostWith(nested, one)));
-  return below(thing.name, losses);
+  return below(resource.name, losses);
 }
 
-/** If an unchanged nested stack deletes what a failed update had replaced in it. */
-export async function lostInCleanup(view: StackView, thing: ResourceRecord): Promise<DataLoss[]> {
-  const nested = await nestedView(view, thing);
+/** The losses if an unchanged nested stack deletes what a failed update had replaced. */
+export async function lostInCleanup(
+  view: StackView,
+  resource: ResourceRecord,
+): Promise<DataLoss[]> {
+  const nested = await nestedView(view, resource);
   if (nested?.stack.has_leftovers !== 1) return [];
-  const going = new Set(unwanted(nested.definition.resources, nested.things));
+  const obsolete = new Set(unwanted(nested.definition.resources, nested.things));
   const losses: DataLoss[] = [];
   for (const one of nested.things)
-    losses.push(...(await (going.has(one) ? lostWith : lostInCleanup)(nested, one)));
-  return below(thing.name, losses);
+    losses.push(...(await (obsolete.has(one) ? lostWith : lostInCleanup)(nested, one)));
+  return below(resource.name, losses);
 }
 
 /** The fields of a planned change in the API and in `stack plan --json`. */

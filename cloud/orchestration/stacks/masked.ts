@@ -1,4 +1,4 @@
-/** Values of a stack without its secrets: parts of answers, and plans. */
+/** Masks a stack's secrets in responses and plans. */
 import { compute, type Owner } from '../jobs/compute.ts';
 import { maskJob } from '../jobs/mask.ts';
 import { secretsOf } from '../stack-resources/secrets.ts';
@@ -18,23 +18,23 @@ export async function masked<T extends Value>(
   return (await compute(owner, maskJob, { secrets, masksCredentials, value }, 'stored')) as T;
 }
 
-/** Only these fields of each row: ids, names and statuses stay as they are, whatever a secret happens to be. */
+/** Masks only these fields, so that ids, names and statuses survive whatever the secrets are. */
 export async function maskedFields<T extends object>(
   mask: (values: readonly Value[]) => Promise<readonly Value[]>,
   rows: readonly T[],
   fields: readonly (keyof T)[],
 ): Promise<T[]> {
-  const places = rows.flatMap((row, at) =>
+  const cells = rows.flatMap((row, at) =>
     fields.flatMap((field) => (row[field] === undefined ? [] : [{ at, field }])),
   );
-  const values = await mask(places.map(({ at, field }) => rows[at]?.[field] as Value));
+  const values = await mask(cells.map(({ at, field }) => rows[at]?.[field] as Value));
   const copies = rows.map((row) => ({ ...row }));
-  for (const [index, { at, field }] of places.entries())
+  for (const [index, { at, field }] of cells.entries())
     Object.assign(copies[at] ?? {}, { [field]: values[index] });
   return copies;
 }
 
-/** A plan without the values of hidden parameters, neither the present nor the `planned` ones. */
+/** Masks the current and the `planned` values of hidden parameters in a plan. */
 export async function maskedChanges(
   view: StackView,
   plan: readonly PlannedChange[],

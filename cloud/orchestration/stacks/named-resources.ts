@@ -1,4 +1,4 @@
-/** Parameters whose `custom_constraint` says that they name a resource: whether the resource exists. */
+/** Checks that the resources exist that parameters with a `custom_constraint` name. */
 
 import { isFailure, messageOf } from '#common';
 import { isLookup, type Lookups, lookupValues } from '../stack-resources/lookups.ts';
@@ -10,12 +10,12 @@ import type { Template } from '../template/template.ts';
 import { at, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
 import type { Service, ServiceRequest } from '../types/type.ts';
 
-type Ask = (request: ServiceRequest) => Promise<ValueMap | undefined>;
+type SendRequest = (request: ServiceRequest) => Promise<ValueMap | undefined>;
 type Listing = readonly [service: Service, path: string, key: string];
 
 const keystone = ['domain', 'group', 'project', 'region', 'role', 'service', 'user'];
 
-/** Resources that no property is looked up among, and that parameters may name all the same. */
+/** Kinds of resource that parameters may name, although no property has a lookup for them. */
 const listings: ReadonlyMap<string, Listing> = new Map<string, Listing>([
   ...keystone.map((one) => [`keystone.${one}`, ['identity', `/${one}s`, `${one}s`]] as const),
   ['nova.network', ['network', '/v2.0/networks', 'networks']],
@@ -26,7 +26,7 @@ const listings: ReadonlyMap<string, Listing> = new Map<string, Listing>([
   ['barbican.container', ['key_manager', '/v1/containers', 'containers']],
 ]);
 
-/** Heat's constraints that cannot be checked here, mostly of absent services. Portable templates have them on optional parameters. */
+/** Heat's constraints that cannot be checked here. Portable templates use them optionally. */
 const unchecked =
   /^(?:(?:blazar|designate|ironic|magnum|manila|mistral|monasca|octavia|sahara|senlin|trove|zaqar)\.|neutron\.(?:lbaas\.|taas\.|flow_classifier$|port_pair)|nova\.host$)/;
 
@@ -46,7 +46,7 @@ export function refuseUnknownConstraints({ parameters }: Template): void {
         );
 }
 
-/** Pays for the requests that `checkNamedResources` will make. */
+/** Charges for the requests that `checkNamedResources` will make. */
 export function spendOnNamedResources({ template, parameters }: StackDefinition): void {
   for (const { name, constraints } of template.parameters.values())
     for (const { custom_constraint: named = '' } of constraints) {
@@ -59,7 +59,7 @@ export function spendOnNamedResources({ template, parameters }: StackDefinition)
 export async function checkNamedResources(
   { template, parameters }: StackDefinition,
   lookups: Lookups,
-  ask: Ask,
+  send: SendRequest,
 ): Promise<void> {
   for (const { name, constraints, hidden } of template.parameters.values())
     for (const { custom_constraint: named = '' } of constraints) {
@@ -69,7 +69,7 @@ export async function checkNamedResources(
       try {
         for (const one of (isList(value) ? value : [value]).map(textOf)) {
           if (isLookup(named)) await lookups.find(named, one);
-          else if (listing !== undefined && (await isMissing(ask, listing, one)))
+          else if (listing !== undefined && (await isMissing(send, listing, one)))
             throw problem(`The ${named} (${one}) could not be found.`);
         }
       } catch (error) {
@@ -82,15 +82,19 @@ export async function checkNamedResources(
     }
 }
 
-/** False also for a caller who may not list such resources: the service decides when the value is used. */
-async function isMissing(ask: Ask, [service, path, key]: Listing, value: string): Promise<boolean> {
+/** Also false if the caller may not list them. The service decides when the value is used. */
+async function isMissing(
+  send: SendRequest,
+  [service, path, key]: Listing,
+  value: string,
+): Promise<boolean> {
   // Barbican's resources are named by their URLs, and Keystone's may be written `name{domain}`.
   const name = value.replace(service === 'key_manager' ? /^.*\//s : /\{[^{}]*\}$/, '');
   const encoded = encodeURIComponent(name);
   try {
-    if ((await ask({ service, method: 'GET', path: `${path}/${encoded}` })) !== undefined)
+    if ((await send({ service, method: 'GET', path: `${path}/${encoded}` })) !== undefined)
       return false;
-    const answer = await ask({ service, method: 'GET', path: `${path}?name=${encoded}` });
+    const answer = await send({ service, method: 'GET', path: `${path}?name=${encoded}` });
     const listed = answer && at(answer, key);
     return !(isList(listed) && listed.some((one) => isMap(one) && at(one, 'name') === name));
   } catch (error) {

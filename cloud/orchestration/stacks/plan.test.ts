@@ -1,6 +1,6 @@
 /**
- * Plans are true: whatever two templates say, what was planned is what happens, and after it there is nothing to do. `STACK_PAIRS=50` tries more of them than
- * every run does.
+ * For random pairs of templates, the update does what was planned, and a second plan is empty.
+ * `STACK_PAIRS=50` tries more pairs.
  */
 
 import fc from 'fast-check';
@@ -27,7 +27,7 @@ const kinds = ['net', 'port', 'subnet', 'volume', 'server', 'text', 'value', 'gr
 
 type Kind = (typeof kinds)[number];
 
-/** One place in both templates: what is there, and what is said of it. */
+/** One resource name in both templates, with its type and properties in each. */
 interface Slot {
   readonly kind: Kind;
   readonly other: Kind | null;
@@ -37,7 +37,7 @@ interface Slot {
 
 const slot: fc.Arbitrary<Slot> = fc.record({
   kind: fc.constantFrom(...kinds),
-  // Mostly the same thing; now and then another takes its name.
+  // Usually the type stays the same; sometimes another type takes the name.
   other: fc.option(fc.constantFrom(...kinds), { freq: 6 }),
   before: fc.option(fc.nat(3), { freq: 5 }),
   after: fc.option(fc.nat(3), { freq: 5 }),
@@ -92,20 +92,20 @@ function resource(kind: Kind, variant: number, index: number, net: string | unde
   }
 }
 
-/** What has become of each resource, by the events since then. */
+/** Derives the effect on each resource from the update's events. */
 function happened(events: readonly Json[], names: ReadonlySet<string>): Record<string, string> {
-  const found: Record<string, string> = {};
+  const effects: Record<string, string> = {};
   for (const { resource_name: name, resource_status: status } of events) {
     const [, action = ''] = /^([A-Z]+)_COMPLETE$/.exec(String(status)) ?? [];
-    const former = found[String(name)];
-    if (action === 'UPDATE') found[String(name)] = 'update';
-    if (action === 'CREATE') found[String(name)] = names.has(String(name)) ? 'replace' : 'create';
-    if (action === 'DELETE' && former === undefined) found[String(name)] = 'delete';
+    const former = effects[String(name)];
+    if (action === 'UPDATE') effects[String(name)] = 'update';
+    if (action === 'CREATE') effects[String(name)] = names.has(String(name)) ? 'replace' : 'create';
+    if (action === 'DELETE' && former === undefined) effects[String(name)] = 'delete';
   }
-  return found;
+  return effects;
 }
 
-/** What is known only when something else is done may turn out to be as before. */
+/** A value that is unknown in the plan may turn out unchanged. */
 const allowed = ({ effect, changes }: PlannedChange): string[] => {
   const isSure = changes.some(
     ({ after, replaces }) => after !== undefined && (replaces || effect === 'update'),
@@ -113,19 +113,21 @@ const allowed = ({ effect, changes }: PlannedChange): string[] => {
   return isSure || changes.length === 0 ? [effect] : ['none', 'update', effect];
 };
 
-test('what is planned is what happens', { timeout: 300_000 + pairs * 30_000 }, async () => {
+test('an update has exactly the effects that its plan lists', {
+  timeout: 300_000 + pairs * 30_000,
+}, async () => {
   let count = 0;
   const pair = fc.array(slot, { minLength: 2, maxLength: 7 });
   const property = fc.asyncProperty(pair, async (slots) => {
     const name = `pair-${count++}`;
     const [first, second] = [template(slots, 'before'), template(slots, 'after')];
-    const made = await cloud.call('member', 'POST', '/stacks', {
+    const created = await cloud.call('member', 'POST', '/stacks', {
       stack_name: name,
       template: first,
     });
-    expect(made.status).toBe(201);
+    expect(created.status).toBe(201);
     expect((await cloud.settled(name)).stack_status_reason).toContain('success');
-    const path = new URL(made.location ?? '').pathname;
+    const path = new URL(created.location ?? '').pathname;
     const eventsNow = async () =>
       (await cloud.call('member', 'GET', `${path}/events`)).body.events as Json[];
     const update = async () => {
@@ -138,15 +140,15 @@ test('what is planned is what happens', { timeout: 300_000 + pairs * 30_000 }, a
     const plan = await cloud.operators.plan(name, { template: second });
     const events = await update();
     const known = new Set(Object.keys(first.resources as Json));
-    const found = happened(events, known);
+    const effects = happened(events, known);
     for (const planned of plan)
       expect([planned.name, allowed(planned)]).toEqual([
         planned.name,
-        expect.arrayContaining([found[planned.name] ?? 'none']),
+        expect.arrayContaining([effects[planned.name] ?? 'none']),
       ]);
 
-    const again = await cloud.operators.plan(name, { template: second });
-    expect(again.filter(({ effect }) => effect !== 'none')).toEqual([]);
+    const replanned = await cloud.operators.plan(name, { template: second });
+    expect(replanned.filter(({ effect }) => effect !== 'none')).toEqual([]);
     const before = cloud.services.changes.length;
     expect(await update()).toEqual([]);
     expect(cloud.services.changes.slice(before)).toEqual([]);
@@ -155,7 +157,7 @@ test('what is planned is what happens', { timeout: 300_000 + pairs * 30_000 }, a
       expect((await cloud.call('member', 'GET', `/stacks/${name}`)).status).toBe(404),
     );
   });
-  // Smaller cases would take as long again.
+  // Shrinking a failure would take as long again.
   await fc.assert(property, { numRuns: pairs, endOnFailure: true });
   expect([...cloud.services.things.keys()].filter((one) => /-\d+$/.test(one))).toEqual([]);
 });

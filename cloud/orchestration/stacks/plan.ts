@@ -1,4 +1,4 @@
-/** What a revision would change, each with its reason, before anything happens. */
+/** Plans an update: the effect on each resource and its reason, without changing anything. */
 import { isFailure } from '#common';
 import { defined, withLine } from '../jobs/read-stack.ts';
 import { compare, type PropertyChange } from '../plan/compare.ts';
@@ -35,7 +35,7 @@ export interface PlannedChange {
   readonly effect: Effect;
   readonly physicalId: string | null;
   readonly changes: readonly PropertyChange[];
-  /** Why, where no property says it. */
+  /** Set when no property change explains the effect. */
   readonly reason: string | undefined;
   /** Why the update would fail at this resource, or at one nested in it. */
   readonly refusal: string | undefined;
@@ -62,7 +62,7 @@ export async function planChanges(
   content: Content,
   token: string,
 ): Promise<PlannedChange[]> {
-  // What is planned is an update, also after a rollback.
+  // The plan is for an ordinary update, even if the last revision was a rollback.
   const view = { ...known, content: lasting(known.content) };
   const planning = { view, definition, content, token, surroundings: surroundingsOf(content) };
   const planned = new Map<string, PlannedChange>();
@@ -86,13 +86,13 @@ export async function planChanges(
     values = valuesNow();
   }
   const all = [...planned.values()];
-  for (const thing of view.things) {
-    const stays = thing.isCurrent
-      ? planned.has(thing.name)
-      : returning.get(thing.name)?.id === thing.id;
+  for (const resource of view.things) {
+    const stays = resource.isCurrent
+      ? planned.has(resource.name)
+      : returning.get(resource.name)?.id === resource.id;
     if (stays) continue;
-    const losses = await lostWith(view, thing);
-    if (thing.isCurrent || losses.length > 0) all.push(deletionOf(thing, losses));
+    const losses = await lostWith(view, resource);
+    if (resource.isCurrent || losses.length > 0) all.push(deletionOf(resource, losses));
   }
   return all;
 }
@@ -111,7 +111,7 @@ const deletionOf = (
   losses,
 });
 
-/** Requirements first. */
+/** Dependencies come first. */
 function inOrder({ resources }: StackDefinition): ResourceDefinition[] {
   const ordered = new Map<string, ResourceDefinition>();
   const visit = (resource: ResourceDefinition | undefined): void => {
@@ -131,8 +131,8 @@ async function plan(
   const { view, definition, content } = planning;
   const { name, standsFor } = resource;
   const current = currentOf(view.things).get(name);
-  const said = { name, type: resource.type, physicalId: current?.row.physical_id ?? null };
-  const harmless = { ...said, changes: [], reason: undefined, refusal: undefined, losses: [] };
+  const identity = { name, type: resource.type, physicalId: current?.row.physical_id ?? null };
+  const harmless = { ...identity, changes: [], reason: undefined, refusal: undefined, losses: [] };
   try {
     if (resource.externalId !== null)
       return { change: { ...harmless, effect: current === undefined ? 'create' : 'none' } };
@@ -152,19 +152,19 @@ async function plan(
       surroundings: planning.surroundings,
       converges: content.converge === true,
     });
-    const { thing, judged } = choice;
+    const { thing: record, judged } = choice;
     const { effect, changes, reason } = judged;
     const change = {
-      ...said,
+      ...identity,
       effect,
       changes,
       reason,
       ...(await harmOf(planning, choice, foreseen)),
     };
-    if (thing.isCurrent || judged.refusal !== undefined) return { change };
-    const back = `It returns to ${thing.row.physical_id}, which an earlier update replaced`;
+    if (record.isCurrent || judged.refusal !== undefined) return { change };
+    const back = `It returns to ${record.row.physical_id}, which an earlier update replaced`;
     const losses = [...(await lostWith(view, current)), ...change.losses];
-    return { change: { ...change, effect: 'replace', reason: back, losses }, chosen: thing };
+    return { change: { ...change, effect: 'replace', reason: back, losses }, chosen: record };
   } catch (error) {
     throw await withLine(view, definition, error);
   }
@@ -177,72 +177,73 @@ async function foresee(
 ): Promise<Foreseen> {
   const type = typeOf(resource, content.files);
   const unknown = new Set<string>();
-  const given: Record<string, Value> = {};
+  const resolved: Record<string, Value> = {};
   for (const [property, value] of Object.entries(resource.properties))
     try {
       const path = [...propertiesPath(resource.name), property];
-      given[property] = await values.resolve(value, path, definition);
+      resolved[property] = await values.resolve(value, path, definition);
     } catch (error) {
       if (!(error instanceof Unknown)) throw error;
       unknown.add(property);
     }
-  return { type, after: await values.checked(type, resource, given, unknown), unknown };
+  return { type, after: await values.checked(type, resource, resolved, unknown), unknown };
 }
 
 type Harm = Pick<PlannedChange, 'losses' | 'refusal'>;
 
 async function harmOf(planning: Planning, choice: Choice, foreseen: Foreseen): Promise<Harm> {
   const { view } = planning;
-  const { thing, judged } = choice;
+  const { thing: resource, judged } = choice;
   const { effect, changes, refusal, reason } = judged;
   const { type, after } = foreseen;
   const known = changes.filter((one) => one.after !== undefined);
   if (refusal !== undefined) return { refusal, losses: [] };
-  if (effect === 'none') return { refusal, losses: await lostInCleanup(view, thing) };
+  if (effect === 'none') return { refusal, losses: await lostInCleanup(view, resource) };
   if (effect === 'replace') {
-    const isSameType = thing.row.stands_for === type.name;
-    const isKept = isSameType && type.holds?.isTakenOver?.(thing.state.applied ?? {}, after);
-    const losses = isKept === true ? [] : await lostWith(view, thing);
+    const isSameType = resource.row.stands_for === type.name;
+    const isPreserved =
+      isSameType && type.holds?.isTakenOver?.(resource.state.applied ?? {}, after);
+    const losses = isPreserved === true ? [] : await lostWith(view, resource);
     const isCertain = reason !== undefined || known.some(({ replaces }) => replaces);
     return { refusal, losses: isCertain ? losses : uncertain(losses) };
   }
-  if (type.visit !== undefined) return await harmWithin(planning, thing, foreseen);
+  if (type.visit !== undefined) return await harmWithin(planning, resource, foreseen);
   const { holds } = type;
   if (holds === undefined) return { refusal, losses: [] };
   const overwritten = (some: readonly PropertyChange[]) =>
     holds.overwritten?.(
-      thing.state.applied ?? {},
+      resource.state.applied ?? {},
       after,
       some.map(({ property }) => property),
     );
-  const losses = lossOf(view, thing, holds, overwritten(changes));
+  const losses = lossOf(view, resource, holds, overwritten(changes));
   return { refusal, losses: overwritten(known) === undefined ? uncertain(losses) : losses };
 }
 
-/** Plans the nested stack. If its template or parameters are not known yet, any of its data may be lost. */
+/** Plans the nested stack. If its inputs are not known yet, any of its data may be lost. */
 async function harmWithin(
   { view, content, token }: Planning,
-  thing: ResourceRecord,
+  resource: ResourceRecord,
   { type, after, unknown }: Foreseen,
 ): Promise<Harm> {
   const { core, stack, things: siblings } = view;
-  const nested = await nestedView(view, thing);
+  const nested = await nestedView(view, resource);
   if (nested === undefined) return { refusal: undefined, losses: [] };
   const around = { core, stack, siblings, content, token };
-  const live = new LiveResource(thing, around, after, thing.state.applied ?? {});
-  const wanted =
+  const live = new LiveResource(resource, around, after, resource.state.applied ?? {});
+  const spec =
     unknown.size > 0 ? undefined : ((await type.withinAfter?.(live)) ?? type.within?.(after));
-  if (wanted === undefined)
-    return { refusal: undefined, losses: uncertain(await lostWithin(view, thing)) };
+  if (spec === undefined)
+    return { refusal: undefined, losses: uncertain(await lostWithin(view, resource)) };
   try {
-    const within = contentWithin(content, wanted, thing.name, 'UPDATE');
+    const within = contentWithin(content, spec, resource.name, 'UPDATE');
     const definition = await defined(nested, within);
     const changes = await planChanges(nested, definition, within, token);
     const refused = changes.find((one) => one.refusal !== undefined);
     const losses = changes.flatMap((one) => one.losses);
     return {
       refusal: refused && `resources.${refused.name}: ${refused.refusal}`,
-      losses: below(thing.name, losses),
+      losses: below(resource.name, losses),
     };
   } catch (error) {
     if (!isFailure(error, 'invalid') || isLimit(error)) throw error;

@@ -1,4 +1,4 @@
-/** What a scaling group would have done with the load of the last days, as its measures tell it. */
+/** Loads past measures, and simulates a scaling group on them. */
 import { badRequest, notFound } from '../failures.ts';
 import { compute } from '../jobs/compute.ts';
 import { namedPropertiesJob } from '../jobs/evaluate.ts';
@@ -19,21 +19,21 @@ export interface Replay extends Replayed {
   readonly group: string;
   readonly fromUs: number;
   readonly toUs: number;
-  /** As it was, where there are measures. */
+  /** The actual member-hours, if there are measures. */
   readonly wasMemberHours: number | undefined;
-  /** Of one member for an hour, now. */
+  /** The current hourly price of one member. */
   readonly price: { readonly amount: number; readonly currency: string } | undefined;
 }
 
 export interface ReplayQuery {
   readonly group: string;
   readonly days: number;
-  /** The stack as it is, or as somebody means it to be. */
+  /** The stack's current definition, or a proposed one. */
   readonly definition: StackDefinition;
 }
 
 const dayUs = 86_400_000_000;
-/** Policies of the group, and alarms that tell them. */
+/** The limit on the group's policies, and on the alarms that signal them. */
 const playedMax = 10;
 const valuesMax = 200_000;
 const watchedType = 'OS::Aodh::GnocchiAggregationByResourcesAlarm';
@@ -43,12 +43,12 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
   const { group: name, days, definition } = query;
   const all = [...definition.resources.values()];
   const ofType = (type: string) => all.filter(({ standsFor }) => standsFor === type);
-  const found = definition.resources.get(name);
-  if (found === undefined) throw notFound('Resource', name);
-  if (found.standsFor !== autoScalingGroup.name)
+  const groupDefinition = definition.resources.get(name);
+  if (groupDefinition === undefined) throw notFound('Resource', name);
+  if (groupDefinition.standsFor !== autoScalingGroup.name)
     throw badRequest(`Resource ${name} cannot be replayed: choose an ${autoScalingGroup.name}`);
-  const wanted = [found, ...ofType(scalingPolicy.name), ...ofType(watchedType)];
-  const known = await compute(view, namedPropertiesJob, { definition, resources: wanted });
+  const involved = [groupDefinition, ...ofType(scalingPolicy.name), ...ofType(watchedType)];
+  const known = await compute(view, namedPropertiesJob, { definition, resources: involved });
   const propertiesOf = (one: ResourceDefinition): ValueMap => known.get(one.name) ?? {};
 
   const toUs = core.nowUs();
@@ -59,7 +59,7 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
       return { name: one.name, properties, schedule: scheduleOf(properties) };
     })
     .filter(({ properties }) => at(properties, 'auto_scaling_group_id') === name);
-  const told = ofType(watchedType)
+  const alarms = ofType(watchedType)
     .map(propertiesOf)
     .flatMap((rule) => {
       const actions = at(rule, 'alarm_actions');
@@ -68,13 +68,13 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
         .filter((policy) => names.includes(policy.name))
         .map((policy) => ({ policy: policy.name, rule }));
     });
-  if (policies.length > playedMax || told.length > playedMax)
+  if (policies.length > playedMax || alarms.length > playedMax)
     throw badRequest(
       `A replay supports at most ${playedMax} policies and alarms per group. Remove some`,
     );
   const watched: Watched[] = [];
   let values = 0;
-  for (const one of told) {
+  for (const one of alarms) {
     const load = await loadOf(view, one.rule, { fromUs, toUs });
     values += load.length;
     if (values > valuesMax)
@@ -85,7 +85,7 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
   const current = view.things.find((one) => one.isCurrent && one.name === name);
   const price = current && (await priceOf(core, current));
   const members = current && membersIn(current.state.data)?.names.length;
-  const group = propertiesOf(found);
+  const group = propertiesOf(groupDefinition);
   const first = watched.find(({ load }) => load.length > 0);
   const count = first?.load[0]?.count ?? members ?? sizeWithin(0, group);
   const played = { group, policies, watched, count, memberPrice: price?.amount, fromUs, toUs };
@@ -99,13 +99,13 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
   };
 }
 
-/** A day at a time: an answer holds only so many values. */
+/** Reads a day at a time, because a query returns a limited number of values. */
 async function loadOf(
   { core, stack }: StackView,
   rule: ValueMap,
   { fromUs, toUs }: { readonly fromUs: number; readonly toUs: number },
 ): Promise<Watched['load']> {
-  const asked = {
+  const query = {
     metric: textOf(at(rule, 'metric') ?? ''),
     resourceType: textOf(at(rule, 'resource_type') ?? ''),
     query: queryOf(textOf(at(rule, 'query') ?? '{}')),
@@ -115,12 +115,12 @@ async function loadOf(
   const load = [];
   for (let from = fromUs; from < toUs; from += dayUs) {
     const span = { fromUs: from, toUs: Math.min(from + dayUs, toUs) };
-    load.push(...(await core.loadHistory(stack.project_id, { ...asked, ...span })));
+    load.push(...(await core.loadHistory(stack.project_id, { ...query, ...span })));
   }
   return load;
 }
 
-/** JSON, or the words of the client. */
+/** A query is either JSON or in the client's text syntax. */
 function queryOf(text: string): unknown {
   try {
     return JSON.parse(text);

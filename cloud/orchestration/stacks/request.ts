@@ -1,4 +1,4 @@
-/** What people send to have a stack created or changed. */
+/** The schema and parsing of requests that create or update a stack. */
 import Type, { type Static, type TSchema } from 'typebox';
 import { badRequest } from '../failures.ts';
 import { misspelling } from '../template/checks/misspelling.ts';
@@ -29,12 +29,12 @@ export const StackBody = Type.Object(
 );
 export type StackRequest = Static<typeof StackBody>;
 
-/** Sections of an environment, which mean nothing beside it. */
+/** Environment sections, which have no effect at the top level of a request. */
 const misplaced = ['parameter_defaults', 'resource_registry'];
 
 /**
- * Clients send fields of their own, so an unknown one is refused only where it is a misspelling or misplacement of one that counts:
- * without its `parameters`, a stack would be built from defaults.
+ * Clients send extra fields, so an unknown one is refused only if it is misspelled or misplaced.
+ * Without its `parameters`, a stack would be built from defaults.
  */
 export function refuseMistypedFields(body: StackRequest): void {
   const known = Object.keys(StackBody.properties);
@@ -49,7 +49,6 @@ export function refuseMistypedFields(body: StackRequest): void {
 
 export interface Terms {
   readonly timeoutMins: number | undefined;
-  /** Undefined when nobody says. */
   readonly rollback: boolean | undefined;
   readonly tags: readonly string[] | undefined;
 }
@@ -66,25 +65,25 @@ export function termsFrom({
   };
 }
 
-function minutesOf(given: StackRequest['timeout_mins']): number | undefined {
-  if (given === undefined || given === null || given === '' || Number(given) === 0)
+function minutesOf(input: StackRequest['timeout_mins']): number | undefined {
+  if (input === undefined || input === null || input === '' || Number(input) === 0)
     return undefined;
-  const minutes = Number(given);
+  const minutes = Number(input);
   if (Number.isInteger(minutes) && minutes > 0) return minutes;
-  throw badRequest(`Invalid timeout value ${given}`);
+  throw badRequest(`Invalid timeout value ${input}`);
 }
 
-function isTrue(given: string | boolean): boolean {
-  const word = String(given).toLowerCase();
-  if (word === 'true' || word === 'false') return word === 'true';
+function isTrue(input: string | boolean): boolean {
+  const text = String(input).toLowerCase();
+  if (text === 'true' || text === 'false') return text === 'true';
   throw badRequest(
-    `Unrecognized value "${given}" for "disable_rollback", acceptable values are: true, false`,
+    `Unrecognized value "${input}" for "disable_rollback", acceptable values are: true, false`,
   );
 }
 
-function tagsFrom(given: string | string[]): string[] {
-  // As Heat: Terraform gives no tags as an empty text, and wants to see them again, or it changes the stack each time.
-  const tags = typeof given === 'string' ? given.split(',') : given;
+function tagsFrom(input: string | string[]): string[] {
+  // As in Heat, '' is one tag. Terraform sends it, and updates the stack unless it is returned.
+  const tags = typeof input === 'string' ? input.split(',') : input;
   const long = tags.find((tag) => tag.length > 80);
   if (long !== undefined) throw badRequest(`Invalid tag, "${long}" is longer than 80 characters`);
   return tags;
@@ -101,7 +100,7 @@ export function nameFrom(body: StackRequest): string {
   );
 }
 
-/** Properties that no schema has are nobody's business here. */
+/** Fields that no schema declares are not validated here. */
 export const detailsOf = (body: unknown): Value => (isMap(body) ? (body as ValueMap) : null);
 export const fieldOf = (body: unknown, name: string): Value | undefined =>
   isMap(body) ? at(body, name) : undefined;

@@ -12,15 +12,15 @@ afterAll(() => cloud.close());
 
 const head = 'heat_template_version: 2021-04-16\n';
 
-test('a stack goes back to a snapshot, with the data of its servers and disks', async () => {
+test("restoring a snapshot restores the data of the stack's servers and volumes", async () => {
   const template = (name: string) =>
     `${head}resources:\n  net: {type: OS::Neutron::Net, properties: {name: ${name}}}\n  disk: {type: OS::Cinder::Volume, properties: {size: 1}}\n  server: {type: OS::Nova::Server, properties: {flavor: small, image: blank, networks: [{network: {get_resource: net}}]}}\n`;
-  const made = await cloud.call('member', 'POST', '/stacks', {
+  const created = await cloud.call('member', 'POST', '/stacks', {
     stack_name: 'kept',
     template: template('before'),
   });
   await cloud.settled('kept');
-  const path = new URL(made.location ?? '').pathname;
+  const path = new URL(created.location ?? '').pathname;
   const taken = await cloud.call('member', 'POST', `${path}/snapshots`, { name: 'first' });
   expect(taken.body).toMatchObject({ name: 'first', status: 'IN_PROGRESS' });
   expect((await cloud.settled('kept')).stack_status).toBe('SNAPSHOT_COMPLETE');
@@ -42,7 +42,7 @@ test('a stack goes back to a snapshot, with the data of its servers and disks', 
   expect(things.get(`/servers/${server.resource_id}`)?.imageRef).toBe(image);
   expect(things.get(`/volumes/${physical('disk')}`)?.backup_id).toBe(disk.resource_data.backup_id);
   expect(cloud.services.retired).toEqual([`/volumes/${disk.resource_id}`]);
-  // Its disk is another by now, and the template does not ask for a new one.
+  // The server now has the snapshot's image, and an unchanged template does not rebuild it.
   await cloud.call('member', 'PATCH', path, {});
   await cloud.settled('kept');
   expect(things.get(`/servers/${server.resource_id}`)?.imageRef).toBe(image);
@@ -60,7 +60,7 @@ test('a stack goes back to a snapshot, with the data of its servers and disks', 
   const left = [...things.keys()].filter((one) =>
     /^\/(v2\/images|backups|volumes)\/.*-\d+$/.test(one),
   );
-  // The disk that the restore erased stays restorable; the backup is the one that the policy asked for.
+  // The disk that the restore erased stays restorable. The deletion policy made the backup.
   expect(left.map((one) => [one.split('-')[0], things.get(one)?.name])).toEqual([
     ['/v2/images/image', expect.stringMatching(/^kept-server-.*-before-rebuild$/)],
     ['/backups/backup', expect.stringMatching(/^kept-disk-/)],

@@ -1,6 +1,7 @@
 /**
- * A stack as it was: its content, and for resources that hold data an image or a backup. A snapshot is taken by a revision and has its id from it, so
- * that whatever is made for it is written down at once and goes with it.
+ * Stack snapshots: the content, and an image or a backup for each resource with data. The id
+ * derives from the revision that takes the snapshot, so each image and backup is recorded at once
+ * and deleted with it.
  */
 
 import { createHash } from 'node:crypto';
@@ -16,7 +17,7 @@ import type { Content } from './content.ts';
 
 export interface SnapshotContent {
   readonly content: Content;
-  /** What each was, and where its data is kept; by name, after those of the stacks that it is within. */
+  /** Each resource and its saved data, keyed by its path through nested stacks. */
   readonly resources: Readonly<Record<string, KeptResource>>;
 }
 
@@ -26,10 +27,10 @@ export interface KeptResource {
   readonly kept: ValueMap;
 }
 
-/** How a type's data remember what was kept of it last. */
+/** In a resource's data: the ids of its latest image or backup. */
 export const keptKey = 'kept';
 
-/** In the progress of what is within another stack: the snapshot that all of it is for. */
+/** In the progress of a nested stack's resource: the root stack's snapshot. */
 export const snapshotKey = 'snapshot';
 
 export function snapshotIdOf(stackId: string, revision: number): string {
@@ -44,10 +45,10 @@ export function snapshotIdOf(stackId: string, revision: number): string {
 export const openSnapshot = (core: StackCore, { id, content }: SnapshotRow): SnapshotContent =>
   parseJson<SnapshotContent>(core.sealer.open(id, content));
 
-const sealed = (core: StackCore, id: string, content: SnapshotContent): string =>
+const encrypted = (core: StackCore, id: string, content: SnapshotContent): string =>
   core.sealer.seal(id, JSON.stringify(content));
 
-/** In the transaction that begins the revision of this number. */
+/** Call it in the transaction that writes the snapshot's revision. */
 export async function beginSnapshot(
   core: StackCore,
   tx: Tx,
@@ -62,14 +63,14 @@ export async function beginSnapshot(
     name,
     status: 'IN_PROGRESS',
     reason: 'Snapshot started',
-    content: sealed(core, id, { content, resources: {} }),
+    content: encrypted(core, id, { content, resources: {} }),
     created_at_us: core.nowUs(),
   };
   await insertRows(tx, 'stack_snapshot', row);
   return row;
 }
 
-/** Of the one that is being taken, if there is one. */
+/** Ends the snapshot in progress, if there is one. */
 export async function endSnapshot(
   tx: Tx,
   stackId: string,
@@ -84,70 +85,70 @@ export async function endSnapshot(
     .execute();
 }
 
-/** What resources have had kept goes into the snapshot that it was for. */
+/** Records the images and backups of these resources in their snapshot. */
 export async function writeKept(
   core: StackCore,
   tx: Tx,
-  things: readonly ResourceRecord[],
+  records: readonly ResourceRecord[],
 ): Promise<void> {
-  const found = things.flatMap((thing) => {
-    const kept = thing.action === 'SNAPSHOT' ? at(thing.state.data, keptKey) : undefined;
-    return isMap(kept) ? [{ thing, kept }] : [];
+  const saved = records.flatMap((resource) => {
+    const kept = resource.action === 'SNAPSHOT' ? at(resource.state.data, keptKey) : undefined;
+    return isMap(kept) ? [{ thing: resource, kept }] : [];
   });
-  for (const { thing, kept } of found) {
-    const { stack_id: stackId, type, physical_id: physicalId } = thing.row;
-    const outer = at(thing.state.progress, snapshotKey);
+  for (const { thing: resource, kept } of saved) {
+    const { stack_id: stackId, type, physical_id: physicalId } = resource.row;
+    const outer = at(resource.state.progress, snapshotKey);
     const [id, path] = isMap(outer)
       ? [textOf(outer.id ?? ''), textOf(outer.path ?? '')]
-      : [snapshotIdOf(stackId, thing.revision), ''];
+      : [snapshotIdOf(stackId, resource.revision), ''];
     const row = await findRow(tx, 'stack_snapshot', { id });
     if (row === undefined) continue;
     const { content, resources } = openSnapshot(core, row);
-    const more = { ...resources, [path + thing.name]: { type, physicalId, kept } };
+    const more = { ...resources, [path + resource.name]: { type, physicalId, kept } };
     await tx
       .updateTable('stack_snapshot')
-      .set({ content: sealed(core, id, { content, resources: more }) })
+      .set({ content: encrypted(core, id, { content, resources: more }) })
       .where('id', '=', id)
       .execute();
   }
 }
 
-/** What was kept, as resources have it on the way back: those of a stack within are within. */
+/** Converts the saved data from paths to a tree of nested stacks, for a restore. */
 export function keptTree(resources: SnapshotContent['resources']): ValueMap {
   const tree: Record<string, Value> = {};
   for (const [path, { kept }] of Object.entries(resources)) {
     const names = path.split('/');
     const last = names.pop() ?? '';
-    let place = tree;
+    let parent = tree;
     for (const name of names) {
-      const within = { ...(at(place, name) as ValueMap | undefined) };
-      place[name] = within;
-      place = within;
+      const within = { ...(at(parent, name) as ValueMap | undefined) };
+      parent[name] = within;
+      parent = within;
     }
-    place[last] = kept;
+    parent[last] = kept;
   }
   return tree;
 }
 
-const places: Readonly<Record<string, Pick<ServiceRequest, 'service' | 'path' | 'version'>>> = {
+const endpoints: Readonly<Record<string, Pick<ServiceRequest, 'service' | 'path' | 'version'>>> = {
   image_id: { service: 'image', path: '/v2/images' },
   backup_id: { service: 'volume', path: '/backups', version: 'volume 3.59' },
 };
 
-/** The images and backups go, then the snapshot. */
+/** Deletes the images and backups first, then the snapshot. */
 export async function discardSnapshot(
   core: StackCore,
   row: SnapshotRow,
   token: () => Promise<string>,
 ): Promise<void> {
   for (const { kept } of Object.values(openSnapshot(core, row).resources))
-    for (const [name, { path, ...place }] of Object.entries(places)) {
+    for (const [name, { path, ...endpoint }] of Object.entries(endpoints)) {
       const id: Value | undefined = at(kept, name);
       if (id !== undefined)
         await askService(
           core,
           { key: row.id, token },
-          { ...place, method: 'DELETE', path: `${path}/${textOf(id)}` },
+          { ...endpoint, method: 'DELETE', path: `${path}/${textOf(id)}` },
         );
     }
   await deleteRows(core.db, 'stack_snapshot', { id: row.id });

@@ -1,4 +1,4 @@
-/** The templates of a stack: its own, and those among its files that it uses, directly or through another. */
+/** Walks a stack's template and all templates that it uses, directly or indirectly. */
 
 import { isFailure } from '#common';
 import { resourcesMax } from '../template/definition.ts';
@@ -10,7 +10,7 @@ import { readTemplate, type Template } from '../template/template.ts';
 import { at, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { Content } from './content.ts';
 
-/** Calls `visit` once for each template. A problem in a nested one names its file. */
+/** Calls `visit` once for each template. An error in a nested template names its file. */
 export function visitTemplates(content: Content, visit: (template: Template) => void): void {
   const { files, environment } = content;
   const edition = editionOf(environment);
@@ -22,10 +22,10 @@ export function visitTemplates(content: Content, visit: (template: Template) => 
     try {
       const template = readTemplate(source, edition);
       visit(template);
-      // A template with more is refused when it is defined.
-      for (const [resource, given] of Object.entries(template.resources).slice(0, resourcesMax)) {
-        const standsFor = (type: string) => typeFor(registry, type, resource, edition);
-        for (const used of usedBy(given, standsFor)) {
+      // A template with more resources is refused when its definition is built.
+      for (const [resource, snippet] of Object.entries(template.resources).slice(0, resourcesMax)) {
+        const resolveType = (type: string) => typeFor(registry, type, resource, edition);
+        for (const used of usedBy(snippet, resolveType)) {
           const name = used.file ?? `resources.${resource}.properties.template`;
           const text = used.text ?? (Object.hasOwn(files, name) ? files[name] : undefined);
           spend(1);
@@ -41,11 +41,11 @@ export function visitTemplates(content: Content, visit: (template: Template) => 
   }
 }
 
-/** What may be the name of a file, or a template that is written out. */
+/** A possible file name, or an inline template. */
 interface Used {
   readonly file?: string;
   readonly text?: string;
-  /** Its resource's type reports a template that cannot be read, in Heat's words. */
+  /** The resource's type reports an unreadable template itself, with Heat's message. */
   readonly isExamined?: true;
 }
 
@@ -59,8 +59,8 @@ function isReadable(text: string, edition: Edition): boolean {
   }
 }
 
-/** A resource's own type, the types of a group's members, and the template of an `OS::Heat::Stack`. */
-function usedBy(resource: Value | undefined, standsFor: (type: string) => string): Used[] {
+/** Covers a resource's type, a group's member types and an `OS::Heat::Stack`'s template. */
+function usedBy(resource: Value | undefined, resolveType: (type: string) => string): Used[] {
   const type = isMap(resource) ? at(resource, 'type') : undefined;
   if (!isMap(resource) || typeof type !== 'string') return [];
   const properties = at(resource, 'properties');
@@ -70,7 +70,7 @@ function usedBy(resource: Value | undefined, standsFor: (type: string) => string
     resource: member,
     resources,
   } = isMap(properties) ? properties : {};
-  const own = standsFor(type);
+  const own = resolveType(type);
   if (!own.startsWith('OS::Heat::')) return [{ file: own }];
   if (own === 'OS::Heat::Stack' && typeof template === 'string')
     return [{ text: template, isExamined: true }];
@@ -78,7 +78,7 @@ function usedBy(resource: Value | undefined, standsFor: (type: string) => string
   const chained = own === 'OS::Heat::ResourceChain' && isList(resources) ? resources : [];
   return [
     ...(typeof file === 'string' ? [{ file, isExamined: true } as const] : []),
-    ...chained.filter((one) => typeof one === 'string').map((one) => ({ file: standsFor(one) })),
-    ...usedBy(resource_def ?? member, standsFor),
+    ...chained.filter((one) => typeof one === 'string').map((one) => ({ file: resolveType(one) })),
+    ...usedBy(resource_def ?? member, resolveType),
   ];
 }

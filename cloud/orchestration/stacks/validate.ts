@@ -1,4 +1,4 @@
-/** What remains to be checked of a prepared stack: names that only the services know, and parameters that may not change. */
+/** The last checks of a prepared stack: names in other services, and immutable parameters. */
 import type { StackCore } from '../core.ts';
 import type { Prepared } from '../jobs/prepare.ts';
 import { withLine } from '../jobs/read-stack.ts';
@@ -10,16 +10,16 @@ import { textOf } from '../template/value.ts';
 import type { ServiceRequest } from '../types/type.ts';
 import { checkNamedResources } from './named-resources.ts';
 
-/** Fails with the place of the first name that is not found. */
+/** Fails with the template path of the first name that is not found. */
 export async function validateStack(
   core: StackCore,
   token: string,
   { stack, definition, named }: Pick<Prepared, 'stack' | 'definition' | 'named'>,
 ): Promise<void> {
-  const asker = { key: '', token: async () => token };
-  const ask = (request: ServiceRequest) => askService(core, asker, request);
-  const lookups = new Lookups(ask);
-  await checkNamedResources(definition, lookups, ask);
+  const caller = { key: '', token: async () => token };
+  const send = (request: ServiceRequest) => askService(core, caller, request);
+  const lookups = new Lookups(send);
+  await checkNamedResources(definition, lookups, send);
   for (const { lookup, name, path } of named)
     try {
       await lookups.find(lookup, name);
@@ -28,7 +28,6 @@ export async function validateStack(
     }
 }
 
-/** Fails when a parameter that may not change has changed. */
 export function refuseImmutable(before: StackDefinition, after: StackDefinition): void {
   const changed = [...after.template.parameters.values()]
     .filter(({ name, immutable }) => immutable && before.parameters.has(name))

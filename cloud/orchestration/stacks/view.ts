@@ -1,4 +1,4 @@
-/** A stack as it is at one moment: its row, what its newest revision wants, and its resources. */
+/** Loads a stack's row, the definition of its newest revision, and its resources. */
 
 import { findRow, sortedRows } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';
@@ -13,7 +13,7 @@ export interface StackView {
   readonly stack: StackRow;
   readonly content: Content;
   readonly definition: StackDefinition;
-  /** What stacks within are made with, in short. */
+  /** A hash of the files and environment that nested stacks inherit. */
   readonly surroundings: string;
   readonly things: readonly ResourceRecord[];
 }
@@ -23,7 +23,7 @@ export const findStack = (
   id: string,
 ): Promise<StackRow | undefined> => findRow(db, 'stack', { id }).then(numbered);
 
-/** PostgreSQL gives large integers as text. */
+/** PostgreSQL returns large integers as strings. */
 export const numbered = <T extends StackRow | undefined>(row: T): T =>
   row && {
     ...row,
@@ -34,7 +34,7 @@ export const numbered = <T extends StackRow | undefined>(row: T): T =>
     depth: Number(row.depth),
   };
 
-/** What its newest revision wants. */
+/** A stack and its newest revision, without its resources. */
 export type WantedStack = Pick<StackView, 'stack' | 'content' | 'definition' | 'surroundings'>;
 
 export async function wantedOf(core: StackCore, stack: StackRow): Promise<WantedStack> {
@@ -51,12 +51,12 @@ export async function wantedOf(core: StackCore, stack: StackRow): Promise<Wanted
 }
 
 export async function viewOf(core: StackCore, stack: StackRow): Promise<StackView> {
-  const wanted = await wantedOf(core, stack);
+  const current = await wantedOf(core, stack);
   const rows = await sortedRows(core.db, 'stack_resource', { stack_id: stack.id }, [
     'created_at_us',
     'id',
   ]);
   const types = rows.map((row) => row.stands_for);
-  await learnTypes({ core, stack }, wanted.content.files, types);
-  return { core, ...wanted, things: rows.map((row) => openResource(core.sealer, row)) };
+  await learnTypes({ core, stack }, current.content.files, types);
+  return { core, ...current, things: rows.map((row) => openResource(core.sealer, row)) };
 }

@@ -1,31 +1,30 @@
-/** What a project can have that a template can say: where it is listed, and how it reads as a resource. */
+/** For template generation: how each kind of resource is listed and converted to properties. */
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import type { ServiceRequest } from '../types/type.ts';
 
-/** A thing by its id: as the resource that it is here, or as what templates elsewhere call it. */
+/** Maps an id to a `get_resource`, to a portable name, or to itself. */
 export type Refers = (id: Value | undefined) => Value;
 
 export interface WrittenKind {
   readonly type: string;
   readonly from: Pick<ServiceRequest, 'service' | 'path' | 'version'>;
-  /** As its list calls all of them. */
+  /** The key of the collection in a list response. */
   readonly many: string;
-  /** What the service calls one; its `id` unless said. */
+  /** Defaults to the `id` field. */
   idOf?(shown: ValueMap): string;
-  /** Some are nobody's to write down: those of others, and those that come with something else. */
+  /** False for resources of other projects, and for those that another resource creates. */
   isOwn?(shown: ValueMap): boolean;
   properties(shown: ValueMap, refers: Refers): ValueMap;
 }
 
-/** Without what says nothing. */
-function said(values: Readonly<Record<string, Value | undefined>>): ValueMap {
-  const isSaid = (value: Value | undefined): value is Value =>
+function withoutEmpty(values: Readonly<Record<string, Value | undefined>>): ValueMap {
+  const isPresent = (value: Value | undefined): value is Value =>
     value !== undefined &&
     value !== null &&
     value !== '' &&
     !(typeof value === 'object' && Object.keys(value).length === 0);
   return Object.fromEntries(
-    Object.entries(values).flatMap(([name, value]) => (isSaid(value) ? [[name, value]] : [])),
+    Object.entries(values).flatMap(([name, value]) => (isPresent(value) ? [[name, value]] : [])),
   );
 }
 
@@ -34,10 +33,11 @@ const onlyIf = (value: Value | undefined, odd: boolean) => (value === odd ? odd 
 const network = (path: string) => ({ service: 'network', path: `/v2.0/${path}` }) as const;
 const ownerOf = (port: ValueMap) => textOf(port.device_owner ?? '');
 
-/** A group has those two from the start, and keeps them unless its template speaks of what goes out. */
+/** Omits the two default egress rules, which a group keeps unless it declares egress rules. */
 function rulesOf({ security_group_rules: rules }: ValueMap, refers: Refers): ValueMap[] {
   const isPlain = (rule: ValueMap) =>
-    Object.keys(said({ ...ruleFields(rule), direction: null, ethertype: null })).length === 0;
+    Object.keys(withoutEmpty({ ...ruleFields(rule), direction: null, ethertype: null })).length ===
+    0;
   const all = mapsIn(rules);
   const outwards = all.filter((rule) => rule.direction === 'egress');
   const isUsual = outwards.length === 2 && outwards.every(isPlain);
@@ -46,7 +46,7 @@ function rulesOf({ security_group_rules: rules }: ValueMap, refers: Refers): Val
     .map((rule) => {
       const group = rule.remote_group_id ?? null;
       const isItself = group === rule.security_group_id;
-      return said({
+      return withoutEmpty({
         ...ruleFields(rule),
         ...(group === null ? {} : { remote_mode: 'remote_group_id' }),
         remote_group_id: isItself ? undefined : refers(group),
@@ -75,11 +75,10 @@ const ruleFields = ({
 const bootsFrom = (server: ValueMap): ValueMap | undefined =>
   server.image === '' ? mapsIn(server['os-extended-volumes:volumes_attached'])[0] : undefined;
 
-/** Of a volume that is in a server: where. */
 export const attachmentOf = (volume: ValueMap): ValueMap | undefined =>
   mapsIn(volume.attachments)[0];
 
-/** In the order in which people write them. */
+/** In the usual order of a handwritten template. */
 export const writtenKinds: readonly WrittenKind[] = [
   {
     type: 'OS::Neutron::Net',
@@ -87,7 +86,7 @@ export const writtenKinds: readonly WrittenKind[] = [
     many: 'networks',
     isOwn: (shown) => shown['router:external'] !== true,
     properties: ({ name, admin_state_up: up, port_security_enabled: guarded, dns_domain }) =>
-      said({
+      withoutEmpty({
         name,
         dns_domain,
         admin_state_up: onlyIf(up, false),
@@ -102,11 +101,11 @@ export const writtenKinds: readonly WrittenKind[] = [
     properties: (shown, refers) => {
       const { name, cidr, ip_version: version, enable_dhcp: dhcp, gateway_ip: gateway } = shown;
       return {
-        ...said({ name, network: refers(shown.network_id), cidr }),
+        ...withoutEmpty({ name, network: refers(shown.network_id), cidr }),
         ...(version === 6 ? { ip_version: 6 } : {}),
-        // Empty text says that there is none.
+        // An empty string means no gateway.
         gateway_ip: gateway ?? '',
-        ...said({
+        ...withoutEmpty({
           enable_dhcp: onlyIf(dhcp, false),
           allocation_pools: shown.allocation_pools,
           dns_nameservers: shown.dns_nameservers,
@@ -122,10 +121,10 @@ export const writtenKinds: readonly WrittenKind[] = [
     from: network('routers'),
     many: 'routers',
     properties: ({ name, external_gateway_info: gateway }, refers) =>
-      said({
+      withoutEmpty({
         name,
         external_gateway_info: isMap(gateway)
-          ? said({
+          ? withoutEmpty({
               network: refers(gateway.network_id),
               enable_snat: onlyIf(gateway.enable_snat, false),
             })
@@ -150,7 +149,11 @@ export const writtenKinds: readonly WrittenKind[] = [
     many: 'security_groups',
     isOwn: ({ name }) => name !== 'default',
     properties: (shown, refers) =>
-      said({ name: shown.name, description: shown.description, rules: rulesOf(shown, refers) }),
+      withoutEmpty({
+        name: shown.name,
+        description: shown.description,
+        rules: rulesOf(shown, refers),
+      }),
   },
   {
     type: 'OS::Neutron::Port',
@@ -159,7 +162,7 @@ export const writtenKinds: readonly WrittenKind[] = [
     isOwn: (port) => !ownerOf(port).startsWith('network:'),
     properties: (shown, refers) => {
       const { name, security_groups: groups, allowed_address_pairs: pairs } = shown;
-      return said({
+      return withoutEmpty({
         name,
         network: refers(shown.network_id),
         fixed_ips: mapsIn(shown.fixed_ips).map(({ subnet_id: subnet, ip_address = null }) => ({
@@ -177,21 +180,24 @@ export const writtenKinds: readonly WrittenKind[] = [
     from: network('floatingips'),
     many: 'floatingips',
     properties: (shown, refers) =>
-      said({ floating_network: refers(shown.floating_network_id), port_id: refers(shown.port_id) }),
+      withoutEmpty({
+        floating_network: refers(shown.floating_network_id),
+        port_id: refers(shown.port_id),
+      }),
   },
   {
     type: 'OS::Nova::KeyPair',
     from: { service: 'compute', path: '/os-keypairs' },
     many: 'keypairs',
     idOf: ({ name }) => textOf(name ?? ''),
-    properties: ({ name, public_key: key }) => said({ name, public_key: key }),
+    properties: ({ name, public_key: key }) => withoutEmpty({ name, public_key: key }),
   },
   {
     type: 'OS::Cinder::Volume',
     many: 'volumes',
     from: { service: 'volume', path: '/volumes/detail', version: 'volume 3.59' },
     properties: ({ name, size, description, metadata, volume_type, volume_image_metadata: from }) =>
-      said({
+      withoutEmpty({
         name,
         size,
         description,
@@ -207,7 +213,7 @@ export const writtenKinds: readonly WrittenKind[] = [
     properties: (shown, refers) => {
       const { name, flavor, image, key_name: key, metadata } = shown;
       const disk = bootsFrom(shown);
-      return said({
+      return withoutEmpty({
         name,
         flavor: isMap(flavor) ? at(flavor, 'original_name') : undefined,
         image: isMap(image) ? refers(image.id) : undefined,
@@ -225,11 +231,11 @@ export const writtenKinds: readonly WrittenKind[] = [
     from: { service: 'volume', path: '/volumes/detail', version: 'volume 3.59' },
     isOwn: (volume) => attachmentOf(volume) !== undefined && volume.boots !== true,
     properties: (volume, refers) => {
-      const place = attachmentOf(volume) ?? {};
-      return said({
-        instance_uuid: refers(place.server_id),
+      const attachment = attachmentOf(volume) ?? {};
+      return withoutEmpty({
+        instance_uuid: refers(attachment.server_id),
         volume_id: refers(volume.id),
-        mountpoint: place.device,
+        mountpoint: attachment.device,
       });
     },
   },

@@ -1,4 +1,4 @@
-/** A template of what a project has and no stack looks after: to make the same elsewhere, or for a stack that adopts all of it. */
+/** Generates a template from a project's unmanaged resources, to copy or to adopt them. */
 import type { StackCore } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import { askService } from '../stack-resources/requests.ts';
@@ -6,7 +6,7 @@ import { resourcesMax } from '../template/definition.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { attachmentOf, type Refers, type WrittenKind, writtenKinds } from './written-kinds.ts';
 
-/** As `stack adopt` takes it. */
+/** The format that `stack adopt` accepts. */
 export interface Written {
   readonly template: ValueMap;
   readonly environment: ValueMap;
@@ -14,7 +14,7 @@ export interface Written {
   readonly resources: ValueMap;
 }
 
-interface Found {
+interface Discovered {
   readonly kind: WrittenKind;
   readonly shown: ValueMap;
   readonly id: string;
@@ -32,19 +32,19 @@ export async function writeTemplate(
 export function templateOf(listed: Lists, taken: ReadonlySet<string | null>): Written {
   const lists = joined(listed);
   const names = new Set<string>();
-  const found = writtenKinds.flatMap((kind): Found[] =>
+  const discovered = writtenKinds.flatMap((kind): Discovered[] =>
     (lists.get(kind) ?? [])
       .filter((shown) => kind.isOwn?.(shown) !== false)
       .map((shown) => ({ shown, id: kind.idOf?.(shown) ?? textOf(shown.id ?? '') }))
       .filter(({ id }) => !taken.has(id))
       .map((one) => ({ ...one, kind, name: nameFor(kind, one.shown, names) })),
   );
-  if (found.length > resourcesMax)
+  if (discovered.length > resourcesMax)
     throw stackFailure('request-limit', {
       why: `The project has more than ${resourcesMax} unmanaged resources, the limit of one template. Adopt some into a stack first.`,
     });
-  const refers = referrer(found, lists);
-  const resources = found.map(({ kind, shown, name }) => [
+  const refers = referrer(discovered, lists);
+  const resources = discovered.map(({ kind, shown, name }) => [
     name,
     { type: kind.type, properties: kind.properties(shown, refers) },
   ]);
@@ -57,7 +57,7 @@ export function templateOf(listed: Lists, taken: ReadonlySet<string | null>): Wr
     environment: {},
     files: {},
     resources: Object.fromEntries(
-      found.map(({ kind, id, name }) => [name, { name, type: kind.type, resource_id: id }]),
+      discovered.map(({ kind, id, name }) => [name, { name, type: kind.type, resource_id: id }]),
     ),
   };
 }
@@ -65,24 +65,24 @@ export function templateOf(listed: Lists, taken: ReadonlySet<string | null>): Wr
 type Lists = ReadonlyMap<WrittenKind, readonly ValueMap[]>;
 
 async function listAll(core: StackCore, projectId: string, token: string): Promise<Lists> {
-  const asker = { key: '', token: async () => token };
+  const caller = { key: '', token: async () => token };
   const answers = new Map<string, Promise<ValueMap[]>>();
   const listed = async ({ from, many }: WrittenKind): Promise<ValueMap[]> => {
-    // Administrators would see everybody's, and whatever is shared.
+    // Without the filter, administrators would get all projects' resources, and shared ones.
     const mine = from.service === 'network' ? `?project_id=${projectId}` : '';
-    // Ways out belong to others.
+    // External networks belong to other projects.
     const queries = many === 'networks' ? [mine, '?router:external=true'] : [mine];
-    const found = new Map<string, ValueMap>();
+    const byId = new Map<string, ValueMap>();
     for (const query of queries) {
       const path = `${from.path}${query}`;
-      const answer = await askService(core, asker, { ...from, method: 'GET', path });
+      const answer = await askService(core, caller, { ...from, method: 'GET', path });
       const all = answer && at(answer, many);
       for (const { keypair, ...one } of isList(all) ? all.filter(isMap) : []) {
         const shown = isMap(keypair) ? keypair : one;
-        found.set(textOf(shown.id ?? shown.name ?? ''), shown);
+        byId.set(textOf(shown.id ?? shown.name ?? ''), shown);
       }
     }
-    return [...found.values()];
+    return [...byId.values()];
   };
   const lists = new Map<WrittenKind, ValueMap[]>();
   for (const kind of writtenKinds) {
@@ -94,7 +94,7 @@ async function listAll(core: StackCore, projectId: string, token: string): Promi
   return lists;
 }
 
-/** Adds facts from other listings: which subnets are external, the ports of servers, and their boot volumes. */
+/** Adds details from other listings: external subnets, and servers' ports and boot volumes. */
 function joined(lists: Lists): Lists {
   const all = (type: string) => [...lists].find(([kind]) => kind.type === type)?.[1] ?? [];
   const [ports, servers] = [all('OS::Neutron::Port'), all('OS::Nova::Server')];
@@ -121,7 +121,7 @@ function joined(lists: Lists): Lists {
   );
 }
 
-/** Ids of what the project's stacks have made. */
+/** The physical ids of the resources in the project's stacks. */
 async function inStacks(core: StackCore, projectId: string): Promise<ReadonlySet<string | null>> {
   const rows = await core.db
     .selectFrom('stack_resource')
@@ -133,23 +133,25 @@ async function inStacks(core: StackCore, projectId: string): Promise<ReadonlySet
   return new Set(rows.map((row) => row.physical_id));
 }
 
-/** By the name that people have given it, once. */
+/** Derives a unique resource name from the name that the user gave. */
 function nameFor({ type }: WrittenKind, { name }: ValueMap, names: Set<string>): string {
   const kind = type.slice(type.lastIndexOf(':') + 1).toLowerCase();
-  const given = textOf(name ?? '').replace(/[^\p{L}\p{N}_-]+/gu, '_');
-  const first = given === '' ? kind : given.slice(0, 200);
+  const sanitized = textOf(name ?? '').replace(/[^\p{L}\p{N}_-]+/gu, '_');
+  const first = sanitized === '' ? kind : sanitized.slice(0, 200);
   const free = (count: number): string => {
     const next = count === 1 ? first : `${first}_${count}`;
     return names.has(next) ? free(count + 1) : next;
   };
-  const found = free(1);
-  names.add(found);
-  return found;
+  const unique = free(1);
+  names.add(unique);
+  return unique;
 }
 
-function referrer(found: readonly Found[], lists: Lists): Refers {
-  const own = new Map(found.map(({ id, name }): [string, Value] => [id, { get_resource: name }]));
-  // Every project has a group of this name, and networks to the outside are called alike in many clouds.
+function referrer(discovered: readonly Discovered[], lists: Lists): Refers {
+  const own = new Map(
+    discovered.map(({ id, name }): [string, Value] => [id, { get_resource: name }]),
+  );
+  // The default security group and external networks are referenced by name, for portability.
   for (const shown of [...lists.values()].flat())
     if (shown.name === 'default' || shown['router:external'] === true)
       own.set(textOf(shown.id ?? ''), shown.name || (shown.id ?? null));

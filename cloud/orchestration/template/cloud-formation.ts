@@ -1,4 +1,4 @@
-/** Templates in the format of CloudFormation, written in the language of the others: what they call by other names is the same. */
+/** Translates CloudFormation templates to HOT. */
 import { partsOf } from './functions/text.ts';
 import { jsonMapIn } from './json.ts';
 import type { TemplateFunction } from './language.ts';
@@ -12,7 +12,7 @@ export const cfnFormats: Readonly<Record<string, string>> = {
   HeatTemplateFormatVersion: '2012-12-12',
 };
 
-/** What people may use there. */
+/** The functions that a CloudFormation template may use. */
 export const cfnFunctions: readonly string[] = [
   ...['Fn::And', 'Fn::Base64', 'Fn::Equals', 'Fn::FindInMap', 'Fn::GetAZs', 'Fn::GetAtt', 'Fn::If'],
   ...['Fn::Join', 'Fn::MemberListToMap', 'Fn::Not', 'Fn::Or', 'Fn::Replace'],
@@ -44,7 +44,6 @@ const keys: Readonly<Record<string, string>> = {
   Condition: 'condition',
 };
 
-/** The same sections, in the names that definitions are read by. */
 export function fromCloudFormation(data: ValueMap): ValueMap {
   const odd = Object.keys(data).find((name) => !(name in sections) && !unread.includes(name));
   if (odd !== undefined) throw problem(`The template section is invalid: ${odd}`, undefined, [odd]);
@@ -68,7 +67,7 @@ export function fromCloudFormation(data: ValueMap): ValueMap {
   };
 }
 
-/** Where something is in the template as it was written. */
+/** Translates a HOT path back to the path in the CloudFormation template. */
 export const cfnPath = (path: Path): Path =>
   path.map((step, index) => {
     const names = index === 0 ? sections : index === 2 ? keys : {};
@@ -83,34 +82,34 @@ export const cfnParameterTypes: Readonly<Record<string, string>> = {
   CommaDelimitedList: 'comma_delimited_list',
 };
 
-function parameterFrom(given: Value): Value {
-  if (!isMap(given)) return given;
-  const { Type: type = 'String', ConstraintDescription: why, AllowedValues: values } = given;
+function parameterFrom(input: Value): Value {
+  if (!isMap(input)) return input;
+  const { Type: type = 'String', ConstraintDescription: why, AllowedValues: values } = input;
   const bounds = (min: string, max: string): ValueMap =>
     Object.fromEntries(
       [
-        ['min', at(given, min)],
-        ['max', at(given, max)],
+        ['min', at(input, min)],
+        ['max', at(input, max)],
       ].flatMap(([name, bound]) => (bound === undefined ? [] : [[name, Number(bound)]])),
     );
-  const said = why === undefined ? {} : { description: why };
+  const described = why === undefined ? {} : { description: why };
   const length = bounds('MinLength', 'MaxLength');
   const range = bounds('MinValue', 'MaxValue');
-  const pattern = at(given, 'AllowedPattern');
+  const pattern = at(input, 'AllowedPattern');
   return {
-    // Names of things of other services, such as AWS::EC2::KeyPair::KeyName, are text.
+    // Types that name a resource, such as AWS::EC2::KeyPair::KeyName, are strings.
     type:
       cfnParameterTypes[textOf(type)] ??
       (textOf(type).startsWith('List<') ? 'comma_delimited_list' : 'string'),
-    ...(at(given, 'Default') === undefined ? {} : { default: given.Default ?? null }),
-    ...(at(given, 'Description') === undefined ? {} : { description: given.Description ?? '' }),
-    ...(at(given, 'Label') === undefined ? {} : { label: given.Label ?? '' }),
-    ...(at(given, 'NoEcho') === undefined ? {} : { hidden: given.NoEcho ?? false }),
+    ...(at(input, 'Default') === undefined ? {} : { default: input.Default ?? null }),
+    ...(at(input, 'Description') === undefined ? {} : { description: input.Description ?? '' }),
+    ...(at(input, 'Label') === undefined ? {} : { label: input.Label ?? '' }),
+    ...(at(input, 'NoEcho') === undefined ? {} : { hidden: input.NoEcho ?? false }),
     constraints: [
-      ...(Object.keys(length).length === 0 ? [] : [{ length, ...said }]),
-      ...(Object.keys(range).length === 0 ? [] : [{ range, ...said }]),
-      ...(values === undefined ? [] : [{ allowed_values: values, ...said }]),
-      ...(pattern === undefined ? [] : [{ allowed_pattern: pattern, ...said }]),
+      ...(Object.keys(length).length === 0 ? [] : [{ length, ...described }]),
+      ...(Object.keys(range).length === 0 ? [] : [{ range, ...described }]),
+      ...(values === undefined ? [] : [{ allowed_values: values, ...described }]),
+      ...(pattern === undefined ? [] : [{ allowed_pattern: pattern, ...described }]),
     ],
   };
 }
@@ -137,37 +136,37 @@ class Translator {
     this.mappings = mappings;
   }
 
-  /** A resource or an output. */
-  entry(given: Value): Value {
-    if (!isMap(given)) return given;
+  /** Translates a resource or an output. */
+  entry(input: Value): Value {
+    if (!isMap(input)) return input;
     return Object.fromEntries(
-      Object.entries(given).map(([name, value]) => [keys[name] ?? name, this.value(value)]),
+      Object.entries(input).map(([name, value]) => [keys[name] ?? name, this.value(value)]),
     );
   }
 
-  condition(given: Value): Value {
-    if (isList(given)) return given.map((one) => this.condition(one));
-    if (!isMap(given)) return given;
-    const [[name, argument] = ['', null], ...others] = Object.entries(given);
-    if (others.length > 0) return given;
+  condition(input: Value): Value {
+    if (isList(input)) return input.map((one) => this.condition(one));
+    if (!isMap(input)) return input;
+    const [[name, argument] = ['', null], ...others] = Object.entries(input);
+    if (others.length > 0) return input;
     if (name === 'Condition') return argument;
     if (name === 'Fn::Not')
       return { not: this.condition(isList(argument) ? (argument[0] ?? null) : argument) };
     if (name === 'Fn::And' || name === 'Fn::Or')
       return { [name === 'Fn::And' ? 'and' : 'or']: this.condition(argument) };
     if (name === 'Fn::Equals') return { equals: this.value(argument) };
-    return this.value(given);
+    return this.value(input);
   }
 
-  value(given: Value): Value {
+  value(input: Value): Value {
     spend(1);
-    if (isList(given)) return given.map((one) => this.value(one));
-    if (!isMap(given)) return given;
-    const [[name, argument] = ['', null], ...others] = Object.entries(given);
+    if (isList(input)) return input.map((one) => this.value(one));
+    if (!isMap(input)) return input;
+    const [[name, argument] = ['', null], ...others] = Object.entries(input);
     const called = others.length === 0 ? this.call(name, argument) : undefined;
     return (
       called ??
-      Object.fromEntries(Object.entries(given).map(([key, value]) => [key, this.value(value)]))
+      Object.fromEntries(Object.entries(input).map(([key, value]) => [key, this.value(value)]))
     );
   }
 
@@ -218,25 +217,25 @@ class Translator {
   }
 
   private mapping(name: Value): Value {
-    const found = typeof name === 'string' ? at(this.mappings, name) : undefined;
-    if (found === undefined)
+    const mapping = typeof name === 'string' ? at(this.mappings, name) : undefined;
+    if (mapping === undefined)
       throw problem(`There is no mapping ${textOf(name)}. Define it under Mappings`);
-    return found;
+    return mapping;
   }
 }
 
 export const findInMap: TemplateFunction = ({ name, given, resolve }) => {
   const [map = null, first = null, second = null] = isList(given) ? given : [];
-  let found: Value | undefined = map;
+  let selected: Value | undefined = map;
   for (const key of [resolve(first, 1), resolve(second, 2)])
-    found = isMap(found ?? null) ? at(found as ValueMap, textOf(key)) : undefined;
-  if (found !== undefined) return found;
+    selected = isMap(selected ?? null) ? at(selected as ValueMap, textOf(key)) : undefined;
+  if (selected !== undefined) return selected;
   throw problem(
     `"${name}" found no entry for the keys ${textOf(resolve(first))}, ${textOf(resolve(second))}. Add it to the mapping`,
   );
 };
 
-/** `.member.0.Name=key` and `.member.0.Value=door`, as requests to Amazon write a map: `{key: door}`. */
+/** Converts AWS's `.member.0.Name=key` and `.member.0.Value=door` to `{key: door}`. */
 export const memberListToMap: TemplateFunction = ({ name, given, resolve }) => {
   const [key, value, list] = isList(given) ? given.map((one, index) => resolve(one, index)) : [];
   if (typeof key !== 'string' || typeof value !== 'string' || !isList(list))
@@ -260,7 +259,7 @@ export const memberListToMap: TemplateFunction = ({ name, given, resolve }) => {
   );
 };
 
-/** An index, or a key; a string is JSON, or else a list with commas. */
+/** Selects by index or key. A string is parsed as JSON, or else as a comma-separated list. */
 export const selectOne: TemplateFunction = ({ name, given, resolve, scope }) => {
   const [index = null, from = null] = isList(given) ? given : [];
   const [key, all] = [resolve(index, 0), resolve(from, 1)];

@@ -1,4 +1,4 @@
-/** What values may be, for parameters of templates and properties of resources alike. */
+/** Constraints on template parameters and resource properties. */
 
 import type { Edition } from './edition.ts';
 import { spend, spendOn, spendScan } from './meter.ts';
@@ -13,7 +13,7 @@ export interface Constraint {
   readonly modulo?: { readonly step: number; readonly offset: number };
   readonly allowed_values?: readonly Value[];
   readonly allowed_pattern?: string;
-  /** `nova.flavor`: there is such a thing, which the services are asked. */
+  /** Such as `nova.flavor`: the value must name a resource that exists. */
   readonly custom_constraint?: string;
   readonly description?: string;
 }
@@ -23,7 +23,7 @@ interface Bounds {
   readonly max?: number;
 }
 
-/** Fails with upstream's words when the value is not allowed; things that services know are asked elsewhere. */
+/** Fails with Heat's message. Constraints that need a service are checked elsewhere. */
 export function constrain(value: Value, constraints: readonly Constraint[]): void {
   for (const constraint of constraints) {
     spend(1);
@@ -84,26 +84,26 @@ const kinds = [
   'custom_constraint',
 ];
 
-/** A parameter's constraints as a template writes them: for each entry, the kinds that it has; in edition 1, the first. */
+/** Returns the constraints of each list entry. Edition 1 reads only the first of an entry. */
 export function readConstraints(
-  given: Value | undefined,
+  input: Value | undefined,
   name: string,
   edition: Edition,
 ): Constraint[][] {
-  if (given === undefined || given === null) return [];
-  if (!isList(given))
+  if (input === undefined || input === null) return [];
+  if (!isList(input))
     throw problem(`Invalid parameter constraints for parameter ${name}, expected a list`);
-  return given.map((one) => {
+  return input.map((one) => {
     if (!isMap(one)) throw problem('Invalid parameter constraints, expected a mapping');
     const odd = Object.keys(one).find((key) => key !== 'description' && !kinds.includes(key));
     if (odd !== undefined) throw problem(`Invalid key '${odd}' for parameter constraints`);
     const description = at(one, 'description');
-    const said = typeof description === 'string' ? { description } : {};
-    const found = kinds.filter((kind) => at(one, kind) !== undefined);
-    if (found.length === 0) throw problem('No constraint expressed');
-    return found
+    const described = typeof description === 'string' ? { description } : {};
+    const present = kinds.filter((kind) => at(one, kind) !== undefined);
+    if (present.length === 0) throw problem('No constraint expressed');
+    return present
       .slice(0, edition === 1 ? 1 : undefined)
-      .map((kind) => ({ ...constraintOf(kind, one[kind] ?? null), ...said }));
+      .map((kind) => ({ ...constraintOf(kind, one[kind] ?? null), ...described }));
   });
 }
 
@@ -133,10 +133,10 @@ function numbersOf(value: Value, keys: readonly string[], what: string): Record<
 }
 
 function boundsOf(value: Value, what: string): Bounds {
-  const found = numbersOf(value, ['min', 'max'], what);
-  if (Object.keys(found).length === 0)
+  const bounds = numbersOf(value, ['min', 'max'], what);
+  if (Object.keys(bounds).length === 0)
     throw problem(`A ${what} constraint must have a min value and/or a max value specified.`);
-  return found;
+  return bounds;
 }
 
 function moduloOf(value: Value): { step: number; offset: number } {

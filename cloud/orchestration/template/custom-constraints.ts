@@ -1,4 +1,4 @@
-/** Heat's `custom_constraint`s that depend on the value alone. Those that name a resource are checked in `stacks/named-resources.ts`. */
+/** Heat's `custom_constraint`s that need no service. The others are in `named-resources.ts`. */
 
 import { isIP } from 'node:net';
 import { Cron } from 'croner';
@@ -26,7 +26,7 @@ const isTime = (text: string): boolean =>
     text,
   );
 
-/** For formats that only their parser knows. */
+/** For formats that can be checked only by parsing. */
 const isTakenBy = (parse: (text: string) => unknown) => (text: string) => {
   requireThread();
   try {
@@ -59,7 +59,7 @@ const formats: ReadonlyMap<string, Format> = new Map<string, Format>([
 
 export const isFormat = (name: string): boolean => formats.has(name);
 
-/** An empty value stands for "not set", and passes. */
+/** An empty value means "not set", and passes. */
 export function checkFormat(name: string, value: Value, description?: string): void {
   const format = formats.get(name);
   if (format === undefined) return;

@@ -1,6 +1,7 @@
 /**
- * A template with its parameters, environment and files: which resources there shall be, what each needs of others, and the outputs. Conditions
- * are decided here; properties stay as they are written until what they ask for is there.
+ * Builds a stack's definition from its template, environment and files: the resources, their
+ * dependencies and the outputs. Conditions are evaluated here. Properties stay unevaluated until
+ * their dependencies exist.
  */
 import type { Failure } from '#common';
 import type { Edition } from './edition.ts';
@@ -17,18 +18,18 @@ export type DeletionPolicy = 'Delete' | 'Retain' | 'Snapshot';
 
 export interface ResourceDefinition {
   readonly name: string;
-  /** As the template says. */
+  /** As written in the template. */
   readonly type: string;
-  /** What the environment puts in its place. */
+  /** The type after the resource registry is applied. */
   readonly standsFor: string;
   readonly properties: ValueMap;
   readonly metadata: Value;
   readonly deletionPolicy: DeletionPolicy;
   readonly updatePolicy: Value;
   readonly description: string;
-  /** A thing that exists and is only looked at. */
+  /** The id of an existing resource that the stack only reads. */
   readonly externalId: Value;
-  /** Names of resources that must be there before. */
+  /** The names of the resources that it depends on. */
   readonly requires: ReadonlySet<string>;
 }
 
@@ -38,9 +39,8 @@ export interface OutputDefinition {
   readonly value: Value;
 }
 
-/** What functions read beside resources. */
+/** The inputs of intrinsic functions, other than resources. */
 export interface Inputs {
-  /** See `languageNameOf`. */
   readonly language: string;
   readonly edition: Edition;
   readonly parameters: ReadonlyMap<string, Value>;
@@ -72,11 +72,11 @@ export interface DefinitionParts {
   readonly environment: Environment;
   readonly files: Readonly<Record<string, string>>;
   readonly place: StackIdentity;
-  /** Of the resource that this stack stands for, where it does. */
+  /** For a nested stack: the values of its parent resource. */
   readonly facade?: ValueMap;
 }
 
-/** Of one template. The setting `resourcesPerStack` counts those of nested stacks too. */
+/** For one template. The setting `resourcesPerStack` also counts nested stacks. */
 export const resourcesMax = 1_000;
 
 export const tooManyResources = (max: number): Failure =>
@@ -84,7 +84,7 @@ export const tooManyResources = (max: number): Failure =>
     `Maximum resources per stack exceeded: a stack and its nested stacks may have ${max} (orchestration.resourcesPerStack).`,
   );
 
-/** What a resource costs beside its values. */
+/** The fixed budget cost of a resource. */
 const resourceValues = 30;
 
 export const resourceKeys = (date: string): readonly string[] => [
@@ -93,7 +93,7 @@ export const resourceKeys = (date: string): readonly string[] => [
   ...(date < '2016-10-14' ? [] : ['external_id', 'condition']),
 ];
 
-/** Nothing of a resource is known: for conditions, and for what needs to be known before there are any. */
+/** A scope in which every resource is unknown, for conditions and for validation. */
 export const nothingYet: ResourceScope = {
   reference: (name) => {
     throw new Unknown(`The resource ${name}`);
@@ -112,7 +112,6 @@ export function defineStack(parts: DefinitionParts): StackDefinition {
   }
 }
 
-/** A value of a template, with what resources are by now. */
 export const evaluateIn = (
   inputs: Inputs,
   value: Value,
@@ -120,7 +119,7 @@ export const evaluateIn = (
   path: Path,
 ): Value => evaluate(value, scopeOf(inputs, resources), languageNamed(inputs.language), path);
 
-/** Adds the line to a problem. It may parse the template again, so it is for use within a job. */
+/** Adds the line number to an error. It may parse the template, so call it only within a job. */
 export const linedIn = ({ template: { source, edition } }: StackDefinition, error: unknown) =>
   lined(error, (path) => (typeof source === 'string' ? lineIn(source, edition, path) : undefined));
 
@@ -140,8 +139,8 @@ function scopeOf(inputs: Inputs, resources: ResourceScope): Scope {
       throw problem(`No content found in the "files" section for get_file path: ${name}`);
     },
     condition: (name) => {
-      const found = conditions.get(name);
-      if (found !== undefined) return found;
+      const isTrue = conditions.get(name);
+      if (isTrue !== undefined) return isTrue;
       throw problem(`Invalid condition "${name}"`);
     },
     facade: (what) => at(facade, what) ?? null,
@@ -203,18 +202,18 @@ class Definer {
     if (known === 'deciding')
       throw problem(`Circular definition for condition "${name}"`, undefined, path);
     if (known !== undefined) return known;
-    const given = at(this.parts.template.conditions, name);
-    if (given === undefined) throw problem(`Invalid condition "${name}"`);
-    if (typeof given !== 'boolean' && !isMap(given))
+    const expression = at(this.parts.template.conditions, name);
+    if (expression === undefined) throw problem(`Invalid condition "${name}"`);
+    if (typeof expression !== 'boolean' && !isMap(expression))
       throw problem(
-        `The definition of condition "${name}" is invalid: ${textOf(given)}`,
+        `The definition of condition "${name}" is invalid: ${textOf(expression)}`,
         undefined,
         path,
       );
     this.decided.set(name, 'deciding');
-    const found = this.holds(given, path);
-    this.decided.set(name, found);
-    return found;
+    const isTrue = this.holds(expression, path);
+    this.decided.set(name, isTrue);
+    return isTrue;
   }
 
   private holds(value: Value, path: Path): boolean {
@@ -222,15 +221,15 @@ class Definer {
   }
 
   private resources(): ReadonlyMap<string, ResourceDefinition> {
-    const given = Object.entries(this.parts.template.resources);
-    if (given.length > resourcesMax)
+    const snippets = Object.entries(this.parts.template.resources);
+    if (snippets.length > resourcesMax)
       throw problem(
         `Request limit exceeded: Maximum resources per stack exceeded (${resourcesMax}).`,
         'request-limit',
         ['resources'],
       );
     const all = new Map<string, ResourceDefinition>();
-    for (const [name, one] of given) {
+    for (const [name, one] of snippets) {
       const path = ['resources', name];
       try {
         if (/[/\0]/.test(name) || name.length > 255)
@@ -255,17 +254,17 @@ class Definer {
     return all;
   }
 
-  private resource(name: string, given: ValueMap): ResourceDefinition {
+  private resource(name: string, snippet: ValueMap): ResourceDefinition {
     const { version, edition } = this.parts.template;
     spend(resourceValues);
     const known = resourceKeys(version.date);
-    const odd = Object.keys(given).find((key) => !known.includes(key));
+    const odd = Object.keys(snippet).find((key) => !known.includes(key));
     if (odd !== undefined) throw problem(`Invalid keyword(s) inside a resource definition: ${odd}`);
-    const type = at(given, 'type');
+    const type = at(snippet, 'type');
     if (typeof type !== 'string') throw problem('Each resource must contain a type key.');
     const path = ['resources', name];
-    const properties = at(given, 'properties') ?? {};
-    // What is not a map may be an `if` that gives one.
+    const properties = at(snippet, 'properties') ?? {};
+    // An `if` that returns a map is itself a map, so it passes this test.
     if (!isMap(properties))
       throw problem(`Resource ${name} properties type must be map`, undefined, [
         ...path,
@@ -274,9 +273,9 @@ class Definer {
     const chosen = this.chosen(properties);
     if (edition > 1 && chosen !== null && chosen !== '' && !isMap(chosen))
       throw problem(`Resource ${name} properties type must be map`);
-    const metadata = at(given, 'metadata') ?? {};
+    const metadata = at(snippet, 'metadata') ?? {};
     const requires = new Set<string>([
-      ...this.dependsOn(at(given, 'depends_on')),
+      ...this.dependsOn(at(snippet, 'depends_on')),
       ...this.needs([chosen, metadata]),
     ]);
     return {
@@ -286,26 +285,26 @@ class Definer {
       metadata,
       requires,
       standsFor: typeFor(this.parts.environment.resource_registry, type, name, edition),
-      deletionPolicy: this.deletionPolicy(at(given, 'deletion_policy')),
-      updatePolicy: at(given, 'update_policy') ?? {},
-      description: textOf(at(given, 'description') ?? ''),
-      externalId: at(given, 'external_id') ?? null,
+      deletionPolicy: this.deletionPolicy(at(snippet, 'deletion_policy')),
+      updatePolicy: at(snippet, 'update_policy') ?? {},
+      description: textOf(at(snippet, 'description') ?? ''),
+      externalId: at(snippet, 'external_id') ?? null,
     };
   }
 
-  /** `properties: {if: […]}` and the like: one map or the other. */
+  /** Resolves a function that stands for the whole map, as in `properties: {if: […]}`. */
   private chosen(properties: ValueMap): Value {
     const call = functionIn(properties, this.language);
     if (call === undefined) return properties;
     if (call.name !== 'if' || !isList(call.given))
       return evaluate(properties, this.scope, this.language, ['properties']);
     const [condition = null, yes = {}, no = {}] = call.given;
-    const found = this.holds(condition, ['properties', 'if']) ? yes : no;
-    return isMap(found) ? this.chosen(found) : found;
+    const branch = this.holds(condition, ['properties', 'if']) ? yes : no;
+    return isMap(branch) ? this.chosen(branch) : branch;
   }
 
-  private dependsOn(given: Value | undefined): string[] {
-    const names = given === undefined || given === null ? [] : isList(given) ? given : [given];
+  private dependsOn(input: Value | undefined): string[] {
+    const names = input === undefined || input === null ? [] : isList(input) ? input : [input];
     spend(2 * names.length);
     return names.map(textOf).filter((name) => {
       const other = at(this.parts.template.resources, name);
@@ -314,23 +313,23 @@ class Definer {
           `The specified reference "${name}" (in depends_on) is incorrect.`,
           'template-reference',
         );
-      // One that is not there by its condition is not waited for.
+      // A dependency whose condition is false is dropped.
       const condition = isMap(other) ? at(other, 'condition') : undefined;
       return condition === undefined || this.holds(condition, ['resources', name, 'condition']);
     });
   }
 
-  private deletionPolicy(given: Value | undefined): DeletionPolicy {
-    if (given === undefined || given === null) return 'Delete';
-    const value = evaluate(given, this.scope, this.language, ['deletion_policy']);
-    const found = (['Delete', 'Retain', 'Snapshot'] as const).find(
+  private deletionPolicy(input: Value | undefined): DeletionPolicy {
+    if (input === undefined || input === null) return 'Delete';
+    const value = evaluate(input, this.scope, this.language, ['deletion_policy']);
+    const policy = (['Delete', 'Retain', 'Snapshot'] as const).find(
       (one) => one === value || one.toLowerCase() === value,
     );
-    if (found === undefined) throw problem(`Invalid deletion policy "${textOf(value)}"`);
-    return found;
+    if (policy === undefined) throw problem(`Invalid deletion policy "${textOf(value)}"`);
+    return policy;
   }
 
-  /** Resources that a value asks for, in the branches that hold. */
+  /** The resources that a value refers to in its active branches. */
   private needs(value: Value): string[] {
     spend(1);
     if (isList(value)) return value.flatMap((one) => this.needs(one));
@@ -350,7 +349,7 @@ class Definer {
     return resource === undefined ? within : [...within, resource];
   }
 
-  /** A name that is itself asked of a resource becomes known later. */
+  /** Undefined for a name that itself depends on a resource. */
   private named(value: Value): string | undefined {
     try {
       return textOf(evaluate(value, this.scope, this.language, []));
@@ -364,11 +363,11 @@ class Definer {
     resources: ReadonlyMap<string, ResourceDefinition>,
   ): ReadonlyMap<string, OutputDefinition> {
     const all = new Map<string, OutputDefinition>();
-    for (const [name, given] of Object.entries(this.parts.template.outputs)) {
+    for (const [name, input] of Object.entries(this.parts.template.outputs)) {
       const path = ['outputs', name];
-      if (!isMap(given) || at(given, 'value') === undefined)
+      if (!isMap(input) || at(input, 'value') === undefined)
         throw problem('Each output must contain a value key.', undefined, path);
-      const odd = Object.keys(given).find(
+      const odd = Object.keys(input).find(
         (key) => !['description', 'value', 'condition'].includes(key),
       );
       if (odd !== undefined)
@@ -377,9 +376,9 @@ class Definer {
           undefined,
           path,
         );
-      const condition = at(given, 'condition');
+      const condition = at(input, 'condition');
       const there = condition === undefined || this.holds(condition, [...path, 'condition']);
-      const value = there ? (at(given, 'value') ?? null) : null;
+      const value = there ? (at(input, 'value') ?? null) : null;
       for (const needed of this.needs(value))
         if (!resources.has(needed) && at(this.parts.template.resources, needed) === undefined)
           throw problem(
@@ -390,14 +389,14 @@ class Definer {
       all.set(name, {
         name,
         value,
-        description: textOf(at(given, 'description') ?? 'No description given'),
+        description: textOf(at(input, 'description') ?? 'No description given'),
       });
     }
     return all;
   }
 }
 
-/** Fails with the circle when resources wait for one another. */
+/** Fails with the members of a dependency cycle. */
 function refuseCircles(all: ReadonlyMap<string, Pick<ResourceDefinition, 'requires'>>): void {
   const done = new Set<string>();
   const onTheWay: string[] = [];

@@ -1,9 +1,10 @@
 /**
- * The rules by which a stack's templates are evaluated. A stored revision is evaluated again at every later step, and a property that then
- * had another value could replace its resource. So a correction that changes values goes into a new edition, and a stack moves to it only
- * when its owner changes a template.
+ * Editions of the template evaluation rules. A stored revision is evaluated again at every later
+ * step, and a property with a different value could replace its resource. A correction that changes
+ * values therefore needs a new edition, and a stack moves to it only when its owner changes a
+ * template.
  *
- * Edition 1 reads `2.0` as a string, has the YAQL of `yaql/edition-1/`, and skips what it does not understand.
+ * Edition 1 reads `2.0` as a string, has the YAQL of `yaql/edition-1/`, and skips unknown input.
  */
 export type Edition = 1 | 2;
 

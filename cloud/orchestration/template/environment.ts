@@ -1,4 +1,4 @@
-/** Environments: parameters, defaults, and which type stands for which. */
+/** Environments: parameters, parameter defaults and the resource registry. */
 
 import { suggest, withLineFeeds } from '#common';
 import { type Edition, newestEdition } from './edition.ts';
@@ -14,7 +14,7 @@ export interface Environment {
   readonly resource_registry: ValueMap;
   readonly encrypted_param_names: readonly Value[];
   readonly event_sinks: readonly Value[];
-  /** Not a section: it is kept here because nested stacks, rollbacks and snapshots all carry the environment along. */
+  /** Not a section. It is here because nested stacks, rollbacks and snapshots copy this object. */
   readonly edition?: Edition;
 }
 
@@ -36,22 +36,22 @@ export const noEnvironment: Environment = {
 
 const strategyNames = ['overwrite', 'merge', 'deep_merge'];
 
-/** From text or from what was text: sections that are not there are empty. */
-export const readEnvironment = (given: Value | undefined): Environment =>
-  readEnvironmentFile(given, newestEdition).environment;
+/** Accepts source text or a parsed document. Missing sections are empty. */
+export const readEnvironment = (source: Value | undefined): Environment =>
+  readEnvironmentFile(source, newestEdition).environment;
 
 export function readEnvironmentFile(
-  given: Value | undefined,
+  source: Value | undefined,
   edition: Edition,
 ): { readonly environment: Environment; readonly strategies: ValueMap } {
   const what = 'environment';
   const parsed =
-    typeof given === 'string' ? parseYaml(withLineFeeds(given), { what, edition }) : undefined;
+    typeof source === 'string' ? parseYaml(withLineFeeds(source), { what, edition }) : undefined;
   try {
     parsed?.check(1);
-    return sectionsOf((parsed === undefined ? spendOn(given ?? null) : parsed.value) ?? {});
+    return sectionsOf((parsed === undefined ? spendOn(source ?? null) : parsed.value) ?? {});
   } catch (error) {
-    throw hinted(error, given);
+    throw hinted(error, source);
   }
 }
 
@@ -89,7 +89,7 @@ function sectionsOf(value: Value): ReturnType<typeof readEnvironmentFile> {
   return { environment, strategies };
 }
 
-/** Later ones rule, name by name; registries join within their `resources`, too. */
+/** Later environments override earlier ones by name. Registries are merged recursively. */
 export function mergeEnvironments(...all: readonly Environment[]): Environment {
   const section = (name: 'parameters' | 'parameter_defaults') =>
     Object.fromEntries(all.flatMap((one) => entriesOf(one[name])));
@@ -102,7 +102,7 @@ export function mergeEnvironments(...all: readonly Environment[]): Environment {
   };
 }
 
-/** Paid for as a copy of the map, which costs more than an item of a list does. */
+/** Charged as a copy of the map, which costs more per item than a list. */
 export function entriesOf(map: ValueMap): [string, Value][] {
   const names = Object.keys(map);
   spend(4 * names.length);
@@ -113,7 +113,7 @@ const union = (items: readonly Value[]): Value[] => [
   ...new Map(items.map((item) => [jsonOf(item), item])).values(),
 ];
 
-/** Maps under the same name are joined; any other value replaces what came before it. */
+/** Merges maps of the same name. Any other value replaces the earlier one. */
 function joined(maps: readonly ValueMap[]): ValueMap {
   const runs = new Map<string, Value[]>();
   for (const [name, value] of maps.flatMap(entriesOf)) {
@@ -132,32 +132,34 @@ const defaultRegistry: ValueMap = {
   'OS::Ceilometer::Gnocchi*': 'OS::Aodh::Gnocchi*',
 };
 
-/** What stands for a type here: another type, or a file with a template. The longest name with a `*` that fits counts. */
+/**
+ * Resolves a type through the registry to a type or a template file. The longest `*` match wins.
+ */
 export function typeFor(
   registry: ValueMap,
   type: string,
   resource: string,
   edition: Edition = newestEdition,
 ): string {
-  // In edition 1 only the first entry that fits counts; now the resource's own name comes first, then patterns.
+  // The resource's own name precedes patterns. Edition 1 uses only the first matching entry.
   const entries = entriesFor(registry, resource, edition);
   const own = entries.filter(([name]) => name === resource);
   const special = edition === 1 ? entries.slice(0, 1) : [...own, ...entries];
-  let found = type;
-  // A name may lead to another one, and never for ever.
+  let resolved = type;
+  // Mappings can be chained, up to a limit.
   for (let step = 0; step < 8; step++) {
     const next = [...special.map(([, entry]) => entry), registry, defaultRegistry]
-      .map((one) => mapped(one, found))
+      .map((one) => mapped(one, resolved))
       .find((one) => one !== undefined);
-    if (next === undefined || next === found) return found;
-    found = next;
+    if (next === undefined || next === resolved) return resolved;
+    resolved = next;
   }
   throw problem(
     `The resource_registry maps the type ${type} to itself. Remove the circular mapping`,
   );
 }
 
-/** The entries of `resources` whose name or pattern fits. */
+/** The entries of `resources` whose name or pattern matches. */
 function entriesFor(
   registry: ValueMap,
   resource: string,
@@ -193,7 +195,7 @@ function indexOf(map: ValueMap): Index {
   const names = entriesOf(map).map(([name]) => name);
   const patterns = names.filter((name) => /[*?[]/.test(name));
   const index = {
-    places: new Map(names.map((name, place) => [name, place])),
+    places: new Map(names.map((name, position) => [name, position])),
     patterns,
     prefixes: patterns
       .filter((name) => name.endsWith('*'))
@@ -214,12 +216,11 @@ function mapped(registry: ValueMap, type: string): string | undefined {
   return to.endsWith('*') ? to.slice(0, -1) + type.slice(prefix.length - 1) : to;
 }
 
-/** Where a resource may stop. */
 export const hookNames: readonly string[] = ['create', 'update', 'delete'].flatMap((action) => [
   ...[`pre-${action}`, `post-${action}`],
 ]);
 
-/** What `resources` says of those within a resource is below its own name there. */
+/** The registry for a nested stack: its `resources` are the entries below the resource's name. */
 export function registryWithin(
   registry: ValueMap,
   resource: string,
@@ -230,17 +231,17 @@ export function registryWithin(
   const entries = entriesFor(registry, resource, edition).map(([, entry]) => entry);
   const resources =
     edition === 1 ? Object.fromEntries(entries.flatMap(entriesOf)) : joined(entries);
-  // The same object again keeps its index.
+  // Returning the same object keeps its cached index.
   if (indexOf(own).places.size === 0) return registry;
   return Object.fromEntries([...entriesOf(registry), ['resources', resources]]);
 }
 
-/** `restricted_actions` or `hooks` of a resource, from every entry that fits; each is a word or a list of words. */
+/** Collects a resource's `restricted_actions` or `hooks` from every matching entry. */
 export function wordsFor(
   registry: ValueMap,
   resource: string,
   what: 'restricted_actions' | 'hooks',
 ): string[] {
-  const words = entriesFor(registry, resource).flatMap(([, entry]) => at(entry, what) ?? []);
-  return [...new Set(words.map(textOf))];
+  const options = entriesFor(registry, resource).flatMap(([, entry]) => at(entry, what) ?? []);
+  return [...new Set(options.map(textOf))];
 }

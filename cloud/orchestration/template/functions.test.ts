@@ -1,4 +1,4 @@
-/** What every function of every version answers, as Heat 19 answered it (`golden/functions.json`). */
+/** Compares every function of every template version with Heat 19 (`golden/functions.json`). */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -11,7 +11,7 @@ import { versions } from './versions.ts';
 
 interface Golden {
   readonly given: Value;
-  /** The answer from this version on; `refused` where there is none. */
+  /** The result from this version on; `refused` if the call fails. */
   readonly since: readonly {
     readonly version: string;
     readonly result?: Value;
@@ -46,23 +46,26 @@ const stackOf = (version: string) =>
     place: { id: 'i', name: 's', projectId: 'p', region: 'r' },
   });
 
-test.each(versions.map(({ date }) => date))('functions of %s answer as the original', (version) => {
-  const stack = stackOf(version);
-  const answers: (readonly [Value, unknown])[] = [];
-  const expected: (readonly [Value, unknown])[] = [];
-  for (const { given, since } of golden) {
-    const answer = since.findLast((one) => one.version <= version);
-    // The first version had CloudFormation's functions beside its own: these are not there.
-    if (
-      answer === undefined ||
-      (version === '2013-05-23' && JSON.stringify(given).includes('"Ref"'))
-    )
-      continue;
-    expected.push([given, answer.refused === true ? 'refused' : answer.result]);
-    answers.push([given, answerOf(() => evaluateIn(stack.inputs, given, nothingYet, []))]);
-  }
-  expect(answers).toEqual(expected);
-});
+test.each(versions.map(({ date }) => date))(
+  'functions of version %s return the same results as Heat',
+  (version) => {
+    const stack = stackOf(version);
+    const answers: (readonly [Value, unknown])[] = [];
+    const expected: (readonly [Value, unknown])[] = [];
+    for (const { given, since } of golden) {
+      const answer = since.findLast((one) => one.version <= version);
+      // The first version also had CloudFormation's functions, which are not implemented.
+      if (
+        answer === undefined ||
+        (version === '2013-05-23' && JSON.stringify(given).includes('"Ref"'))
+      )
+        continue;
+      expected.push([given, answer.refused === true ? 'refused' : answer.result]);
+      answers.push([given, answerOf(() => evaluateIn(stack.inputs, given, nothingYet, []))]);
+    }
+    expect(answers).toEqual(expected);
+  },
+);
 
 function answerOf(run: () => Value): unknown {
   try {

@@ -11,6 +11,6 @@ test.each([
   ['web[!0-9]', 'web7', false],
   ['web[', 'web[', true],
   ['*a'.repeat(50), `${'a'.repeat(200)}b`, false],
-])('%s against %s', (pattern, name, fits) => {
+])('matches the pattern %s against %s', (pattern, name, fits) => {
   expect(fitsGlob(pattern, name)).toBe(fits);
 });

@@ -10,7 +10,7 @@ export function fitsGlob(pattern: string, name: string): boolean {
   spend(pattern.length + name.length / 4);
   const parts = pattern.match(/\[!?\]?[^\]]{0,255}\]|./gsu) ?? [];
   const characters = [...name];
-  // Only the last `*` is ever tried again, so the time is at most the product of the lengths.
+  // Only the last `*` backtracks, so the time is at most the product of the lengths.
   let star: { part: number; at: number } | undefined;
   let part = 0;
   for (let at = 0; at < characters.length; ) {

@@ -1,8 +1,8 @@
-/** JSON with numbers as Python reads them: `2.0` stays a float, and a long integer keeps its digits. */
+/** JSON with Python's numbers: `2.0` stays a float, and a long integer keeps its digits. */
 import { spend } from './meter.ts';
 import { isMap, numberFrom, type Value, type ValueMap } from './value.ts';
 
-/** Finds every such number, and some others; most texts have none, and a reviver is slow. */
+/** May give false positives. It avoids the slow reviver for most texts. */
 export const mayHaveNumeral = (text: string): boolean =>
   /(?:\.\d*0|\d[eE][-+]?\d{1,3}|\d{16})\s*(?:[,}\]]|$)/.test(text);
 
@@ -17,14 +17,14 @@ export function parseJson<T = Value>(text: string): T {
   }) as T;
 }
 
-/** Undefined for a text that is not a JSON object. */
+/** Returns undefined unless the text is a JSON object. */
 export function jsonMapIn(text: string): ValueMap | undefined {
   if (!/^\s*\{/.test(text)) return undefined;
   try {
     const value = parseJson(text);
     return isMap(value) ? value : undefined;
   } catch (error) {
-    // A RangeError says that it is nested too deeply.
+    // A RangeError means that it is nested too deeply.
     if (error instanceof SyntaxError || error instanceof RangeError) return undefined;
     throw error;
   }
@@ -51,5 +51,5 @@ export function repeatsKey(text: string, depth: number): boolean {
   return false;
 }
 
-/** With JavaScript's own numbers only. */
+/** Converts each `Numeral` to a plain number. */
 export const withPlainNumbers = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;

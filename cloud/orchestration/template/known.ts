@@ -1,11 +1,11 @@
-/** Values of a template as far as its parameters and files tell them, while there is no stack. */
+/** Evaluates template values from parameters and files alone, before a stack exists. */
 import { nothingYet } from './definition.ts';
 import type { Environment } from './environment.ts';
 import { evaluate, type Scope, Unknown } from './language.ts';
 import type { Template } from './template.ts';
 import { at, type ValueMap } from './value.ts';
 
-/** Without those that nobody can know yet. */
+/** Omits the values that are not known yet. */
 export function knownOf(
   values: ValueMap,
   template: Template,

@@ -1,21 +1,21 @@
-/** How functions within templates are called; `versions.ts` says which there are. */
+/** Evaluates intrinsic function calls. `versions.ts` lists the functions of each version. */
 
 import type { Edition } from './edition.ts';
 import { spend, spendOn } from './meter.ts';
 import { type Path, placed, problem } from './problem.ts';
 import { isList, isMap, type Value, type ValueMap } from './value.ts';
 
-/** What functions ask of the stack around them. A thing that is not known yet is refused with `Unknown`. */
+/** What functions can read from their stack. A value that is not known yet throws `Unknown`. */
 export interface Scope {
   readonly edition: Edition;
   parameter(name: string): Value;
-  /** What `get_resource` stands for. */
+  /** The result of `get_resource`. */
   reference(resource: string): Value;
-  /** An attribute, then what to select within it; without any, all of them. */
+  /** `path` is an attribute and the selectors within it. An empty path returns all attributes. */
   attribute(resource: string, path: readonly Value[]): Value;
   file(name: string): string;
   condition(name: string): boolean;
-  /** Of the resource whose template this is. */
+  /** Reads the parent resource of a nested stack. */
   facade(what: string): Value;
 }
 
@@ -32,7 +32,7 @@ export interface Call {
   readonly scope: Scope;
   readonly language: Language;
   readonly path: Path;
-  /** Everything within, functions too. */
+  /** Evaluates a value, including nested calls. */
   resolve(value: Value, ...within: Path): Value;
 }
 
@@ -40,21 +40,21 @@ export type TemplateFunction = (call: Call) => Value | typeof absent;
 
 export interface Language {
   readonly functions: ReadonlyMap<string, TemplateFunction>;
-  /** What conditions may use. */
+  /** The functions that conditions may use. */
   readonly conditions: ReadonlyMap<string, TemplateFunction>;
 }
 
-/** The answer of an `if` without an else: as if the template did not mention it. */
+/** The result of an `if` without an else branch. The enclosing item is omitted. */
 export const absent = Symbol('absent');
 
 const depthMax = 64;
 
-/** What a call costs beside its arguments and result. */
+/** The fixed budget cost of a call. */
 const callValues = 8;
 
 export function evaluate(value: Value, scope: Scope, language: Language, path: Path): Value {
-  const found = walk(value, scope, language, path, 0);
-  return found === absent ? null : found;
+  const result = walk(value, scope, language, path, 0);
+  return result === absent ? null : result;
 }
 
 function walk(
@@ -79,20 +79,20 @@ function walk(
         .filter((entry): entry is readonly [string, Value] => entry[1] !== absent),
     );
   const resolve = (one: Value, ...within: Path): Value => {
-    const found = inner(one, call.name, ...within);
-    return found === absent ? null : found;
+    const result = inner(one, call.name, ...within);
+    return result === absent ? null : result;
   };
   try {
     spend(callValues);
-    const found = call.run({ ...call, scope, language, path: [...path, call.name], resolve });
-    // Invariant: a result is paid for in full, so a function pays itself only for work beyond the size of its arguments.
-    return found === absent || call.name === 'if' ? found : spendOn(found);
+    const result = call.run({ ...call, scope, language, path: [...path, call.name], resolve });
+    // Invariant: results are charged here, so functions charge only for extra work.
+    return result === absent || call.name === 'if' ? result : spendOn(result);
   } catch (error) {
     throw placed(error, [...path, call.name]);
   }
 }
 
-/** A map of one key that is a function's name calls it. */
+/** A call is a map whose only key is a function's name. */
 export function functionIn(
   value: ValueMap,
   language: Language,
@@ -105,11 +105,11 @@ export function functionIn(
     : { name, given: value[name] ?? null, run };
 }
 
-/** A condition: a name, a boolean, or a function of those that conditions may use. */
+/** Evaluates a condition: a name, a boolean or a condition function. */
 export function holds(value: Value, scope: Scope, language: Language, path: Path): boolean {
   const within: Language = { functions: language.conditions, conditions: language.conditions };
-  const found = evaluate(value, scope, within, path);
-  if (typeof found === 'boolean') return found;
-  if (typeof found === 'string') return scope.condition(found);
-  throw placed(problem(`Invalid condition "${JSON.stringify(found)}"`), path);
+  const result = evaluate(value, scope, within, path);
+  if (typeof result === 'boolean') return result;
+  if (typeof result === 'string') return scope.condition(result);
+  throw placed(problem(`Invalid condition "${JSON.stringify(result)}"`), path);
 }

@@ -1,9 +1,9 @@
 /**
- * What PyYAML takes though YAML does not allow it, and thousands of templates have:
+ * Repairs invalid YAML that PyYAML accepts, and that thousands of templates contain:
  *
- * - Brackets and quotes that go on over several lines, further left: `]` below the key that it belongs to. Within them the space at the beginning of a line
- *   means nothing, so more of it makes them strict.
- * - A dash alone within brackets, as in `[-, [a, b]]`. Quoted it is the same.
+ * - Multi-line brackets and quotes that are indented too little, such as `]` directly below its
+ *   key. Leading space means nothing within them, so adding some makes them valid.
+ * - A lone dash within brackets, as in `[-, [a, b]]`. It is quoted.
  */
 import { spend } from './meter.ts';
 
@@ -12,11 +12,11 @@ interface Open {
   depth: number;
 }
 
-/** The same text as YAML allows it; line numbers stay. */
+/** Returns equivalent valid YAML with the same line numbers. */
 export function tightened(text: string): string {
   const open: Open = { quote: '', depth: 0 };
   let margin = 0;
-  /** Lines further right than this are the text of a `|` or `>`. */
+  /** Lines indented further than this are the text of a `|` or `>`. */
   let literal: number | undefined;
   return text
     .split('\n')
@@ -43,7 +43,7 @@ export function tightened(text: string): string {
     .join('\n');
 }
 
-/** Follows one line to its end, and gives it back with its lone dashes quoted; `open` says what is open before it, and then after it. */
+/** Returns the line with lone dashes quoted, and updates the open quote and brackets in `open`. */
 function scan(line: string, open: Open): string {
   const dashes: number[] = [];
   let fresh = true;

@@ -20,7 +20,7 @@ test('no secret is left in a text, however secrets overlap', () => {
   );
 });
 
-test('what is no secret stays, and so do short secrets and short keys', () => {
+test('other text, short secrets and short keys are not masked', () => {
   const value = {
     admin_user: 'the admin',
     on: [true, null, 12, 'ab'],
@@ -40,7 +40,7 @@ test('what is no secret stays, and so do short secrets and short keys', () => {
   ]);
 });
 
-test('a secret is found in JSON, in a URL, and cut short', () => {
+test('a secret is masked in JSON, in a URL and when truncated', () => {
   const texts = [
     '"p\\"a s/\\u00e9!"',
     '"p\\"a s/é!"',
@@ -52,7 +52,7 @@ test('a secret is found in JSON, in a URL, and cut short', () => {
   expect(masked([key], `bad key ${key.slice(0, 32)}...`)).toBe(`bad key ${mask}...`);
 });
 
-test('credentials are known by their form, even if a secret is a part of one', () => {
+test('credentials are masked by their format, even if they contain a secret', () => {
   const id = '01234567-89ab-4def-8123-456789abcdef';
   const urls = [`/signals/signal.${id}.${id}.pro-of_1`, '/o?temp_url_sig=0a1b&temp_url_expires=9'];
   expect(masked(['4def'], urls, true)).toEqual([
@@ -64,7 +64,7 @@ test('credentials are known by their form, even if a secret is a part of one', (
 
 test('ten times the secrets in ten times the text cost ten times as much', () => {
   const cost = (count: number) => {
-    // They all begin as every place of the text does, and have every length.
+    // The worst case: secrets of every length, whose prefix matches at every position.
     const secrets = Array.from({ length: count }, (_, at) => `${'a'.repeat(3 + (at % 20))}${at}`);
     let values = 0;
     const spend = (more: number) => {

@@ -1,26 +1,27 @@
 /**
- * Replaces secrets in values, in time that is linear in the sizes of both.
+ * Masks secrets in values, in linear time.
  *
- * A secret is cut into pieces of 16 characters, and a text is masked wherever it holds a piece. That takes at most 14 lookups a character, however
- * many secrets there are, and also finds a key that a message has truncated or a template has indented.
+ * A secret is cut into pieces of 16 characters, and each occurrence of a piece is masked. That
+ * takes at most 14 lookups per character, however many secrets there are, and also finds a key that
+ * a message has truncated or a template has indented.
  */
 import { spend, spendOn } from './meter.ts';
 import { isList, isMap, isNumber, jsonOf, textOf, type Value } from './value.ts';
 
 export const mask = '******';
 
-/** Shorter ones would mask half of any text. */
+/** Shorter secrets would mask half of any text. */
 const lengthMin = 3;
-/** The same for the keys of maps, which programs look for. */
+/** The minimum for map keys, which programs depend on. */
 const keyLengthMin = 8;
 const pieceLength = 16;
 
-/** Signal tokens and the signatures of temporary URLs, of whichever stack. */
+/** Signal tokens and the signatures of temporary URLs, of any stack. */
 const credentials = /signal\.[0-9a-f-]{36}\.[0-9a-f-]{36}\.[\w-]+|(?<=temp_url_sig=)[\w%:=-]+/g;
 
 export interface Masking {
   readonly secrets: readonly string[];
-  /** Also masks what has the form of a credential that a stack issues. */
+  /** Also masks text in the format of a credential that a stack issues. */
   readonly masksCredentials: boolean;
 }
 
@@ -40,14 +41,13 @@ export function maskerOf({ secrets, masksCredentials }: Masking): (value: Value)
   return (value) => masked(spendOn(value));
 }
 
-/** The same lists and maps, with a mask for everything in them that is not empty. */
+/** Keeps the structure of lists and maps, and masks every value that is not empty. */
 export function blanked(value: Value): Value {
   if (isList(value)) return value.map(blanked);
   if (!isMap(value)) return value === null || value === '' ? value : mask;
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, blanked(one)]));
 }
 
-/** The strings and numbers in a value. */
 export function textsIn(value: Value): string[] {
   const texts: string[] = [];
   const visit = (one: Value): void => {
@@ -60,7 +60,7 @@ export function textsIn(value: Value): string[] {
 
 class Pieces {
   private readonly all = new Set<string>();
-  /** By the first three characters of pieces: a bit for each length that they have. */
+  /** Maps a piece's first three characters to a bit set of the lengths of such pieces. */
   private readonly lengths = new Map<number, number>();
 
   constructor(secrets: readonly string[]) {
@@ -84,7 +84,7 @@ class Pieces {
     return this.all.has(piece);
   }
 
-  /** Pieces that touch or overlap get one mask together. */
+  /** Adjacent or overlapping pieces share one mask. */
   masked(text: string, shortest: number): string {
     if (this.all.size === 0) return text;
     spend(text.length / 32);
@@ -111,12 +111,12 @@ class Pieces {
   }
 }
 
-/** Different characters may have the same number, which costs a lookup. */
+/** A collision only costs a lookup. */
 const headOf = (text: string, at: number): number =>
   ((text.charCodeAt(at) << 20) ^ (text.charCodeAt(at + 1) << 10) ^ text.charCodeAt(at + 2)) &
   0x3fffffff;
 
-/** As it is, within a JSON string, and as `make_url` writes it in a password and in a query. */
+/** The secret as is, escaped for JSON, and escaped by `make_url` in a password or a query. */
 function formsOf(secret: string): ReadonlySet<string> {
   const escaped = encodeURIComponent(secret.toWellFormed()).replace(
     /[!'()*]/g,

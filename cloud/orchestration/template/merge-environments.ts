@@ -1,4 +1,4 @@
-/** Merges a request's environment files in their order, as `parameter_merge_strategies` says. */
+/** Merges a request's environment files in order, following `parameter_merge_strategies`. */
 
 import { type Environment, entriesOf, mergeEnvironments } from './environment.ts';
 import { partsOf } from './functions/text.ts';
@@ -19,7 +19,7 @@ export interface EnvironmentFile {
 type TypeOf = (parameter: string) => ParameterType | undefined;
 
 export function mergeFiles(files: readonly EnvironmentFile[], typeOf: TypeOf): Environment {
-  // A file may be named many times: all of it is paid for before the first is merged.
+  // A file may be listed many times, so the whole cost is charged before merging starts.
   for (const { environment } of new Set(files)) {
     const times = files.filter((one) => one.environment === environment).length;
     const { parameters, parameter_defaults: defaults } = environment;
@@ -37,17 +37,17 @@ export function mergeFiles(files: readonly EnvironmentFile[], typeOf: TypeOf): E
         const strategy = strategyFor(key, file, chosen);
         const former = sections[name].get(key);
         const type = former === undefined || strategy === 'overwrite' ? undefined : typeOf(key);
-        const found =
+        const result =
           former === undefined || type === undefined
             ? value
             : merged(type, former, spendOn(value), strategy === 'deep_merge');
-        if (found === undefined)
+        if (result === undefined)
           throw problem(
             `Invalid merge strategy '${strategy}' for parameter '${key}' in file '${file.name}': its values cannot be merged as ${type}.`,
             undefined,
             [],
           );
-        sections[name].set(key, found);
+        sections[name].set(key, result);
       }
   const others = files.map(({ environment }) => ({
     ...environment,
@@ -83,7 +83,7 @@ function strategyFor(key: string, file: EnvironmentFile, chosen: Map<string, str
   return strategy;
 }
 
-/** Undefined where there is no way to merge: for numbers, booleans, and values of different kinds. */
+/** Undefined for values that cannot be merged: numbers, booleans and mixed types. */
 function merged(type: ParameterType, one: Value, other: Value, isDeep: boolean): Value | undefined {
   if (type === 'json') {
     const [left, right] = [jsonIn(one), jsonIn(other)];

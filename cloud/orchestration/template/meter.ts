@@ -1,6 +1,7 @@
 /**
- * How pure template code pays for its work. Evaluation is synchronous, so the meter of the running job (`jobs/`) is kept here instead of being
- * passed to every function. Without one, as in the command line, nothing is counted.
+ * Charges template work to a budget. Evaluation is synchronous, so the running job's meter is kept
+ * here instead of being passed to every function. Without a meter, as in the command line, nothing
+ * is counted.
  */
 import type { Failure } from '#common';
 import { problem } from './problem.ts';
@@ -11,7 +12,7 @@ export interface Meter {
   spend(values: number, bytes: number): void;
   /** Throws unless the job runs in a worker thread. */
   requireThread(): void;
-  /** Whether the job opens a stored stack, to which limits of single documents do not apply. */
+  /** Whether the job opens a stored stack, which is exempt from per-document limits. */
   readonly isStored: boolean;
 }
 
@@ -30,10 +31,10 @@ export function metered<T>(meter: Meter, work: () => T): T {
 /** A value is one item of a list or map, or work that takes about as long as copying one. */
 export const spend = (values: number, bytes = 0): void => active?.meter.spend(values, bytes);
 
-/** For reading text without keeping it. */
+/** Charges for reading text without storing it. */
 export const spendScan = (characters: number): void => spend(characters / 128);
 
-/** For work whose cost cannot be counted in advance: only a thread can be stopped. */
+/** For work whose cost cannot be counted in advance: only a worker can be terminated. */
 export const requireThread = (): void => active?.meter.requireThread();
 
 export const isStored = (): boolean => active?.meter.isStored === true;
@@ -46,7 +47,7 @@ export const depthMax = 500;
 export const tooDeep = (): Failure =>
   limitExceeded(`A value is nested more than ${depthMax} levels deep. Flatten it.`);
 
-/** Pays for `copies` copies of a value, as they would be written out: a part that is shared counts wherever it appears. */
+/** Charges for `copies` serialized copies of a value. A shared part counts each time. */
 export function spendOn<T extends Value>(value: T, copies = 1): T {
   if (active !== undefined) weigh(active.meter, value, copies, 0);
   return value;
@@ -67,7 +68,7 @@ function weigh(meter: Meter, value: Value, copies: number, depth: number): void 
     }
 }
 
-/** Remembers results until the job ends, so that a file that is used a thousand times is read and paid for once. */
+/** Memoizes until the job ends, so that a file that is used often is read and charged once. */
 export function perJob<K, V>(): (key: K, compute: () => V) => V {
   const owner = {};
   return (key, compute) => {

@@ -1,4 +1,4 @@
-/** Parameters: how a template declares them, and what people give. */
+/** Template parameters: their declarations, and the conversion of supplied values. */
 
 import { type Constraint, constrain, readConstraints } from './constraints.ts';
 import { checkFormat } from './custom-constraints.ts';
@@ -56,9 +56,9 @@ export function readParameters(
   if (!isMap(section))
     throw problem('"parameters" must contain a map of parameters', undefined, ['parameters']);
   return new Map(
-    Object.entries(section).map(([name, given]) => {
+    Object.entries(section).map(([name, declaration]) => {
       try {
-        return [name, readParameter(name, given, edition)];
+        return [name, readParameter(name, declaration, edition)];
       } catch (error) {
         throw placed(error, ['parameters', name]);
       }
@@ -66,26 +66,26 @@ export function readParameters(
   );
 }
 
-function readParameter(name: string, given: Value, edition: Edition): Parameter {
-  if (!isMap(given)) throw problem(`Invalid parameter (${name}), expected a mapping`);
-  const odd = Object.keys(given).find((key) => !keys.includes(key));
+function readParameter(name: string, declaration: Value, edition: Edition): Parameter {
+  if (!isMap(declaration)) throw problem(`Invalid parameter (${name}), expected a mapping`);
+  const odd = Object.keys(declaration).find((key) => !keys.includes(key));
   if (odd !== undefined) throw problem(`Invalid key '${odd}' for parameter (${name})`);
-  const wanted = at(given, 'type');
-  if (wanted === undefined) throw problem(`Missing parameter type for parameter: ${name}`);
-  const type = types.find((one) => one === wanted);
-  if (type === undefined) throw problem(`Invalid type (${textOf(wanted)})`);
-  const tags = at(given, 'tags') ?? [];
+  const typeName = at(declaration, 'type');
+  if (typeName === undefined) throw problem(`Missing parameter type for parameter: ${name}`);
+  const type = types.find((one) => one === typeName);
+  if (type === undefined) throw problem(`Invalid type (${textOf(typeName)})`);
+  const tags = at(declaration, 'tags') ?? [];
   if (!isList(tags)) throw problem(`Tags property should be a list for parameter: ${name}`);
-  const written = readConstraints(at(given, 'constraints'), name, edition);
+  const written = readConstraints(at(declaration, 'constraints'), name, edition);
   const parameter: Parameter = {
     name,
     type,
     tags,
-    label: textOf(at(given, 'label') ?? name),
-    description: textOf(at(given, 'description') ?? ''),
-    default: at(given, 'default') ?? undefined,
-    hidden: isTrue(at(given, 'hidden')),
-    immutable: isTrue(at(given, 'immutable')),
+    label: textOf(at(declaration, 'label') ?? name),
+    description: textOf(at(declaration, 'description') ?? ''),
+    default: at(declaration, 'default') ?? undefined,
+    hidden: isTrue(at(declaration, 'hidden')),
+    immutable: isTrue(at(declaration, 'immutable')),
     constraints: written.flatMap((kinds) => kinds.slice(0, 1)),
   };
   if (parameter.default !== undefined) {
@@ -99,26 +99,26 @@ function readParameter(name: string, given: Value, edition: Edition): Parameter 
       );
     }
   }
-  // The default is held to the others when it is used: a stored template must be readable without its edition.
+  // The other constraints apply when the default is used, so that any edition can read this.
   return { ...parameter, constraints: written.flat() };
 }
 
 export const isTrue = (value: Value | undefined): boolean =>
   /^(?:true|yes|on|1|y|t)$/i.test(textOf(value ?? false));
 
-/** What people give: by name, and what holds where they give nothing. */
+/** Supplied values and the environment's defaults, by name. */
 export interface Given {
   readonly parameters: ValueMap;
   readonly defaults: ValueMap;
 }
 
-/** Every parameter's value, in its type. */
+/** Returns every parameter's value, converted to its type. */
 export function resolveParameters(
   declared: ReadonlyMap<string, Parameter>,
-  given: Given,
+  inputs: Given,
   edition: Edition,
 ): ReadonlyMap<string, Value> {
-  const unknown = Object.keys(given.parameters).find((name) => !declared.has(name));
+  const unknown = Object.keys(inputs.parameters).find((name) => !declared.has(name));
   if (unknown !== undefined)
     throw problem(
       `The Parameter (${unknown}) was not defined in template.`,
@@ -128,7 +128,7 @@ export function resolveParameters(
   return new Map(
     [...declared.values()].map((parameter) => {
       const { name } = parameter;
-      const value = at(given.parameters, name) ?? at(given.defaults, name) ?? parameter.default;
+      const value = at(inputs.parameters, name) ?? at(inputs.defaults, name) ?? parameter.default;
       if (value === undefined || value === null)
         throw problem(`The Parameter (${name}) was not provided.`, 'parameter-missing', []);
       try {
@@ -136,7 +136,7 @@ export function resolveParameters(
       } catch (error) {
         if (isLimit(error)) throw placed(error, ['parameters', name]);
         const why = error instanceof Error ? error.message : '';
-        // A secret is not repeated in what logs and screens show.
+        // The message must not quote a hidden value, because it is logged and shown.
         const shown = parameter.hidden ? 'its value is not allowed' : why;
         throw problem(`Parameter '${name}' is invalid: ${shown}`, undefined, []);
       }
@@ -146,12 +146,12 @@ export function resolveParameters(
 
 function typed({ type, constraints }: Parameter, value: Value, edition: Edition): Value {
   spend(2);
-  const found = converted(type, spendOn(value));
-  constrain(found, constraints);
-  if (edition === 1) return withPlainNumbers(found);
+  const result = converted(type, spendOn(value));
+  constrain(result, constraints);
+  if (edition === 1) return withPlainNumbers(result);
   for (const { custom_constraint: format, description } of constraints)
-    if (format !== undefined) checkFormat(format, found, description);
-  return found;
+    if (format !== undefined) checkFormat(format, result, description);
+  return result;
 }
 
 export function converted(type: ParameterType, value: Value): Value {
@@ -210,9 +210,9 @@ const truths: Readonly<Record<string, boolean>> = {
 };
 
 export function asBoolean(value: Value): boolean {
-  const word = textOf(value).trim().toLowerCase();
-  const found = Object.hasOwn(truths, word) ? truths[word] : undefined;
-  if (found !== undefined) return found;
+  const text = textOf(value).trim().toLowerCase();
+  const result = Object.hasOwn(truths, text) ? truths[text] : undefined;
+  if (result !== undefined) return result;
   throw problem(
     `Unrecognized value '${textOf(value)}', acceptable values are: ${Object.keys(truths)
       .sort()
@@ -221,7 +221,7 @@ export function asBoolean(value: Value): boolean {
   );
 }
 
-/** As clients read it: text, and nothing of what is hidden. */
+/** The API representation: a string, masked if the parameter is hidden. */
 export function shownParameter(parameter: Parameter, value: Value): string {
   if (parameter.hidden) return mask;
   if (parameter.type === 'comma_delimited_list' && isList(value))

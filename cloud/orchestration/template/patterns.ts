@@ -1,6 +1,6 @@
 /**
- * Patterns that people write, tried on texts that people write. Most are read by an engine whose time grows with the text alone; those that look ahead or
- * back need JavaScript's own, which is ended when it takes too long.
+ * Matches user-supplied patterns. Most run on RE2, in linear time. Those with lookaround or
+ * backreferences need JavaScript's engine, which runs with a timeout.
  */
 import { type Context, createContext, Script } from 'node:vm';
 import { RE2JS, RE2JSSyntaxException } from 're2js';
@@ -10,16 +10,16 @@ import { problem } from './problem.ts';
 
 const timeoutMs = 200;
 
-/** The timeout is wall time. A match that got less processor time than this was only kept waiting. */
+/** The timeout is wall time. A match that got less processor time than this was starved. */
 const starvedMs = 20;
 const attemptsMax = 5;
 
-/** What one run of JavaScript's engine costs at least: it starts a watchdog thread. */
+/** The minimum cost of a run of JavaScript's engine, which starts a watchdog thread. */
 const slowMatchValues = 500;
 
 const programs = perJob<string, RE2JS | undefined>();
 
-/** Undefined for what RE2 does not accept. */
+/** Undefined for a pattern that RE2 does not accept. */
 function compiled(pattern: string): RE2JS | undefined {
   return programs(pattern, () => {
     // Flags, Unicode classes and large counts make a short pattern slow to compile.
@@ -39,7 +39,7 @@ function compiled(pattern: string): RE2JS | undefined {
 
 const verdicts = perJob<string, Map<string, boolean>>();
 
-/** Whether the whole text matches; in Python's spelling. */
+/** Whether the whole text matches. The pattern has Python's syntax. */
 export function matches(pattern: string, text: string): boolean {
   const known = verdicts(pattern, () => new Map());
   const verdict = known.get(text) ?? match(pattern, text);
@@ -54,7 +54,7 @@ function match(pattern: string, text: string): boolean {
   return program.matches(text);
 }
 
-/** The texts that begin with a match; none for what is not a pattern. */
+/** The texts that begin with a match; none if the pattern is invalid. */
 export function startingWith(pattern: string, texts: readonly string[]): string[] {
   const program = compiled(pattern.slice(0, 255));
   return texts.filter((text) => program?.matcher(text).lookingAt());

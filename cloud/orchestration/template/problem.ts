@@ -1,10 +1,10 @@
-/** What is wrong with a template, and where. */
+/** Template errors, with their path and line number. */
 import { Failure, isFailure, messageOf, typingHint } from '#common';
 import type { Value } from './value.ts';
 
 export type Path = readonly (string | number)[];
 
-/** Upstream's names of what can be wrong; `failures.ts` words them. */
+/** Codes for Heat's template errors; `failures.ts` has their messages. */
 export type ProblemCode =
   | 'stack-validation'
   | 'template-version'
@@ -18,7 +18,7 @@ export type ProblemCode =
   | 'bad-request'
   | 'template-format';
 
-/** Kind `invalid`; its place is added by whoever knows it. */
+/** A failure of kind `invalid`. A caller adds the path if it is not passed here. */
 export function problem(
   cause: string,
   code: ProblemCode = 'stack-validation',
@@ -35,19 +35,19 @@ export const badRequest = (why: string): Failure => problem(why, 'bad-request');
 
 const messageLengthMax = 8_000;
 
-/** Messages quote values, which may have megabytes. */
+/** Messages quote values, which may be megabytes long. */
 const shortened = (text: string): string =>
   text.length <= messageLengthMax
     ? text
     : `${text.slice(0, messageLengthMax / 2)} … ${text.slice(-messageLengthMax / 2)}`;
 
-/** A limit is never taken for a mistake in the template, which some callers pass over. */
+/** Some callers ignore template errors, but must never ignore an exceeded limit. */
 export const isLimit = (error: unknown): boolean =>
   isFailure(error) && error.code === 'request-limit';
 
 export const pathText = (path: Path): string => path.join('.');
 
-/** Adds the place to a problem that does not name one yet. */
+/** Adds the template path to an error that has none yet. */
 export function placed(error: unknown, path: Path): unknown {
   if (!(error instanceof Failure) || error.kind !== 'invalid' || error.facts.path !== undefined)
     return error;
@@ -60,7 +60,7 @@ export function placed(error: unknown, path: Path): unknown {
   });
 }
 
-/** Undefined after a limit too: to find the line would cost more than is left. */
+/** Undefined for an exceeded limit too, because no budget is left to find the line. */
 export function unlinedPlaceOf(error: unknown): Path | undefined {
   if (!isFailure(error, 'invalid') || isLimit(error)) return undefined;
   const { path, line } = error.facts;
@@ -69,21 +69,21 @@ export function unlinedPlaceOf(error: unknown): Path | undefined {
     : undefined;
 }
 
-/** Adds the line of the place that a problem names. */
+/** Adds the line number of the error's path. */
 export function lined(error: unknown, lineOf: (path: Path) => number | undefined): unknown {
-  const place = unlinedPlaceOf(error);
-  const found = place && lineOf(place);
-  if (found === undefined || !isFailure(error)) return error;
-  const text = `${error.facts.why} (line ${found})`;
-  const facts = { ...error.facts, why: text, line: found };
+  const location = unlinedPlaceOf(error);
+  const line = location && lineOf(location);
+  if (line === undefined || !isFailure(error)) return error;
+  const text = `${error.facts.why} (line ${line})`;
+  const facts = { ...error.facts, why: text, line };
   return new Failure('invalid', error.code, text, { facts, worded: true, cause: error });
 }
 
-/** Begins the message with the name of the file that the problem is in. */
+/** Prefixes the message with the file's name. */
 export const inFile = (error: Failure, file: string): Failure =>
   reworded(error, `${file}: ${error.facts.why ?? error.message}`);
 
-/** Adds what copying from elsewhere has left in the text, if anything: it is the likely cause. */
+/** Adds a hint about copy-and-paste artifacts in the text, which are the likely cause. */
 export function hinted(error: unknown, text: Value | undefined): unknown {
   const hint = typeof text === 'string' && !isLimit(error) ? typingHint(text) : '';
   if (hint === '' || !isFailure(error, 'invalid') || error.message.endsWith(hint)) return error;
@@ -93,7 +93,7 @@ export function hinted(error: unknown, text: Value | undefined): unknown {
 const reworded = ({ code, facts }: Failure, why: string): Failure =>
   new Failure('invalid', code, why, { facts: { path: '', ...facts, why }, worded: true });
 
-/** What was wrong at first, without the places that were added on the way. */
+/** The original message, without the paths that were added to it. */
 export function bareOf(error: unknown): string {
   let first = error;
   while (first instanceof Failure && first.cause instanceof Failure) first = first.cause;

@@ -1,4 +1,4 @@
-/** Templates as people write them: their YAML, what is wrong with them and where, parameters, conditions, environments. */
+/** Template parsing: YAML, error locations, parameters, conditions and environments. */
 
 import { Script } from 'node:vm';
 import fc from 'fast-check';
@@ -64,7 +64,7 @@ describe('YAML', () => {
     });
   });
 
-  test('may close its brackets further left', () => {
+  test('may have closing brackets that are indented too little', () => {
     const text = [
       'a:',
       '  b: [',
@@ -93,25 +93,25 @@ describe('YAML', () => {
     });
   });
 
-  test('ends its last text as the file ends', () => {
+  test('ends a final block scalar with a newline only if the file does', () => {
     const read = (text: string) => parseYaml(text).value;
     expect(['a: |\n  b', 'a: |\n  b\n', 'a: |\n  b\n ', 'a: |\n  b\n# c'].map(read)).toEqual(
       ['b', 'b\n', 'b\n', 'b\n'].map((a) => ({ a })),
     );
   });
 
-  test('is one document, with any line ends', () => {
+  test('must be a single document, with any line endings', () => {
     for (const end of ['\r', '\r\n', '\r\r\n', '\u0085', '\u2028'])
       expect(parseYaml(['# c', 'a: |', '  b', '---', ''].join(end)).value).toEqual({ a: 'b\n' });
     expect(why(() => parseYaml('a: 1\n---\nb: 2'))).toContain('several documents');
     expect(parseYaml('a: 2.0\n---\nb: 2', { edition: 1 }).value).toEqual({ a: '2.0' });
   });
 
-  test('gives back any JSON', () => {
+  test('parses any JSON to the same value', () => {
     fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 4 }), (value) => {
         const text = JSON.stringify(value);
-        // Numbers that Python writes otherwise are `Numeral`s; see value.ts.
+        // Numbers that Python formats differently are `Numeral`s; see value.ts.
         fc.pre(!/\d[.e]|\d{15}/.test(text) && !text.includes('"<<"'));
         expect(parseYaml(text).value).toEqual(JSON.parse(text));
       }),
@@ -119,7 +119,7 @@ describe('YAML', () => {
     );
   });
 
-  test('does not grow without end', () => {
+  test('refuses aliases that expand exponentially', () => {
     const lines = ['a0: &a0 [x, x, x, x, x, x, x, x, x]'];
     for (let at = 1; at < 9; at++)
       lines.push(
@@ -134,7 +134,7 @@ describe('YAML', () => {
 const head = 'heat_template_version: 2021-04-16\n';
 
 describe('a template', () => {
-  test('says where it is wrong', () => {
+  test('reports the path and line of an error', () => {
     const resources = `${head}resources:\n  one:\n    type: OS::Heat::Value\n    properties:\n      value: {list_join: 1}\n`;
     const stack = define(resources);
     const one = stack.resources.get('one');
@@ -174,7 +174,7 @@ describe('a template', () => {
     for (const [text, expected] of wrong) expect(why(() => define(text))).toMatch(expected);
   });
 
-  test('needs what its chosen branches ask for', () => {
+  test('takes dependencies only from active conditional branches', () => {
     const text = `${head}
 parameters: {big: {type: boolean, default: false}}
 conditions: {big: {get_param: big}}
@@ -197,25 +197,27 @@ outputs:
     expect(needs({ parameters: { big: 'yes' } })).toEqual([['small', 'large', 'user'], ['large']]);
   });
 
-  test('gives parameters their types, and hides secrets', () => {
+  test('converts parameters to their types, and masks hidden ones', () => {
     const text = `${head}
 parameters:
   names: {type: comma_delimited_list, default: [a, 1]}
   count: {type: number, constraints: [{range: {min: 1, max: 9}}, {modulo: {step: 2, offset: 1}}]}
   word: {type: string, hidden: true, constraints: [{allowed_pattern: "[a-z]+"}, {length: {max: 5}}]}
 `;
-    const given = (parameters: Value) => () => define(text, { parameters });
-    const { parameters, template } = given({ count: '3', word: 'abc' })();
+    const defineWith = (parameters: Value) => () => define(text, { parameters });
+    const { parameters, template } = defineWith({ count: '3', word: 'abc' })();
     expect([parameters.get('names'), parameters.get('count')]).toEqual([['a', '1'], 3]);
     const word = template.parameters.get('word');
     expect(word && shownParameter(word, 'abc')).toBe('******');
-    expect(why(given({ count: 4, word: 'abc' }))).toContain('4 is not a multiple of 2');
-    expect(why(given({ count: 11, word: 'abc' }))).toContain('out of range (min: 1, max: 9)');
-    expect(why(given({ count: 3, word: 'secret7' }))).not.toContain('secret7');
-    expect(why(given({ count: 3, word: 'abc', other: 1 }))).toContain('(other) was not defined');
+    expect(why(defineWith({ count: 4, word: 'abc' }))).toContain('4 is not a multiple of 2');
+    expect(why(defineWith({ count: 11, word: 'abc' }))).toContain('out of range (min: 1, max: 9)');
+    expect(why(defineWith({ count: 3, word: 'secret7' }))).not.toContain('secret7');
+    expect(why(defineWith({ count: 3, word: 'abc', other: 1 }))).toContain(
+      '(other) was not defined',
+    );
   });
 
-  test('of CloudFormation may give maps as requests to Amazon do', () => {
+  test('in CloudFormation format supports Fn::MemberListToMap', () => {
     const list = [
       '.member.1.Name=b',
       '.member.1.Value=2=2',
@@ -235,11 +237,11 @@ parameters:
     expect(why(() => output('odd'))).toContain('Wrong Arguments');
   });
 
-  test('ends a pattern that would take for ever', () => {
+  test('stops a pattern with catastrophic backtracking', () => {
     const text = (pattern: string) => `${head}
 parameters: {a: {type: string, default: "${'a'.repeat(40)}!", constraints: [{allowed_pattern: "${pattern}"}]}}`;
     expect(why(() => define(text('(a+)+')))).toContain('does not match pattern');
-    // One that looks ahead is read by another engine, which has to be stopped.
+    // A lookahead needs JavaScript's engine, which must be stopped by the timeout.
     expect(why(() => define(text('(?=a)(a+)+')))).toContain('takes more than 200 ms');
   });
 
@@ -254,7 +256,7 @@ parameters: {a: {type: string, default: ab, constraints: [{allowed_pattern: "(?=
   });
 });
 
-test('environments join, and say what stands for a type', () => {
+test('environments are merged, and their registry resolves types', () => {
   const one = readEnvironment(
     'resource_registry: {"OS::Networking::*": "OS::Neutron::*", "My::Server": "file:///s.yaml"}',
   );

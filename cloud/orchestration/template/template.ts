@@ -1,4 +1,4 @@
-/** A template's text as its sections: what can be said of it before anybody gives parameters. */
+/** Parses a template into its sections, before any parameter is supplied. */
 
 import { cfnPath, fromCloudFormation, isCloudFormation } from './cloud-formation.ts';
 import { type Edition, newestEdition } from './edition.ts';
@@ -19,10 +19,8 @@ export interface Template {
   readonly resources: ValueMap;
   readonly outputs: ValueMap;
   readonly edition: Edition;
-  /** What it was read from. */
   readonly source: Value;
   lineOf(path: Path): number | undefined;
-  /** See `ParsedText.check`. */
   checkText(): void;
 }
 
@@ -39,19 +37,19 @@ const sections = [
 
 const templates = { 1: perJob<Value, Template>(), 2: perJob<Value, Template>() };
 
-/** From text, or from what a client has parsed already. */
-export const readTemplate = (given: Value, edition: Edition = newestEdition): Template =>
-  templates[edition](given, () => read(given, edition));
+/** Accepts source text, or a document that the client has parsed. */
+export const readTemplate = (source: Value, edition: Edition = newestEdition): Template =>
+  templates[edition](source, () => read(source, edition));
 
-function read(given: Value, edition: Edition): Template {
-  if (typeof given === 'string' && given.length > templateCharactersMax)
+function read(source: Value, edition: Edition): Template {
+  if (typeof source === 'string' && source.length > templateCharactersMax)
     throw problem(
-      `Request limit exceeded: Template size (${given.length} bytes) exceeds maximum allowed size (${templateCharactersMax} bytes).`,
+      `Request limit exceeded: Template size (${source.length} bytes) exceeds maximum allowed size (${templateCharactersMax} bytes).`,
       'request-limit',
       [],
     );
-  const parsed = typeof given === 'string' ? parseYaml(given, { edition }) : undefined;
-  const data = parsed === undefined ? spendOn(given) : parsed.value;
+  const parsed = typeof source === 'string' ? parseYaml(source, { edition }) : undefined;
+  const data = parsed === undefined ? spendOn(source) : parsed.value;
   const lineOf = (path: Path) => parsed?.lineOf(path);
   try {
     if (data === null)
@@ -64,26 +62,25 @@ function read(given: Value, edition: Edition): Template {
       throw problem('The template is not a JSON object or YAML mapping.', 'template-format', []);
     return {
       ...sectionsOf(data, lineOf, edition),
-      source: given,
+      source,
       checkText: () => parsed?.check(2),
     };
   } catch (error) {
-    throw hinted(lined(error, lineOf), given);
+    throw hinted(lined(error, lineOf), source);
   }
 }
 
-/** The line of a place in a template's text. */
 export function lineIn(source: string, edition: Edition, path: Path): number | undefined {
   const { value, lineOf } = parseYaml(source, { edition });
   return lineOf(isMap(value) && isCloudFormation(value) ? cfnPath(path) : path);
 }
 
-/** For the names and types of parameters and outputs, which are the same in every edition that can read the template. */
-export function readInterface(given: Value): Template {
+/** Reads the names and types of parameters and outputs, with any edition that accepts them. */
+export function readInterface(source: Value): Template {
   const failures: unknown[] = [];
   for (const edition of [newestEdition, 1] as const) {
     try {
-      return readTemplate(given, edition);
+      return readTemplate(source, edition);
     } catch (error) {
       if (isLimit(error)) throw error;
       failures.push(error);
@@ -130,8 +127,8 @@ function versionOf(data: ValueMap): LanguageVersion {
   const named = at(data, 'heat_template_version');
   if (named === undefined)
     throw problem('Template format version not found.', 'template-format', []);
-  const found = findVersion(textOf(named));
-  if (found !== undefined) return found;
+  const version = findVersion(textOf(named));
+  if (version !== undefined) return version;
   const all = versions.flatMap(({ date, names }) => [date, ...names]).join(', ');
   throw problem(
     `The template version is invalid: "heat_template_version: ${textOf(named)}". "heat_template_version" should be one of: ${all}`,
@@ -141,15 +138,15 @@ function versionOf(data: ValueMap): LanguageVersion {
 }
 
 function groupsOf(
-  given: Value | undefined,
+  input: Value | undefined,
   parameters: ReadonlyMap<string, Parameter>,
 ): readonly Value[] {
-  if (given === undefined || given === null) return [];
+  if (input === undefined || input === null) return [];
   const wrong = (why: string) =>
     problem(`Parameter Groups error: parameter_groups: ${why}`, undefined, ['parameter_groups']);
-  if (!Array.isArray(given)) throw wrong('The parameter_groups should be a list.');
+  if (!Array.isArray(input)) throw wrong('The parameter_groups should be a list.');
   const seen = new Set<string>();
-  for (const group of given as Value[]) {
+  for (const group of input as Value[]) {
     const names = isMap(group) ? at(group, 'parameters') : undefined;
     if (!Array.isArray(names))
       throw wrong('The parameters must be provided for each parameter group.');
@@ -161,5 +158,5 @@ function groupsOf(
       seen.add(name);
     }
   }
-  return given as Value[];
+  return input as Value[];
 }

@@ -1,4 +1,4 @@
-/** A set of values under `isEqual`, so that lists are compared with lists in linear time. */
+/** A set of values under `isEqual`, for comparing lists in linear time. */
 import { spend, spendScan } from './meter.ts';
 import { isEqual, isList, isMap, type Value } from './value.ts';
 
@@ -13,7 +13,7 @@ export class ValueSet {
     return isIn(this.buckets.get(keyOf(value)) ?? [], value);
   }
 
-  /** Whether it was new. */
+  /** Returns whether the value was new. */
   add(value: Value): boolean {
     const key = keyOf(value);
     const bucket = this.buckets.get(key);
@@ -29,7 +29,7 @@ function isIn(bucket: readonly Value[], value: Value): boolean {
   return bucket.some((one) => isEqual(one, value));
 }
 
-/** Equal values have the same key. Others rarely do: integers beyond 2^53, or a string that spells the key of a list. */
+/** Equal values have equal keys. Collisions are rare: huge integers, or strings like a list key. */
 function keyOf(value: Value): string | number {
   spend(1);
   if (typeof value === 'string') {

@@ -1,4 +1,4 @@
-/** What templates are made of, and how Python writes it as text: people's templates count on both. */
+/** Template values, and their conversion to text as in Python, which templates rely on. */
 import { spend } from './meter.ts';
 
 export type Value = null | boolean | number | Numeral | string | readonly Value[] | ValueMap;
@@ -9,9 +9,9 @@ export interface ValueMap {
 
 const { rawJSON } = JSON as typeof JSON & { rawJSON(text: string): unknown };
 
-/** A number that a JavaScript number would misrepresent: a float without a fraction (`2.0`), or an integer beyond 2^53. */
+/** A number that JavaScript would misrepresent: a float such as `2.0`, or an integer over 2^53. */
 export class Numeral {
-  /** As Python writes it. */
+  /** As Python formats it. */
   readonly text: string;
 
   constructor(text: string) {
@@ -45,7 +45,7 @@ export function integerOf(whole: bigint): number | Numeral {
   return Number.isSafeInteger(Number(whole)) ? Number(whole) : new Numeral(String(whole));
 }
 
-/** Of a decimal literal. */
+/** Parses a decimal literal. */
 export function numberFrom(text: string): number | Numeral {
   const number = Number(text);
   if (/[.eE]/.test(text)) return floatOf(number);
@@ -58,13 +58,12 @@ export function isMap(value: unknown): value is ValueMap {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !isNumber(value);
 }
 
-/** A string, a number or a boolean. */
 export const isScalar = (value: Value | undefined): boolean =>
   value !== undefined && (typeof value !== 'object' || value instanceof Numeral);
 
 export const isList = (value: Value | undefined): value is readonly Value[] => Array.isArray(value);
 
-/** Own properties only: `constructor` is no parameter of anybody. */
+/** Reads own properties only, so that a name such as `constructor` finds nothing. */
 export function at(map: ValueMap, name: string): Value | undefined {
   return Object.hasOwn(map, name) ? map[name] : undefined;
 }

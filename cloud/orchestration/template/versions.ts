@@ -1,4 +1,4 @@
-/** Versions of the language, and what each has. */
+/** HOT versions and their intrinsic functions. */
 import { Failure } from '#common';
 import { findInMap, memberListToMap, selectOne } from './cloud-formation.ts';
 import * as collections from './functions/collections.ts';
@@ -24,7 +24,7 @@ const first: Functions = {
   resource_facade: lookup.resourceFacade,
 };
 
-/** Since when, what is new or other. */
+/** Each version with the functions that it adds or changes. */
 const steps: readonly (readonly [date: string, name: string, functions: Functions])[] = [
   ['2013-05-23', '', first],
   ['2014-10-16', '', {}],
@@ -76,9 +76,9 @@ const steps: readonly (readonly [date: string, name: string, functions: Function
   ['2021-04-16', 'wallaby', { if: lookup.conditional(true) }],
 ];
 
-/** Of CFN's functions, what the first version of HOT had as well. */
-const gone = ['Fn::GetAZs', 'Fn::Join', 'Fn::Split', 'Fn::Replace', 'Fn::Base64', 'Ref'];
-const goneToo = ['Fn::MemberListToMap', 'Fn::ResourceFacade', 'Fn::Select'];
+/** The CloudFormation functions that the first HOT version also had. */
+const cfnOnly = ['Fn::GetAZs', 'Fn::Join', 'Fn::Split', 'Fn::Replace', 'Fn::Base64', 'Ref'];
+const moreCfnOnly = ['Fn::MemberListToMap', 'Fn::ResourceFacade', 'Fn::Select'];
 
 const conditionFunctions = (since: string): Functions => ({
   get_param: lookup.getParam,
@@ -89,7 +89,9 @@ const conditionFunctions = (since: string): Functions => ({
   ...(since < '2017-09-01' ? {} : { yaql, contains: collections.contains }),
 });
 
-const refused = Object.fromEntries([...gone, ...goneToo].map((name) => [name, lookup.removed]));
+const refused = Object.fromEntries(
+  [...cfnOnly, ...moreCfnOnly].map((name) => [name, lookup.removed]),
+);
 
 export const versions: readonly LanguageVersion[] = steps.map(([date, name], at) => {
   const functions = Object.assign({}, refused, ...steps.slice(0, at + 1).map(([, , own]) => own));
@@ -101,7 +103,7 @@ export const versions: readonly LanguageVersion[] = steps.map(([date, name], at)
   };
 });
 
-/** Of templates of CloudFormation, translated: the newest, with what only they have. */
+/** For translated CloudFormation templates: the newest version, plus their own functions. */
 export const cfnVersion: LanguageVersion = (() => {
   const newest = versions.at(-1);
   if (newest === undefined)
@@ -121,7 +123,7 @@ export const cfnVersion: LanguageVersion = (() => {
 export const findVersion = (named: string): LanguageVersion | undefined =>
   versions.find(({ date, names }) => date === named || names.includes(named));
 
-/** What people may use of a version, by name. */
+/** Omits the functions that the version has removed. */
 export const functionNames = (from: ReadonlyMap<string, TemplateFunction>): string[] =>
   [...from].filter(([, run]) => run !== lookup.removed).map(([name]) => name);
 

@@ -1,9 +1,9 @@
-/** Pays for a YAML text before it is parsed, and for its aliases before they are expanded. */
+/** Charges for a YAML text before it is parsed, and for its aliases before they are expanded. */
 import { type Alias, isAlias, isCollection, isPair, isScalar, Lexer, type Node } from 'yaml';
 import { depthMax, isStored, limitExceeded, requireThread, spend, tooDeep } from './meter.ts';
 import { problem } from './problem.ts';
 
-/** Ordinary YAML has about 100,000 in 512 KiB. The parser takes 3 µs and 300 bytes for each. */
+/** 512 KiB of ordinary YAML has about 100,000 tokens, each costing 3 µs and 300 bytes. */
 export const tokensMax = 300_000;
 const valuesPerToken = 3;
 
@@ -31,14 +31,14 @@ interface Size {
 }
 
 /**
- * Binds each alias to its anchor, which the library would search the whole document for, and pays for what it expands to.
- * `visit` is called for each scalar.
+ * Binds each alias to its anchor, which the library would search the whole document for, and
+ * charges for its expansion. `visit` is called for each scalar.
  */
 export function bindAliases(
   root: unknown,
   visit: (scalar: { value: unknown }, isKey: boolean) => void,
 ): void {
-  /** Without a size while its content is read. */
+  /** An anchor has no size until its content has been read. */
   const anchors = new Map<string, { readonly node: Node; size?: Size }>();
   const total: Size = { values: 0, bytes: 0 };
   const add = (values: number, bytes: number) => {
@@ -77,7 +77,7 @@ export function bindAliases(
   walk(root, false, 0);
 }
 
-/** The library looks only among `aliasResolveCache` where it is given one, and still counts how often each anchor is used. */
+/** The library searches only `aliasResolveCache` if given, and still counts each anchor's uses. */
 function resolveTo(alias: Alias, node: Node): void {
   const search = alias.resolve.bind(alias);
   alias.resolve = (document, context) =>

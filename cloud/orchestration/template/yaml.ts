@@ -1,6 +1,7 @@
 /**
- * YAML as PyYAML's safe loader reads it, since that is what templates were written for: version 1.1 without `y` and `n`, numbers by its
- * own patterns, dates as text, the last of two equal keys. JSON is tried first, as Heat does. Infinity and NaN stay text.
+ * Parses YAML as PyYAML's safe loader does, since templates were written for it: version 1.1
+ * without `y` and `n`, PyYAML's number patterns, dates as strings, and the last of two equal keys.
+ * JSON is tried first, as in Heat. Infinity and NaN stay strings.
  */
 
 import {
@@ -26,14 +27,14 @@ import { bindAliases, spendOnTokens } from './yaml-cost.ts';
 
 export interface ParsedText {
   readonly value: Value;
-  /** Counted from 1; of the nearest thing around it that is there. */
+  /** Counts from 1. For a path that does not exist, returns its nearest ancestor's line. */
   lineOf(path: Path): number | undefined;
-  /** Fails for what parses, but not as it was meant; repeated keys count down to `depth` levels. */
+  /** Fails for valid but unintended YAML, such as repeated keys down to `depth` levels. */
   check(depth: number): void;
 }
 
 export interface Reading {
-  /** For messages. */
+  /** The document's name in error messages. */
   readonly what?: string;
   readonly edition?: Edition;
 }
@@ -91,27 +92,27 @@ export const numeralTag: ScalarTag = {
   stringify: ({ value }) => String(value),
 };
 
-/** Aliases may make a small text large: it grows at most by so much. */
+/** Limits the expansion of aliases, which can make a small text large. */
 const aliasCountMax = 1_000;
 
 const parsers = perJob<string, Map<string, ParsedText>>();
 
-export function parseYaml(given: string, reading: Reading = {}): ParsedText {
+export function parseYaml(source: string, reading: Reading = {}): ParsedText {
   const { what = 'template', edition = newestEdition } = reading;
-  const known = parsers(given, () => new Map());
+  const known = parsers(source, () => new Map());
   const key = `${what} ${edition}`;
-  const parsed = known.get(key) ?? parsedText(given, what, edition);
+  const parsed = known.get(key) ?? parsedText(source, what, edition);
   known.set(key, parsed);
   return parsed;
 }
 
-function parsedText(given: string, what: string, edition: Edition): ParsedText {
-  spendScan(given.length);
-  const json = edition === 1 ? undefined : jsonMapIn(given.replace(/^\ufeff/, ''));
+function parsedText(source: string, what: string, edition: Edition): ParsedText {
+  spendScan(source.length);
+  const json = edition === 1 ? undefined : jsonMapIn(source.replace(/^\ufeff/, ''));
   let known: Read | undefined;
-  // JSON is read as YAML too only when a line is asked for, or a key is repeated.
+  // JSON is also parsed as YAML only for a line number or a repeated key.
   const yaml = (): Read => {
-    known ??= readLoosely(edition === 1 ? given : withLineFeeds(given));
+    known ??= readLoosely(edition === 1 ? source : withLineFeeds(source));
     return known;
   };
   try {
@@ -119,35 +120,35 @@ function parsedText(given: string, what: string, edition: Edition): ParsedText {
       value: spendOn(json ?? plain(yaml(), what, edition)),
       lineOf: (path) => lineOf(yaml(), path),
       check: (depth) => {
-        if (json === undefined || repeatsKey(given, depth)) checkKeys(yaml(), what, depth);
+        if (json === undefined || repeatsKey(source, depth)) checkKeys(yaml(), what, depth);
       },
     };
   } catch (error) {
-    throw hinted(error, given);
+    throw hinted(error, source);
   }
 }
 
-/** The text with some strings replaced, and everything else as it is written; `replace` gets the keys that lead to each. */
+/** Replaces string values and preserves all other text. `replace` gets each string's key path. */
 export function withStringsReplaced(
-  given: string,
+  source: string,
   replace: (keys: readonly string[], value: string) => string,
 ): string {
-  const { document, text, wrong } = readLoosely(withLineFeeds(given));
-  if (wrong !== undefined) return given;
+  const { document, text, wrong } = readLoosely(withLineFeeds(source));
+  if (wrong !== undefined) return source;
   const parts: string[] = [];
   let from = 0;
   visit(document, {
     Scalar: (role, { value, range, type }, around) => {
       if (role === 'key' || typeof value !== 'string' || !range) return;
       const keys = around.filter((one) => isPair(one)).map(({ key }) => keyText(key));
-      const found = replace(keys, value);
-      if (found === value) return;
+      const replacement = replace(keys, value);
+      if (replacement === value) return;
       const end = type?.startsWith('BLOCK') ? '\n' : '';
-      parts.push(text.slice(from, range[0]), JSON.stringify(found), end);
+      parts.push(text.slice(from, range[0]), JSON.stringify(replacement), end);
       from = range[1];
     },
   });
-  return from === 0 ? given : parts.join('') + text.slice(from);
+  return from === 0 ? source : parts.join('') + text.slice(from);
 }
 
 type Read = ReturnType<typeof read>;
@@ -178,7 +179,7 @@ function read(text: string) {
   return { document, text, lines, wrong, another: document.errors.find(isAnother) };
 }
 
-/** The text of a `|` that ends the file has a line break at its end only if the file has it. */
+/** A `|` block at the end of the file ends with a line break only if the file does. */
 function endAsText(document: ReturnType<typeof parseDocument>, text: string): void {
   let last: unknown = document.contents;
   while (isCollection(last) || isPair(last)) last = isPair(last) ? last.value : last.items.at(-1);
@@ -231,7 +232,10 @@ function plain(
   }
 }
 
-/** A second section or resource of one name would erase the first; a key indented with no-break spaces would land in the wrong map. */
+/**
+ * A repeated section or resource would erase the first one, and a key indented with no-break spaces
+ * would land in the wrong map.
+ */
 function checkKeys({ document, lines, text, wrong }: Read, what: string, depth: number): void {
   if (wrong !== undefined) return;
   const refused = (key: unknown, why: string) =>

@@ -1,4 +1,4 @@
-/** The orchestration service on a scratch state, beside services in memory. */
+/** The orchestration service on a scratch database, with in-memory services. */
 
 import { basename } from 'node:path';
 import { startApiServer } from '#cloud/api';
@@ -34,7 +34,7 @@ import { type MemoryServices, memoryServices } from './memory-services.ts';
 const project = 'p'.repeat(32);
 const other = 'q'.repeat(32);
 
-/** Token → who that is. */
+/** Maps each token to its project and roles. */
 const people: Readonly<Record<string, readonly [projectId: string, roles: readonly string[]]>> = {
   member: [project, ['member', 'reader']],
   reader: [project, ['reader']],
@@ -49,7 +49,7 @@ export interface Answer {
   readonly location: string | null;
 }
 
-/** Operations and the service, as one process has them. */
+/** Opens the operations and the service, as one process does. */
 export function openOrchestration(
   state: State,
   services: MemoryServices,
@@ -65,15 +65,15 @@ export function openOrchestration(
     ...(reached === undefined ? {} : { reached }),
     ...common,
   });
-  const room = createOrchestration({
+  const orchestration = createOrchestration({
     ...coreParts(state, operations, services),
     ...own,
     authenticate: async (token) => callerOf(token),
   });
-  return { operations, ...room };
+  return { operations, ...orchestration };
 }
 
-/** Only counts refuse a request here: processor time depends on the machine. */
+/** Only counted limits refuse a request here, since processor time depends on the machine. */
 export const stackSettings = { ...defaultsOf(orchestrationSettings), requestProcessorMs: 600_000 };
 
 const coreParts = (
@@ -86,10 +86,10 @@ const coreParts = (
   call: services.call,
   region: 'RegionOne',
   url: 'http://127.0.0.1',
-  // What is sealed can be read in a test: that it is sealed at all is seen by the mark.
+  // A fake cipher: the text stays readable, and the prefix shows that it was encrypted.
   sealer: {
     seal: (purpose, text) => `${purpose}|${text}`,
-    open: (purpose, sealed) => sealed.slice(purpose.length + 1),
+    open: (purpose, ciphertext) => ciphertext.slice(purpose.length + 1),
   },
   templates: {
     read: async (url) =>
@@ -123,7 +123,12 @@ export async function startStackCloud(
   if (engine === 'sqlite') await ensureMigratedFile(database.path, stackMigrations);
   const state = await database.open(stackMigrations);
   const services = memoryServices(observe);
-  const { operations, service, ...room } = openOrchestration(state, services, undefined, own);
+  const { operations, service, ...orchestration } = openOrchestration(
+    state,
+    services,
+    undefined,
+    own,
+  );
   await operations.open();
   const common = {
     clock: systemClock,
@@ -162,7 +167,7 @@ export async function startStackCloud(
       location: response.headers.get('location'),
     };
   };
-  /** Waits for the end of a stack's change by its row, which costs far less than a request. */
+  /** Waits for a stack's change by polling its row, which is far cheaper than a request. */
   const ended = async (id: string): Promise<void> => {
     const stacks = state.db.$extendTables<{ stack: StackRow }>().selectFrom('stack').selectAll();
     const query = stacks.where('id', '=', id).compile();
@@ -177,7 +182,7 @@ export async function startStackCloud(
     ended,
     state,
     operations,
-    ...room,
+    ...orchestration,
     /** Resolves with the stack once its change has ended. */
     settled: async (name: string) => {
       const { location } = await call('member', 'GET', `/stacks/${name}`);

@@ -1,4 +1,4 @@
-/** Other services, as far as stacks need them: things that are made once for a key, shown, changed and deleted. In memory. */
+/** In-memory fakes of the services that stacks call, with idempotency keys. */
 import { type MemoryDelegations, memoryDelegations } from '../../api/testing/memory-delegations.ts';
 import type { CallService, LoadHistory, ServiceCall, ServiceReply } from '../core.ts';
 import { at, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
@@ -6,26 +6,26 @@ import { at, isList, isMap, type Value, type ValueMap } from '../template/value.
 export interface MemoryServices {
   readonly call: CallService;
   readonly delegations: MemoryDelegations;
-  /** What there is, by path and id. */
+  /** The existing resources, by path. */
   readonly things: Map<string, ValueMap>;
   /** Requests that changed something, in order. */
   readonly changes: readonly string[];
-  /** What the object store has, as a template and as a file. */
+  /** The text that the object store returns for a template or a file. */
   stored: string;
-  /** What measures tell of groups, whoever asks. */
+  /** The load history that every query returns. */
   load: Awaited<ReturnType<LoadHistory>>;
-  /** So many servers from now on end in error. */
+  /** The number of further servers that end in ERROR. */
   errors: number;
-  /** Paths of what was deleted so that it can be restored. */
+  /** The paths of resources that were deleted restorably. */
   readonly retired: string[];
-  /** Creations under a path are refused while it has this many. */
+  /** The maximum number of resources under each path. */
   readonly quotas: Map<string, number>;
-  /** The next creation under this path is refused. */
+  /** Refuses the next creation under this path. */
   refuse(path: string, status: number, message: string): void;
 }
 
 const singular = (plural: string): string => plural.replace(/ies$/, 'y').replace(/s$/, '');
-const known: readonly (readonly [path: string, thing: ValueMap])[] = [
+const known: readonly (readonly [path: string, resource: ValueMap])[] = [
   ['/v2.0/networks/public', { id: 'public', name: 'public', 'router:external': true }],
   ['/flavors/small', { id: 'small', name: 'small' }],
   ['/flavors/large', { id: 'large', name: 'large' }],
@@ -33,7 +33,6 @@ const known: readonly (readonly [path: string, thing: ValueMap])[] = [
   ['/v2/images/blank', { id: 'blank', name: 'blank', status: 'active' }],
 ];
 
-/** Paths of the ports that a new server names. */
 function portsOf(server: ValueMap): string[] {
   const networks = at(server, 'networks');
   return (isList(networks) ? networks.filter(isMap) : []).flatMap(({ port }) =>
@@ -53,12 +52,12 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
     requestId: undefined,
   });
 
-  /** In which server a volume is; in none, without `path`. */
+  /** Attaches a volume to the server in `path`, or detaches it. */
   const attach = (path: string | undefined, { volumeId }: ValueMap): void => {
     const [, , server = ''] = path?.split('/') ?? [];
-    const place = `/volumes/${volumeId}`;
-    things.set(place, {
-      ...things.get(place),
+    const volumePath = `/volumes/${volumeId}`;
+    things.set(volumePath, {
+      ...things.get(volumePath),
       status: path === undefined ? 'available' : 'in-use',
       attachments: path === undefined ? [] : [{ server_id: server }],
     });
@@ -73,12 +72,15 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
     const used = [...things.keys()].filter((one) => one.startsWith(`${path}/`)).length;
     if (used >= (services.quotas.get(path) ?? Infinity))
       return reply(403, { error: { message: 'Quota exceeded' } });
-    const [entity, given] = Object.entries(body).find(([, value]) => isMap(value)) ?? ['thing', {}];
-    // Key pairs are known by their names.
+    const [entity, fields] = Object.entries(body).find(([, value]) => isMap(value)) ?? [
+      'thing',
+      {},
+    ];
+    // A key pair's id is its name.
     const id =
-      entity === 'keypair' && isMap(given) ? String(at(given, 'name')) : `${entity}-${++count}`;
-    if (path === '/servers' && isMap(given)) {
-      const ports = portsOf(given);
+      entity === 'keypair' && isMap(fields) ? String(at(fields, 'name')) : `${entity}-${++count}`;
+    if (path === '/servers' && isMap(fields)) {
+      const ports = portsOf(fields);
       const taken = ports.find((port) => at(things.get(port) ?? {}, 'device_id') !== undefined);
       if (taken !== undefined)
         return reply(409, { error: { message: `${taken} is still in use` } });
@@ -88,20 +90,20 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
       path === '/servers'
         ? { status: 'BUILD', 'OS-EXT-STS:task_state': 'spawning', addresses: {} }
         : { status: 'available' };
-    things.set(`${path}/${id}`, { ...(isMap(given) ? given : {}), ...born, id });
-    if (entity === 'volumeAttachment' && isMap(given)) attach(path, given);
+    things.set(`${path}/${id}`, { ...(isMap(fields) ? fields : {}), ...born, id });
+    if (entity === 'volumeAttachment' && isMap(fields)) attach(path, fields);
     changes.push(`POST ${path}/${id}`);
     return reply(201, { [entity]: { id } });
   };
 
   const act = (path: string, body: ValueMap): ServiceReply => {
-    const { createImage: wanted, rebuild, addTenantAccess: lent } = body;
+    const { createImage: imageRequest, rebuild, addTenantAccess: lent } = body;
     const server = path.replace(/\/action$/, '');
     if (isMap(rebuild)) things.set(server, { ...things.get(server), ...rebuild });
     if (isMap(lent)) things.set(server, { ...things.get(server), lent_to: lent.tenant ?? null });
-    if (!isMap(wanted)) return reply(202);
+    if (!isMap(imageRequest)) return reply(202);
     const id = `image-${++count}`;
-    things.set(`/v2/images/${id}`, { ...wanted, id, status: 'active' });
+    things.set(`/v2/images/${id}`, { ...imageRequest, id, status: 'active' });
     changes.push(`POST /v2/images/${id}`);
     return reply(202, { image_id: id });
   };
@@ -126,28 +128,28 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
       things.set(image, { ...things.get(image), status: 'active' });
       return reply(202);
     }
-    const made = /\/(action|os-extra_specs)$/.test(path)
+    const response = /\/(action|os-extra_specs)$/.test(path)
       ? act(path, isMap(call.body) ? call.body : {})
       : create(path, isMap(call.body) ? call.body : {});
-    if (made.status < 300) answers.set(`${path} ${key}`, made);
-    return made;
+    if (response.status < 300) answers.set(`${path} ${key}`, response);
+    return response;
   };
 
   const show = (path: string): ServiceReply => {
-    const thing = things.get(path);
+    const resource = things.get(path);
     const [, collection = ''] = /\/([^/]+)\/[^/]+$/.exec(path) ?? [];
-    if (thing === undefined) return reply(404, { error: { message: 'nothing there' } });
-    // Whoever has looked once sees it ready.
-    if (at(thing, 'status') === 'BUILD') {
+    if (resource === undefined) return reply(404, { error: { message: 'nothing there' } });
+    // A server finishes building after its first GET.
+    if (at(resource, 'status') === 'BUILD') {
       const status = services.errors > 0 ? 'ERROR' : 'ACTIVE';
       if (status === 'ERROR') services.errors--;
-      things.set(path, { ...thing, status, 'OS-EXT-STS:task_state': null });
+      things.set(path, { ...resource, status, 'OS-EXT-STS:task_state': null });
     }
     return reply(
       200,
       path.startsWith('/v2/images')
-        ? thing
-        : { [singular(collection).replace(/^os-/, '').replaceAll('-', '_')]: thing },
+        ? resource
+        : { [singular(collection).replace(/^os-/, '').replaceAll('-', '_')]: resource },
     );
   };
 
@@ -156,19 +158,19 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
       .slice(path.lastIndexOf('/') + 1)
       .replace(/^os-/, '')
       .replaceAll('-', '_');
-    const found = [...things].filter(
-      ([one, thing]) =>
+    const matching = [...things].filter(
+      ([one, resource]) =>
         one.startsWith(`${path}/`) &&
         [...query].every(([key, value]) =>
           key === 'fixed_ips'
-            ? JSON.stringify(at(thing, key) ?? []).includes(value.replace('subnet_id=', ''))
-            : at(thing, key) === undefined || String(at(thing, key)) === value,
+            ? JSON.stringify(at(resource, key) ?? []).includes(value.replace('subnet_id=', ''))
+            : at(resource, key) === undefined || String(at(resource, key)) === value,
         ),
     );
-    return reply(200, { [name]: found.map(([, thing]) => thing) });
+    return reply(200, { [name]: matching.map(([, resource]) => resource) });
   };
 
-  const isThing = (path: string) => things.has(path);
+  const exists = (path: string) => things.has(path);
   const services: MemoryServices = {
     delegations: memoryDelegations(),
     things,
@@ -187,10 +189,10 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
       if (call.headers.accept !== undefined)
         return reply(200, at(things.get(path.replace(/\/payload$/, '')) ?? {}, 'payload') ?? '');
       if (call.method === 'GET')
-        return query !== '' || (!isThing(path) && /s$/.test(path))
+        return query !== '' || (!exists(path) && /s$/.test(path))
           ? list(path, new URLSearchParams(query))
           : show(path);
-      const thing = things.get(path);
+      const resource = things.get(path);
       const [, plugged] = /^\/servers\/[^/]+\/os-interface\/(.+)$/.exec(path) ?? [];
       if (call.method === 'DELETE' && plugged !== undefined) {
         const { device_id: _, ...port } = things.get(`/v2.0/ports/${plugged}`) ?? {};
@@ -205,10 +207,10 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
         return reply(202);
       }
       if (call.method === 'DELETE') {
-        if (thing === undefined) return reply(404);
+        if (resource === undefined) return reply(404);
         things.delete(path);
         if (query.startsWith('retire_for=')) services.retired.push(path);
-        // A group's rules go with it.
+        // Deleting a security group deletes its rules.
         for (const [one, { security_group_id: group }] of things)
           if (path === `/v2.0/security-groups/${group}`) things.delete(one);
         for (const [port, { device_id: device, ...rest }] of things)
@@ -216,8 +218,8 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
         changes.push(`DELETE ${path}`);
         return reply(204);
       }
-      const [, given] = Object.entries(isMap(call.body) ? call.body : {})[0] ?? [];
-      if (thing !== undefined && isMap(given)) things.set(path, { ...thing, ...given });
+      const [, fields] = Object.entries(isMap(call.body) ? call.body : {})[0] ?? [];
+      if (resource !== undefined && isMap(fields)) things.set(path, { ...resource, ...fields });
       changes.push(`PUT ${path}`);
       return reply(200);
     },

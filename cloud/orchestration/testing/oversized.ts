@@ -1,9 +1,9 @@
-/** Small requests that ask for a great deal of work. Each must be answered, or refused by a limit. */
+/** Small requests that cause a great deal of work. Each must succeed or hit a limit. */
 import type { Value, ValueMap } from '../template/value.ts';
 
 export interface OversizedRequest {
   readonly method: 'GET' | 'POST';
-  /** Behind `/v1/PROJECT` of the orchestration service. */
+  /** Relative to the orchestration service's `/v1/PROJECT`. */
   readonly path: string;
   readonly body?: ValueMap;
 }
@@ -12,7 +12,7 @@ export interface Oversized {
   /** Sent first, and not measured. */
   readonly before?: () => readonly OversizedRequest[];
   readonly request: () => OversizedRequest;
-  /** What the message of its refusal (400) says; without it, it is answered (200). */
+  /** The expected message of a 400 response. Without it, 200 is expected. */
   readonly refusal?: RegExp;
 }
 
@@ -74,10 +74,10 @@ const parameter = (make: () => ValueMap, refusal?: RegExp) =>
   template(() => templateOf({}, { parameters: { p: make() } }), refusal);
 
 /** A value that can use the large parameter `p`. */
-const withParameter = (given: () => Value, use: () => Value, refusal: RegExp) =>
+const withParameter = (preset: () => Value, use: () => Value, refusal: RegExp) =>
   template(
     () =>
-      templateOf({ v: valued(use()) }, { parameters: { p: { type: 'json', default: given() } } }),
+      templateOf({ v: valued(use()) }, { parameters: { p: { type: 'json', default: preset() } } }),
     refusal,
   );
 const p = { get_param: 'p' };

@@ -1,4 +1,4 @@
-/** Begins a change of the one stack of a scratch state, as a request would. */
+/** Starts a change of the only stack in a scratch database, as a request would. */
 import type { Operations } from '#cloud/operations';
 import { type State, tablesOf } from '#cloud/state';
 import { createStack, revise } from '../stacks/change.ts';

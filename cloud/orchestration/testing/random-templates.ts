@@ -1,4 +1,4 @@
-/** Seeded templates that multiply work: functions, YAQL and groups, nested at random. And ordinary templates of any size. */
+/** Seeded templates that nest functions, YAQL and groups, and ordinary templates of any size. */
 import { seededRandom } from '#common';
 import type { Value, ValueMap } from '../template/value.ts';
 import {
@@ -69,10 +69,10 @@ export function randomTemplate(seed: number): OversizedRequest {
   return previewOf(templateOf(resources, { parameters }));
 }
 
-/** One expression, so that each is evaluated in the pool, where a test sees its budget. */
+/** A YAQL expression forces evaluation in the pool, where a test can see the budget. */
 const expression = { sum: valued(yaql('1 + 1')) };
 
-/** Each at its usual size for a factor of 1. */
+/** A factor of 1 gives a typical size. */
 export const ordinaryTemplates: Readonly<Record<string, (factor: number) => OversizedRequest>> = {
   resources: (factor) =>
     previewOf(

@@ -1,4 +1,4 @@
-/** One stack as tests use it, over any way to call the orchestration API. */
+/** Drives one stack in tests, through any client of the orchestration API. */
 
 import { basename } from 'node:path';
 import { until } from '#common/testing/until';
@@ -22,7 +22,7 @@ export const of = (type: string, properties: Json = {}, more: Json = {}) => ({
 });
 export const hot = (resources: Json) => ({ heat_template_version: '2021-04-16', resources });
 
-/** With a resource that fails after all others are complete. */
+/** Adds a resource that fails after all others are complete. */
 export const failing = (resources: Json): Json => ({
   ...resources,
   bad: of('Heat::TestResource', { fail: true }, { depends_on: Object.keys(resources) }),
@@ -34,7 +34,7 @@ export class StackDriver {
   private readonly ended: ((id: string) => Promise<void>) | undefined;
   private path = '';
 
-  /** `ended` is a cheaper way to wait for a change, where the test has the database. */
+  /** `ended` is a cheaper way to wait for a change, for tests that can read the database. */
   constructor(call: CallStacks, name: string, ended?: (id: string) => Promise<void>) {
     this.ended = ended;
     this.call = call;
@@ -77,7 +77,7 @@ export class StackDriver {
     return Object.values(answer.resource_changes).flat();
   }
 
-  /** Physical ids by name; those in nested stacks after the name of their parent resource. */
+  /** Physical ids by name. Names in nested stacks are prefixed with their parent resource. */
   async ids(): Promise<Parsed> {
     const { resources } = await this.ask('GET', '/resources?nested_depth=5');
     const nameOf = ({ parent_resource: parent, resource_name: name }: Parsed) =>
@@ -87,7 +87,7 @@ export class StackDriver {
     );
   }
 
-  /** When the change has ended; with its reason if it failed. */
+  /** Waits for the change to end, and returns the status, with the reason after a failure. */
   async status(): Promise<string> {
     await this.ended?.(basename(this.path));
     const { stack_status: status, stack_status_reason: reason } = await until(

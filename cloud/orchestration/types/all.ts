@@ -1,4 +1,4 @@
-/** Every type there is, and older names of some. */
+/** The table of all built-in resource types. */
 
 import { alarmTypes } from './alarm/alarms.ts';
 import { lbaasV1Types } from './balancer/lbaas-v1.ts';
@@ -96,7 +96,7 @@ const all: readonly ResourceType[] = [
   ...[waitCondition, waitConditionHandle, updateHandle, cfnCondition, cfnHandle],
 ];
 
-/** Names that older templates have for the same. */
+/** Deprecated names that older templates use. */
 const aliases: readonly ResourceType[] = [
   { ...softwareDeploymentGroup, name: 'OS::Heat::SoftwareDeployments' },
   { ...structuredDeploymentGroup, name: 'OS::Heat::StructuredDeployments' },

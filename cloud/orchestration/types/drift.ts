@@ -1,31 +1,31 @@
-/** What others have changed of a thing since its stack made it so. */
+/** Drift detection: compares a resource's properties with what its service reports. */
 import { at, isEqual, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { Schema } from './schema.ts';
 
 /**
- * Properties that the service shows otherwise, with what it shows; of those alone that can be changed back in place. `said` tells properties in the
- * service's words.
+ * Returns the actual values of drifted properties that can be updated in place. `toBody` converts
+ * properties to the service's fields.
  */
 export function driftBetween(
   schema: Schema,
   properties: ValueMap,
   shown: ValueMap,
-  said: (properties: ValueMap) => ValueMap,
+  toBody: (properties: ValueMap) => ValueMap,
 ): ValueMap {
-  const whole = said(properties);
-  const found: Record<string, Value> = {};
+  const whole = toBody(properties);
+  const drift: Record<string, Value> = {};
   for (const [name, { updates }] of Object.entries(schema)) {
     if (updates !== true || at(properties, name) === undefined) continue;
     const { [name]: _, ...others } = properties;
-    const without = said(others);
-    for (const [word, wanted] of Object.entries(whole)) {
-      const now = at(shown, word);
-      const isOther = now !== undefined && !agrees(wanted, now, growing.has(word));
-      // Only where it is this property that says so.
-      if (isOther && !isEqual(wanted, at(without, word) ?? null)) found[name] = now;
+    const without = toBody(others);
+    for (const [field, expected] of Object.entries(whole)) {
+      const now = at(shown, field);
+      const isOther = now !== undefined && !agrees(expected, now, growing.has(field));
+      // Counts only if this property determines the field.
+      if (isOther && !isEqual(expected, at(without, field) ?? null)) drift[name] = now;
     }
   }
-  return found;
+  return drift;
 }
 
 export const givenOf = (properties: ValueMap, names: readonly string[]): ValueMap =>
@@ -33,25 +33,25 @@ export const givenOf = (properties: ValueMap, names: readonly string[]): ValueMa
 
 const isAddress = /^(?=.*:)[0-9a-f:.]+(\/\d+)?$/i;
 
-/** Subnets with addresses that hosts make up give one to each port, whatever was asked for. */
+/** SLAAC subnets add an address to each port, whatever was requested. */
 const growing: ReadonlySet<string> = new Set(['fixed_ips', 'external_fixed_ips']);
 
-/** Services add to what they are told, and order it as they like. */
-function agrees(wanted: Value, now: Value, grows = false): boolean {
-  if (isList(wanted))
+/** Services add fields to what they receive, and may reorder lists. */
+function agrees(expected: Value, now: Value, grows = false): boolean {
+  if (isList(expected))
     return (
       isList(now) &&
-      (grows || wanted.length === now.length) &&
-      wanted.every((one) => now.some((other) => agrees(one, other)))
+      (grows || expected.length === now.length) &&
+      expected.every((one) => now.some((other) => agrees(one, other)))
     );
-  if (isMap(wanted))
+  if (isMap(expected))
     return (
       isMap(now) &&
-      Object.entries(wanted).every(([name, one]) =>
+      Object.entries(expected).every(([name, one]) =>
         agrees(one, at(now, name) ?? null, growing.has(name)),
       )
     );
-  return plain(wanted) === plain(now);
+  return plain(expected) === plain(now);
 }
 
 function plain(value: Value): string {

@@ -1,4 +1,4 @@
-/** What most things of services have in common: made, changed, removed and shown by one request each. */
+/** Builds resource types whose create, update, delete and show each take one request. */
 import { Failure } from '#common';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
 import { driftBetween } from './drift.ts';
@@ -20,46 +20,46 @@ export interface Entity {
   readonly path: string | ((properties: ValueMap) => string);
   readonly properties: Schema;
   readonly attributes: Readonly<Record<string, string>>;
-  /** The body of its creation; of a change, what has changed. */
-  body(properties: ValueMap, thing: Resource): ValueMap;
+  /** The creation request's body. An update sends only the fields that differ. */
+  body(properties: ValueMap, resource: Resource): ValueMap;
   /** Keys of `value_specs` that the type interprets itself. */
   readonly ownSpecs?: readonly string[];
-  /** Whether it has a name that is made up when nobody says. */
+  /** Whether the name defaults to the physical name. */
   readonly named?: boolean;
   /** Its service has no route for tags. */
   readonly hasTagsInBody?: true;
-  readonly after?: (thing: Resource, id: string) => Promise<void>;
+  readonly after?: (resource: Resource, id: string) => Promise<void>;
   attribute?: ResourceType['attribute'];
   readonly updates?: boolean;
-  /** What becomes of parts of the body that a template takes away; others stay as they are. */
+  /** Values for fields that an update removes from the template. Other fields are unchanged. */
   readonly cleared?: ValueMap;
-  /** What others have changed that its body does not say. */
-  readonly drift?: (thing: Resource) => Promise<ValueMap>;
-  /** Before it goes. */
-  readonly leave?: (thing: Resource) => Promise<void>;
-  /** Before it is made. */
-  readonly prepare?: (thing: Resource) => Promise<void>;
-  /** The network service unless said. */
+  /** Detects drift that the body does not cover. */
+  readonly drift?: (resource: Resource) => Promise<ValueMap>;
+  /** Runs before the deletion. */
+  readonly leave?: (resource: Resource) => Promise<void>;
+  /** Runs before the creation. */
+  readonly prepare?: (resource: Resource) => Promise<void>;
+  /** Defaults to the network service. */
   readonly service?: Service;
   readonly version?: string;
-  /** How a change is asked for: PUT unless said. */
+  /** The update method. The default is PUT. */
   readonly change?: 'PATCH';
 }
 
 export const tags = { tags: list(text(), inPlace) };
 export const valueSpecs = { value_specs: map(undefined, { ...inPlace, default: {} }) };
 
-/** A thing that another one still uses is asked for again for so long. */
+/** How long the deletion of a resource that is still in use is retried. */
 const patienceMs = 120_000;
 
 export function entityType(declared: Entity): ResourceType {
   const { name, entity, properties, attributes } = declared;
-  const show = async (thing: Resource): Promise<ValueMap | undefined> => {
-    if (thing.physicalId === undefined) return undefined;
-    const answer = await thing.ask({
+  const show = async (resource: Resource): Promise<ValueMap | undefined> => {
+    if (resource.physicalId === undefined) return undefined;
+    const answer = await resource.ask({
       ...atService(declared),
       method: 'GET',
-      path: `${pathOf(declared, thing)}/${thing.physicalId}`,
+      path: `${pathOf(declared, resource)}/${resource.physicalId}`,
     });
     const shown = answer && at(answer, entity);
     return isMap(shown) ? shown : undefined;
@@ -69,42 +69,44 @@ export function entityType(declared: Entity): ResourceType {
     properties,
     attributes,
     show,
-    create: async (thing) => {
-      const id = thing.physicalId ?? (await create(declared, thing));
-      thing.created(id);
-      await setTags(declared, thing, id, []);
-      await declared.after?.(thing, id);
+    create: async (resource) => {
+      const id = resource.physicalId ?? (await create(declared, resource));
+      resource.created(id);
+      await setTags(declared, resource, id, []);
+      await declared.after?.(resource, id);
       return done({ physicalId: id });
     },
-    ...(declared.updates === false ? {} : { update: (thing: Resource) => update(declared, thing) }),
-    remove: (thing) => removeEntity(thing, declared),
-    check: async (thing) => {
-      if ((await show(thing)) === undefined) throw gone(entity);
+    ...(declared.updates === false
+      ? {}
+      : { update: (resource: Resource) => update(declared, resource) }),
+    remove: (resource) => removeEntity(resource, declared),
+    check: async (resource) => {
+      if ((await show(resource)) === undefined) throw gone(entity);
       return done();
     },
-    drift: async (thing) => {
-      const said = (of: ValueMap): ValueMap => {
+    drift: async (resource) => {
+      const toBody = (of: ValueMap): ValueMap => {
         const all = at(of, 'tags');
-        // Whether it is shared follows from other resources, too.
-        const { shared: _, ...body } = bodyOf(declared, of, thing);
+        // `shared` also depends on other resources, so it is not compared.
+        const { shared: _, ...body } = bodyOf(declared, of, resource);
         return { ...body, ...(all === undefined ? {} : { tags: all }) };
       };
       return {
-        ...driftBetween(properties, thing.properties, (await show(thing)) ?? {}, said),
-        ...(await declared.drift?.(thing)),
+        ...driftBetween(properties, resource.properties, (await show(resource)) ?? {}, toBody),
+        ...(await declared.drift?.(resource)),
       };
     },
     attribute:
       declared.attribute ??
-      (async (thing, attribute) => at((await show(thing)) ?? {}, attribute) ?? null),
+      (async (resource, attribute) => at((await show(resource)) ?? {}, attribute) ?? null),
   };
 }
 
-/** What makes the DELETE of a server or volume keep it restorable, where that is due. */
+/** The query that keeps a deleted server or volume restorable, when an update retires it. */
 export const retirementQuery = ({ removal, restorableSeconds: seconds }: Resource): string =>
   removal === 'retired' && seconds > 0 ? `?retire_for=${seconds}` : '';
 
-/** It exists and has its data, but is not in the state that a check expects. */
+/** The resource exists and has its data, but is not in the state that a check expects. */
 export const unready = (what: string, status: string): Failure =>
   new Failure(
     'invalid',
@@ -121,7 +123,6 @@ export const gone = (what: string): Failure =>
     { worded: true },
   );
 
-/** Whom to ask, and in which version. */
 const atService = ({ service = 'network', version }: Pick<Entity, 'service' | 'version'>) => ({
   service,
   ...(version === undefined ? {} : { version }),
@@ -130,22 +131,22 @@ const atService = ({ service = 'network', version }: Pick<Entity, 'service' | 'v
 const pathOf = ({ path }: Entity, { properties }: Resource): string =>
   typeof path === 'string' ? path : path(properties);
 
-async function create(declared: Entity, thing: Resource): Promise<string> {
-  await declared.prepare?.(thing);
-  const body = bodyOf(declared, thing.properties, thing);
-  const answer = await thing.ask({
+async function create(declared: Entity, resource: Resource): Promise<string> {
+  await declared.prepare?.(resource);
+  const body = bodyOf(declared, resource.properties, resource);
+  const answer = await resource.ask({
     ...atService(declared),
     method: 'POST',
-    path: pathOf(declared, thing),
+    path: pathOf(declared, resource),
     body: { [declared.entity]: body },
   });
   return idOf(answer, declared.entity);
 }
 
-function bodyOf(declared: Entity, properties: ValueMap, thing: Resource): ValueMap {
+function bodyOf(declared: Entity, properties: ValueMap, resource: Resource): ValueMap {
   const { value_specs: specs, tags: _tags, ...rest } = properties;
-  const own = declared.body(declared.hasTagsInBody ? properties : rest, thing);
-  const named = declared.named === false ? {} : { name: at(rest, 'name') ?? thing.physicalName };
+  const own = declared.body(declared.hasTagsInBody ? properties : rest, resource);
+  const named = declared.named === false ? {} : { name: at(rest, 'name') ?? resource.physicalName };
   const passed = Object.entries(isMap(specs) ? specs : {}).filter(
     ([key]) => !declared.ownSpecs?.includes(key),
   );
@@ -153,68 +154,68 @@ function bodyOf(declared: Entity, properties: ValueMap, thing: Resource): ValueM
 }
 
 export function idOf(answer: ValueMap | undefined, entity: string): string {
-  const made = answer && at(answer, entity);
-  const id = isMap(made) ? at(made, 'id') : undefined;
+  const created = answer && at(answer, entity);
+  const id = isMap(created) ? at(created, 'id') : undefined;
   if (typeof id === 'string') return id;
   throw new Error(`The response of the service contains no ${entity}. Update the stack to retry`);
 }
 
-async function update(declared: Entity, thing: Resource): Promise<Progress> {
-  const id = thing.physicalId ?? '';
-  const before = bodyOf(declared, thing.before, thing);
-  const after = bodyOf(declared, thing.properties, thing);
-  const gone = Object.entries(declared.cleared ?? {}).filter(
+async function update(declared: Entity, resource: Resource): Promise<Progress> {
+  const id = resource.physicalId ?? '';
+  const before = bodyOf(declared, resource.before, resource);
+  const after = bodyOf(declared, resource.properties, resource);
+  const resets = Object.entries(declared.cleared ?? {}).filter(
     ([key]) => at(before, key) !== undefined && at(after, key) === undefined,
   );
-  const changed = [...gone, ...Object.entries(after)].filter(
+  const changed = [...resets, ...Object.entries(after)].filter(
     ([key, value]) => !isEqual(value, at(before, key) ?? null),
   );
   if (changed.length > 0)
-    await thing.ask({
+    await resource.ask({
       ...atService(declared),
       method: declared.change ?? 'PUT',
-      path: `${pathOf(declared, thing)}/${id}`,
+      path: `${pathOf(declared, resource)}/${id}`,
       body: { [declared.entity]: Object.fromEntries(changed) },
     });
-  await setTags(declared, thing, id, at(thing.before, 'tags') ?? []);
-  await declared.after?.(thing, id);
+  await setTags(declared, resource, id, at(resource.before, 'tags') ?? []);
+  await declared.after?.(resource, id);
   return done();
 }
 
 async function setTags(
   declared: Entity,
-  thing: Resource,
+  resource: Resource,
   id: string,
   before: Value,
 ): Promise<void> {
-  const wanted = at(thing.properties, 'tags') ?? [];
-  if (declared.hasTagsInBody || isEqual(wanted, before)) return;
-  await thing.ask({
+  const desired = at(resource.properties, 'tags') ?? [];
+  if (declared.hasTagsInBody || isEqual(desired, before)) return;
+  await resource.ask({
     ...atService(declared),
     method: 'PUT',
-    path: `${pathOf(declared, thing)}/${id}/tags`,
-    body: { tags: wanted },
+    path: `${pathOf(declared, resource)}/${id}/tags`,
+    body: { tags: desired },
   });
 }
 
-async function removeEntity(thing: Resource, declared: Entity): Promise<Progress> {
-  if (thing.physicalId === undefined) return done();
+async function removeEntity(resource: Resource, declared: Entity): Promise<Progress> {
+  if (resource.physicalId === undefined) return done();
   try {
-    await declared.leave?.(thing);
-    await thing.ask({
+    await declared.leave?.(resource);
+    await resource.ask({
       ...atService(declared),
       method: 'DELETE',
-      path: `${pathOf(declared, thing)}/${thing.physicalId}`,
+      path: `${pathOf(declared, resource)}/${resource.physicalId}`,
     });
     return done();
   } catch (error) {
-    return whileInUse(error, thing);
+    return whileInUse(error, resource);
   }
 }
 
-/** What is in use now may be free in a moment: ports of servers go a little after them. */
-export function whileInUse(error: unknown, thing: Resource): Progress {
+/** Retries a conflict for a while, because a server's ports are deleted shortly after it. */
+export function whileInUse(error: unknown, resource: Resource): Progress {
   const isConflict = error instanceof Error && 'kind' in error && error.kind === 'conflict';
-  if (!isConflict || thing.nowMs - thing.begunMs > patienceMs) throw error;
+  if (!isConflict || resource.nowMs - resource.begunMs > patienceMs) throw error;
   return waiting();
 }

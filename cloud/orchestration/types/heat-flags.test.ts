@@ -1,6 +1,7 @@
 /**
- * Every property is changed in place, replaces its resource or is immutable, as in Heat's own schemas. The golden file has all of Heat's types, so a new
- * type is compared as soon as it is in `all.ts`. To write it again: `python golden/read-heat-flags.py >golden/heat-flags.json`.
+ * Every property is updated in place, replaces its resource or is immutable, as in Heat's schemas.
+ * The golden file has all of Heat's types, so a new type is compared as soon as it is in `all.ts`.
+ * To regenerate it: `python golden/read-heat-flags.py >golden/heat-flags.json`.
  */
 
 import * as fs from 'node:fs';
@@ -33,13 +34,13 @@ const differences: Readonly<Record<string, string>> = {
   'OS::Heat::ScalingPolicy schedule': extension,
 };
 
-/** Heat's name for a property that has another one here. */
+/** Includes former names, which Heat may still use. */
 const namesOf = (type: ResourceType, name: string) => [
   name,
   ...(type.properties[name]?.formerly ?? []),
 ];
 
-/** Types of which Heat keeps only an empty placeholder, with the type that succeeds them there. */
+/** Types that are only empty placeholders in Heat, with their successors there. */
 const successors: Readonly<Record<string, string>> = {
   'OS::Glance::Image': 'OS::Glance::WebImage',
 };
@@ -71,7 +72,7 @@ const differing = [...resourceTypes.values()]
       .filter((one) => one.here !== one.heat),
   );
 
-test('properties change as in Heat, but for the listed differences', () => {
+test('properties update or replace as in Heat, except for the listed differences', () => {
   expect(differing.filter(({ property }) => !Object.hasOwn(differences, property))).toEqual([]);
   expect(differing.map(({ property }) => property).sort()).toEqual(Object.keys(differences).sort());
 });

@@ -1,4 +1,4 @@
-/** What other things are made by: flavors, kinds of volumes, pools of addresses. */
+/** Flavors, volume types, volume type encryption and subnet pools. */
 import { at, isEqual, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
 import { entityType, tags } from './entity.ts';
 import { idOf } from './identity/accounts.ts';
@@ -45,35 +45,35 @@ export const flavor = entityType({
     'os-flavor-access:is_public': is_public ?? true,
     ...(flavorid === undefined ? {} : { id: flavorid }),
   }),
-  after: async (thing, id) => {
-    await lend(thing, {
+  after: async (resource, id) => {
+    await lend(resource, {
       service: 'compute',
       path: `/flavors/${id}/action`,
       property: 'tenants',
       word: 'tenant',
-      whenNone: [thing.stack.projectId],
+      whenNone: [resource.stack.projectId],
     });
-    const specs = at(thing.properties, 'extra_specs');
+    const specs = at(resource.properties, 'extra_specs');
     if (isMap(specs) && Object.keys(specs).length > 0)
-      await thing.ask({
+      await resource.ask({
         service: 'compute',
         method: 'POST',
         path: `/flavors/${id}/os-extra_specs`,
         step: 'specs',
         body: { extra_specs: specs },
       });
-    for (const name of goneFrom(thing, 'extra_specs', specs))
-      await thing.ask({
+    for (const name of removedKeys(resource, 'extra_specs', specs))
+      await resource.ask({
         service: 'compute',
         method: 'DELETE',
         path: `/flavors/${id}/os-extra_specs/${encodeURIComponent(name)}`,
       });
   },
-  attribute: async (thing, name) => {
-    const answer = await thing.ask({
+  attribute: async (resource, name) => {
+    const answer = await resource.ask({
       service: 'compute',
       method: 'GET',
-      path: `/flavors/${thing.physicalId}`,
+      path: `/flavors/${resource.physicalId}`,
       version: '2.61',
     });
     const shown = answer && at(answer, 'flavor');
@@ -89,34 +89,41 @@ interface Lending {
   readonly service: 'compute' | 'volume';
   readonly path: string;
   readonly property: string;
-  /** `addTenantAccess` with a `tenant`. */
+  /** The term in the action's name and body, as in `addTenantAccess` with a `tenant`. */
   readonly word: 'tenant' | 'project';
   readonly whenNone: readonly string[];
 }
 
-/** Who may use one that is not everybody's. */
-async function lend(thing: Resource, lending: Lending): Promise<void> {
+/** Sets which projects may use a private flavor or volume type. */
+async function lend(resource: Resource, lending: Lending): Promise<void> {
   const { service, path, property, word, whenNone } = lending;
   const projectsOf = async (from: ValueMap): Promise<readonly string[]> => {
     const named = at(from, property);
     if (at(from, 'is_public') !== false) return [];
     if (!isList(named) || named.length === 0) return whenNone;
-    return await Promise.all(named.map((one) => idOf(thing, 'projects', one)));
+    return await Promise.all(named.map((one) => idOf(resource, 'projects', one)));
   };
-  const [before, after] = [await projectsOf(thing.before), await projectsOf(thing.properties)];
-  const ask = async (verb: string, project: string) =>
-    await thing.ask({
+  const [before, after] = [
+    await projectsOf(resource.before),
+    await projectsOf(resource.properties),
+  ];
+  const changeAccess = async (verb: string, project: string) =>
+    await resource.ask({
       service,
       method: 'POST',
       path,
       step: `${verb}-${project}`,
       body: { [`${verb}${word === 'tenant' ? 'Tenant' : 'Project'}Access`]: { [word]: project } },
     });
-  for (const one of after) if (!before.includes(one)) await ask('add', one);
-  for (const one of before) if (!after.includes(one)) await ask('remove', one);
+  for (const one of after) if (!before.includes(one)) await changeAccess('add', one);
+  for (const one of before) if (!after.includes(one)) await changeAccess('remove', one);
 }
 
-function goneFrom({ before }: Resource, name: string, now: ValueMap[string] | undefined): string[] {
+function removedKeys(
+  { before }: Resource,
+  name: string,
+  now: ValueMap[string] | undefined,
+): string[] {
   const former = at(before, name);
   return isMap(former)
     ? Object.keys(former).filter((key) => !isMap(now) || at(now, key) === undefined)
@@ -136,51 +143,58 @@ const volumeTypeEntity = entityType({
     projects: list(text(), { ...inPlace, default: [] }),
   },
   attributes: {},
-  after: async (thing, id) => {
-    await lend(thing, {
+  after: async (resource, id) => {
+    await lend(resource, {
       service: 'volume',
       path: `/types/${id}/action`,
       property: 'projects',
       word: 'project',
       whenNone: [],
     });
-    if (Object.keys(thing.before).length > 0) await changeSpecs(thing, id);
+    if (Object.keys(resource.before).length > 0) await changeSpecs(resource, id);
   },
-  body: ({ metadata, projects: _, is_public: isPublic, ...rest }, thing) => ({
+  body: ({ metadata, projects: _, is_public: isPublic, ...rest }, resource) => ({
     ...rest,
-    // Creation and change call it by two names.
-    ...(thing.physicalId === undefined
+    // Creation and update use different field names.
+    ...(resource.physicalId === undefined
       ? { 'os-volume-type-access:is_public': isPublic ?? true }
       : { is_public: isPublic ?? true }),
-    ...(metadata === undefined || thing.physicalId !== undefined ? {} : { extra_specs: metadata }),
+    ...(metadata === undefined || resource.physicalId !== undefined
+      ? {}
+      : { extra_specs: metadata }),
   }),
 });
 
-async function changeSpecs(thing: Resource, id: string): Promise<void> {
-  const { metadata: specs = {} } = thing.properties;
-  if (isEqual(specs, thing.before.metadata ?? {})) return;
-  const place = { service: 'volume', path: `/types/${id}/extra_specs` } as const;
+async function changeSpecs(resource: Resource, id: string): Promise<void> {
+  const { metadata: specs = {} } = resource.properties;
+  if (isEqual(specs, resource.before.metadata ?? {})) return;
+  const endpoint = { service: 'volume', path: `/types/${id}/extra_specs` } as const;
   if (!isEqual(specs, {}))
-    await thing.ask({ ...place, method: 'POST', step: 'specs', body: { extra_specs: specs } });
-  for (const name of goneFrom(thing, 'metadata', specs))
-    await thing.ask({
-      ...place,
+    await resource.ask({
+      ...endpoint,
+      method: 'POST',
+      step: 'specs',
+      body: { extra_specs: specs },
+    });
+  for (const name of removedKeys(resource, 'metadata', specs))
+    await resource.ask({
+      ...endpoint,
       method: 'DELETE',
-      path: `${place.path}/${encodeURIComponent(name)}`,
+      path: `${endpoint.path}/${encodeURIComponent(name)}`,
     });
 }
 
 export const volumeType: ResourceType = {
   ...volumeTypeEntity,
-  remove: async (thing) => {
-    const { physicalId: id, properties } = thing;
-    if (id === undefined || !(await hasOnlyRestorable(thing, id)))
-      return await volumeTypeEntity.remove(thing);
-    // Its name is free at once, for a stack that is created again.
+  remove: async (resource) => {
+    const { physicalId: id, properties } = resource;
+    if (id === undefined || !(await hasOnlyRestorable(resource, id)))
+      return await volumeTypeEntity.remove(resource);
+    // Renaming frees the name at once, for a stack that is created again.
     const name = `${textOf(properties.name ?? '').slice(0, 200)}-retired-${id}`;
-    const place = { service: 'volume', path: `/types/${id}` } as const;
-    await thing.ask({ ...place, method: 'PUT', body: { volume_type: { name } } });
-    return done({ expiry: place });
+    const endpoint = { service: 'volume', path: `/types/${id}` } as const;
+    await resource.ask({ ...endpoint, method: 'PUT', body: { volume_type: { name } } });
+    return done({ expiry: endpoint });
   },
 };
 
@@ -213,18 +227,18 @@ export const subnetPool = entityType({
 const ofType = ({ properties }: Resource) =>
   `/types/${textOf(at(properties, 'volume_type') ?? '')}/encryption`;
 
-const encryption = async (thing: Resource): Promise<ValueMap | undefined> => {
-  const answer = await thing.ask({ service: 'volume', method: 'GET', path: ofType(thing) });
-  // One that is not encrypted has nothing to say.
+const encryption = async (resource: Resource): Promise<ValueMap | undefined> => {
+  const answer = await resource.ask({ service: 'volume', method: 'GET', path: ofType(resource) });
+  // The response is empty for a type without encryption.
   return answer === undefined || Object.keys(answer).length === 0 ? undefined : answer;
 };
 
-const told = ({ properties }: Resource) => {
+const encryptionBody = ({ properties }: Resource) => {
   const { volume_type: _, ...encryption_ } = properties;
   return { encryption: encryption_ };
 };
 
-/** A kind of volumes has one encryption at most, so that its id is the kind's. */
+/** A volume type has at most one encryption, which therefore uses the volume type's id. */
 export const encryptedVolumeType: ResourceType = {
   name: 'OS::Cinder::EncryptedVolumeType',
   properties: {
@@ -235,26 +249,26 @@ export const encryptedVolumeType: ResourceType = {
     volume_type: found('cinder.vtype', needed),
   },
   attributes: {},
-  create: async (thing) => {
-    if ((await encryption(thing)) === undefined)
-      await thing.ask({
+  create: async (resource) => {
+    if ((await encryption(resource)) === undefined)
+      await resource.ask({
         service: 'volume',
         method: 'POST',
-        path: ofType(thing),
-        body: told(thing),
+        path: ofType(resource),
+        body: encryptionBody(resource),
       });
-    return done({ physicalId: textOf(at(thing.properties, 'volume_type') ?? '') });
+    return done({ physicalId: textOf(at(resource.properties, 'volume_type') ?? '') });
   },
-  update: async (thing) => {
-    const path = `${ofType(thing)}/provider`;
-    await thing.ask({ service: 'volume', method: 'PUT', path, body: told(thing) });
+  update: async (resource) => {
+    const path = `${ofType(resource)}/provider`;
+    await resource.ask({ service: 'volume', method: 'PUT', path, body: encryptionBody(resource) });
     return done();
   },
-  remove: async (thing) => {
-    if (thing.physicalId === undefined) return done();
-    const place = { service: 'volume', path: `${ofType(thing)}/provider` } as const;
-    if (await hasOnlyRestorable(thing, thing.physicalId)) return done({ expiry: place });
-    await thing.ask({ ...place, method: 'DELETE' });
+  remove: async (resource) => {
+    if (resource.physicalId === undefined) return done();
+    const endpoint = { service: 'volume', path: `${ofType(resource)}/provider` } as const;
+    if (await hasOnlyRestorable(resource, resource.physicalId)) return done({ expiry: endpoint });
+    await resource.ask({ ...endpoint, method: 'DELETE' });
     return done();
   },
   show: encryption,

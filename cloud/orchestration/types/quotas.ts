@@ -1,6 +1,7 @@
 /**
- * A project's quotas in the compute, volume, network and load balancer services. The limits that the project had of its own are recorded first. A limit that the
- * stack no longer sets returns to that value, or else to the default; limits that it never set are left alone.
+ * A project's quotas in the compute, volume, network and load balancer services. The project's own
+ * limits are recorded first. A limit that the stack no longer sets returns to that value, or else
+ * to the default. Limits that it never set are left alone.
  */
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { driftBetween } from './drift.ts';
@@ -20,9 +21,9 @@ interface QuotaApi {
   readonly name: string;
   readonly service: Service;
   readonly path: string;
-  /** Below the project's path; without it, at `defaults` beside the projects. */
+  /** Relative to the project's path. Without it, the defaults are at `defaults`. */
   readonly defaultsPath?: string;
-  /** The key around the limits in bodies. */
+  /** The envelope key in request and response bodies. */
   readonly entity: string;
   readonly limits: readonly string[];
 }
@@ -31,19 +32,19 @@ const mapIn = (value: Value | undefined): ValueMap => (isMap(value) ? value : {}
 const limitsOf = ({ project: _, ...limits }: ValueMap): ValueMap => limits;
 const managedIn = ({ managed }: ValueMap): string[] => (isList(managed) ? managed.map(textOf) : []);
 
-async function read(api: QuotaApi, thing: Resource, below: string): Promise<ValueMap> {
+async function read(api: QuotaApi, resource: Resource, below: string): Promise<ValueMap> {
   const path = `${api.path}/${below}`;
-  const answer = await thing.ask({ service: api.service, method: 'GET', path });
+  const answer = await resource.ask({ service: api.service, method: 'GET', path });
   if (answer === undefined) throw gone('project');
   return mapIn(at(answer, api.entity));
 }
 
 /** `own` has the limits that differ from the defaults. */
-async function quotaOf(api: QuotaApi, thing: Resource, project: string) {
-  const current = await read(api, thing, project);
+async function quotaOf(api: QuotaApi, resource: Resource, project: string) {
+  const current = await read(api, resource, project);
   const defaults = await read(
     api,
-    thing,
+    resource,
     api.defaultsPath ? `${project}/${api.defaultsPath}` : 'defaults',
   );
   const own = Object.entries(current).filter(
@@ -52,54 +53,64 @@ async function quotaOf(api: QuotaApi, thing: Resource, project: string) {
   return { current, defaults, own: Object.fromEntries(own) };
 }
 
-async function write(api: QuotaApi, thing: Resource, project: string, limits: ValueMap) {
-  const place = { service: api.service, path: `${api.path}/${project}` };
-  await thing.ask({ ...place, method: 'PUT', body: { [api.entity]: limits } });
+async function write(api: QuotaApi, resource: Resource, project: string, limits: ValueMap) {
+  const endpoint = { service: api.service, path: `${api.path}/${project}` };
+  await resource.ask({ ...endpoint, method: 'PUT', body: { [api.entity]: limits } });
 }
 
 /** The volume service refuses a limit below what is in use. */
-async function floorsOf(api: QuotaApi, thing: Resource, project: string): Promise<ValueMap> {
+async function floorsOf(api: QuotaApi, resource: Resource, project: string): Promise<ValueMap> {
   if (api.service !== 'volume') return {};
-  const usage = Object.entries(await read(api, thing, `${project}?usage=true`));
+  const usage = Object.entries(await read(api, resource, `${project}?usage=true`));
   return Object.fromEntries(usage.map(([name, one]) => [name, mapIn(one).in_use ?? 0]));
 }
 
-/** Gives up these limits, in one request. */
-async function restore(api: QuotaApi, thing: Resource, project: string, names: readonly string[]) {
-  const others = thing.othersWith(project).filter(({ type }) => type === api.name);
-  const managedBy = (isGoing: boolean) =>
-    others.flatMap((one) => (one.isGoing === isGoing ? managedIn(one.data) : []));
+/** Releases these limits in one request. */
+async function restore(
+  api: QuotaApi,
+  resource: Resource,
+  project: string,
+  names: readonly string[],
+) {
+  const others = resource.othersWith(project).filter(({ type }) => type === api.name);
+  const managedBy = (isDeleting: boolean) =>
+    others.flatMap((one) => (one.isGoing === isDeleting ? managedIn(one.data) : []));
   const released = names.filter((name) => !managedBy(false).includes(name));
   if (released.length === 0) return;
-  const former = mapIn(thing.data.former);
-  const { current, defaults, own } = await quotaOf(api, thing, project);
+  const former = mapIn(resource.data.former);
+  const { current, defaults, own } = await quotaOf(api, resource, project);
   const target = (name: string) => Number(at(former, name) ?? at(defaults, name));
   const changed = released.filter((name) => at(current, name) !== target(name));
   if (changed.length === 0) return;
   const leaving = [...released, ...managedBy(true)];
   const hasOwn = Object.keys(own).some((name) => !leaving.includes(name));
   if (!hasOwn && leaving.every((name) => at(former, name) === undefined)) {
-    // Nothing of its own is left, so the project follows the defaults again, also when they change.
-    await thing.ask({ service: api.service, method: 'DELETE', path: `${api.path}/${project}` });
+    // No limit of its own remains, so the project follows the defaults and their changes again.
+    await resource.ask({ service: api.service, method: 'DELETE', path: `${api.path}/${project}` });
     return;
   }
-  const floors = await floorsOf(api, thing, project);
+  const floors = await floorsOf(api, resource, project);
   const allowed = (name: string) =>
     target(name) < 0 ? -1 : Math.max(target(name), Number(at(floors, name) ?? 0));
-  await write(api, thing, project, Object.fromEntries(changed.map((one) => [one, allowed(one)])));
+  await write(
+    api,
+    resource,
+    project,
+    Object.fromEntries(changed.map((one) => [one, allowed(one)])),
+  );
 }
 
-async function apply(api: QuotaApi, thing: Resource): Promise<Progress> {
+async function apply(api: QuotaApi, resource: Resource): Promise<Progress> {
   const project =
-    thing.physicalId ?? (await idOf(thing, 'projects', thing.properties.project ?? ''));
-  const limits = limitsOf(thing.properties);
-  const [names, managed] = [Object.keys(limits), managedIn(thing.data)];
+    resource.physicalId ?? (await idOf(resource, 'projects', resource.properties.project ?? ''));
+  const limits = limitsOf(resource.properties);
+  const [names, managed] = [Object.keys(limits), managedIn(resource.data)];
   const added = names.filter((name) => !managed.includes(name));
   if (added.length > 0) {
-    const { own } = await quotaOf(api, thing, project);
-    const others = thing.othersWith(project).filter(({ type }) => type === api.name);
+    const { own } = await quotaOf(api, resource, project);
+    const others = resource.othersWith(project).filter(({ type }) => type === api.name);
     const formerOf = (name: string) => {
-      const setter = [thing, ...others].find(({ data }) => managedIn(data).includes(name));
+      const setter = [resource, ...others].find(({ data }) => managedIn(data).includes(name));
       const limit = at(setter === undefined ? own : mapIn(setter.data.former), name);
       return limit === undefined ? [] : [[name, limit] as const];
     };
@@ -107,9 +118,9 @@ async function apply(api: QuotaApi, thing: Resource): Promise<Progress> {
     const former = Object.fromEntries(all.flatMap(formerOf));
     return waiting({ physicalId: project, data: { former, managed: all } });
   }
-  await write(api, thing, project, limits);
+  await write(api, resource, project, limits);
   const dropped = managed.filter((name) => !names.includes(name));
-  await restore(api, thing, project, dropped);
+  await restore(api, resource, project, dropped);
   return done({ data: { managed: names } });
 }
 
@@ -119,8 +130,8 @@ function quotaType(api: QuotaApi): ResourceType {
     project: text(needed),
     ...Object.fromEntries(api.limits.map((name) => [name, limit])),
   };
-  const show = (thing: Resource) => read(api, thing, thing.physicalId ?? '');
-  const set = (thing: Resource) => apply(api, thing);
+  const show = (resource: Resource) => read(api, resource, resource.physicalId ?? '');
+  const set = (resource: Resource) => apply(api, resource);
   return {
     name: api.name,
     properties,
@@ -129,23 +140,24 @@ function quotaType(api: QuotaApi): ResourceType {
     create: set,
     update: set,
     reclaim: set,
-    refuses: (given) =>
-      Object.keys(limitsOf(given)).length === 0
+    refuses: (values) =>
+      Object.keys(limitsOf(values)).length === 0
         ? `At least one of the following properties must be specified: ${api.limits.join(', ')}.`
         : undefined,
-    remove: async (thing) => {
-      const project = thing.physicalId;
+    remove: async (resource) => {
+      const project = resource.physicalId;
       if (project === undefined) return done();
       const path = `/projects/${project}`;
-      if ((await thing.ask({ service: 'identity', method: 'GET', path })) !== undefined)
-        await restore(api, thing, project, managedIn(thing.data));
+      if ((await resource.ask({ service: 'identity', method: 'GET', path })) !== undefined)
+        await restore(api, resource, project, managedIn(resource.data));
       return done();
     },
-    check: async (thing) => {
-      await show(thing);
+    check: async (resource) => {
+      await show(resource);
       return done();
     },
-    drift: async (thing) => driftBetween(properties, thing.properties, await show(thing), limitsOf),
+    drift: async (resource) =>
+      driftBetween(properties, resource.properties, await show(resource), limitsOf),
   };
 }
 

@@ -1,4 +1,4 @@
-/** What a type's properties may be. Whether a change is made in place or by a new resource is data, too. */
+/** Property schemas of resource types, including whether a change updates or replaces. */
 
 import { type Constraint, constrain } from '../template/constraints.ts';
 import { spend, spendOn } from '../template/meter.ts';
@@ -39,18 +39,18 @@ export interface Property {
   readonly type: 'string' | 'integer' | 'number' | 'boolean' | 'list' | 'map' | 'any';
   readonly required?: true;
   readonly default?: Value;
-  /** Changed in place; otherwise a change makes a new resource. */
+  /** Heat's `update_allowed`. Without it, a change replaces the resource. */
   readonly updates?: true;
   /** An update that changes it is refused. */
   readonly immutable?: true;
   readonly constraints?: readonly Constraint[];
-  /** It names a thing of a service, by name or id. */
+  /** The value is the name or id of a resource in another service. */
   readonly finds?: Lookup;
-  /** Of a list. */
+  /** The schema of a list's items. */
   readonly item?: Property;
-  /** Of a map, where not anything may be in it. */
+  /** The schema of a map. Without it, any keys are allowed. */
   readonly fields?: Schema;
-  /** Older names of the same. */
+  /** Deprecated names of the property. */
   readonly formerly?: readonly string[];
 }
 
@@ -74,24 +74,24 @@ export const oneOf = (values: readonly Value[], more: More = {}): Property =>
   text({ constraints: [{ allowed_values: values }], ...more });
 export const found = (finds: Lookup, more: More = {}): Property => text({ finds, ...more });
 
-/** A property that Heat declares and that cannot be honored: any value but an empty one is refused. */
+/** A property of Heat that is not supported: any value but an empty one is refused. */
 export const unsupported = (why: string): More => ({
   constraints: [{ length: { max: 0 }, description: `This property is not supported: ${why}` }],
 });
 
-/** In place, with what is within. */
+/** Updated in place, including nested values. */
 export const inPlace = { updates: true } as const;
 export const fixed = { immutable: true } as const;
 export const needed = { required: true } as const;
 
-/** Properties as a template gives them, in their types, with defaults. `unknown` names those that nobody can know yet. */
+/** Converts properties and applies defaults. `unknown` names those that are not known yet. */
 export function readProperties(
   schema: Schema,
-  given: ValueMap,
+  input: ValueMap,
   path: Path,
   unknown: ReadonlySet<string> = new Set(),
 ): ValueMap {
-  const values = renamed(schema, given);
+  const values = renamed(schema, input);
   const odd = Object.keys(values).find((name) => !Object.hasOwn(schema, name));
   if (odd !== undefined) throw placed(problem(`Unknown Property ${odd}`), path);
   const read: Record<string, Value> = {};
@@ -111,8 +111,8 @@ export function readProperties(
   return read;
 }
 
-function renamed(schema: Schema, given: ValueMap): ValueMap {
-  const values: Record<string, Value> = { ...given };
+function renamed(schema: Schema, input: ValueMap): ValueMap {
+  const values: Record<string, Value> = { ...input };
   for (const [name, { formerly = [] }] of Object.entries(schema))
     for (const former of formerly) {
       const value = at(values, former);
@@ -158,7 +158,7 @@ function readList({ item }: Property, value: Value, path: Path): Value {
   return value.map((one, index) => {
     const within = [...path, index];
     try {
-      // As upstream: nothing in a list of maps is an empty one.
+      // As in Heat, null in a list of maps is an empty map.
       return readValue(item, one ?? (item.type === 'map' ? {} : ''), within);
     } catch (error) {
       throw placed(error, within);
@@ -167,9 +167,9 @@ function readList({ item }: Property, value: Value, path: Path): Value {
 }
 
 function readMap({ fields }: Property, value: Value, path: Path): Value {
-  const given = typeof value === 'string' ? spendOn(parsedMap(value)) : value;
-  if (!isMap(given)) throw problem(`"${jsonOf(value)}" is not a map`);
-  return fields === undefined ? given : readProperties(fields, given, path);
+  const input = typeof value === 'string' ? spendOn(parsedMap(value)) : value;
+  if (!isMap(input)) throw problem(`"${jsonOf(value)}" is not a map`);
+  return fields === undefined ? input : readProperties(fields, input, path);
 }
 
 function parsedMap(text: string): Value {

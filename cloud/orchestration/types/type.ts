@@ -1,4 +1,4 @@
-/** What a type of resource can do. All of it may be asked again after it has worked: a step creates or adopts. */
+/** The interface of resource types. Every action must be idempotent, because it may be repeated. */
 import type { Job } from '../jobs/job.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 import type { Schema } from './schema.ts';
@@ -14,65 +14,66 @@ export type Service =
   | 'load_balancer'
   | 'object_store';
 
-/** One resource of a stack, as its type sees it. */
+/** A stack resource, as passed to its type's actions. */
 export interface Resource {
-  /** Of its row: the same at every try, another for each replacement. */
+  /** The row's id. It is the same for every retry, and different for each replacement. */
   readonly id: string;
   readonly name: string;
   readonly stack: { readonly id: string; readonly name: string; readonly projectId: string };
   readonly physicalId: string | undefined;
-  /** The other resources of its name that still exist: those that it replaces, or that replaced it before a rollback. */
+  /** Existing resources of the same name: replaced ones, or replacements after a rollback. */
   readonly predecessors: readonly Pick<Resource, 'physicalId' | 'physicalName' | 'properties'>[];
-  /** Records the id of what a service has just created, so that it is deleted even if the rest of the action fails. */
+  /** Records a new physical id, so that it is deleted even if the rest of the action fails. */
   created(physicalId: string): void;
   /**
-   * Why it is being deleted: its stack's deletion was `requested`; an update has `retired` it, and its data must stay restorable; or it is
-   * `discarded`, because its creation failed or is rolled back.
+   * The reason for a deletion. `requested`: the stack is being deleted. `retired`: an update
+   * removes it, and its data must stay restorable. `discarded`: its creation failed or is rolled
+   * back.
    */
   readonly removal: Removal;
-  /** How long data that an update removes must stay restorable; 0 for not at all. */
+  /** How long data that an update removes must stay restorable; 0 disables that. */
   readonly restorableSeconds: number;
-  /** During a rollback: when the change began that is undone. */
+  /** During a rollback: the start of the change that is being undone. */
   readonly rollbackSinceMs: number | undefined;
-  /** What its type has noted for a rollback, until the stack commits to the change. */
+  /** Values that the type saved for a rollback, until the stack commits to the change. */
   readonly undo: ValueMap | undefined;
-  /** What has taken the place of this one. */
+  /** The physical id of its replacement. */
   readonly successor: string | undefined;
-  /** Whether something of this physical id belongs to the stack. */
+  /** Whether a resource of the stack has this physical id. */
   isOfStack(physicalId: string): boolean;
   /** The other resources of the stack that have this physical id. */
   othersWith(physicalId: string): readonly Sibling[];
-  /** Names of things of services are ids here. */
+  /** Names of other services' resources have been resolved to ids. */
   readonly properties: ValueMap;
-  /** Before the change that is under way. */
+  /** The properties before the change in progress. */
   readonly before: ValueMap;
   readonly metadata: Value;
-  /** What the type stores, encrypted; `progress` is gone when an action has ended. */
+  /** The type's own state, stored encrypted. `progress` is cleared when an action ends. */
   readonly data: ValueMap;
   readonly progress: ValueMap;
   /** Its `update_policy`, for types that have `policies`. */
   readonly policy: ValueMap;
-  /** When the action that is under way began. */
+  /** When the action in progress began. */
   readonly begunMs: number;
   readonly nowMs: number;
-  /** `stack-resource-ab12cd34ef56`: what it is called when nobody says. */
+  /** The default name, such as `stack-resource-ab12cd34ef56`. */
   readonly physicalName: string;
-  /** Secret bytes that are the same at every try. */
+  /** Secret bytes that are the same for every retry. */
   secretBytes(purpose: string, count: number): Buffer;
   /**
-   * Asks a service; undefined when a GET or DELETE finds nothing (404). Refusals are failures with the service's words. A POST is carried
-   * out once for each `step` of an action, however often it is asked.
+   * Calls a service. Returns undefined if a GET or DELETE gets 404, and otherwise fails with the
+   * service's message. A POST takes effect once for each `step` of an action.
    */
   ask(request: ServiceRequest): Promise<ValueMap | undefined>;
-  /** From the stack's files, or from where a request's `template_url` may point. */
+  /** Reads from the stack's files, or from any URL that `template_url` allows. */
   templateAt(url: string): Promise<string>;
-  /** For work that grows with what users send. */
+  /** For work that grows with user input. */
   compute<Input, Output>(job: Job<Input, Output>, input: Input): Promise<Output>;
   readonly nested: NestedStacks;
   readonly configs: Configs;
   readonly deployments: Deployments;
   signalling(): Signalling;
-  /** What another resource of this stack keeps; by its row's id. */
+  /** The data of another resource of this stack, by its row's id. */
   dataOf(id: string): Promise<ValueMap | undefined>;
 }
 
@@ -84,12 +85,12 @@ export interface Sibling extends Pick<Resource, 'properties' | 'data' | 'metadat
 
 export type Removal = 'requested' | 'retired' | 'discarded';
 
-/** Where signals for a resource go, and by whose right. */
+/** The URLs and the token for signals to a resource. */
 export interface Signalling {
-  /** Of the API, which wants the token in a header. */
+  /** The API's URL, which needs the token in a header. */
   readonly url: string;
   readonly token: string;
-  /** For guests, whatever their network is; the token is in it. */
+  /** Reachable from any guest network. It includes the token. */
   readonly guestUrl: string;
 }
 
@@ -100,13 +101,13 @@ export interface ServiceRequest {
   readonly body?: unknown;
   /** The microversion, where it matters. */
   readonly version?: string;
-  /** Of the body, where it is not plain JSON. */
+  /** For a request body that is not plain JSON. */
   readonly contentType?: string;
-  /** Of the answer, where it is not JSON: its `text` is all that there is. */
+  /** For a response that is not JSON. The result then has only `text`. */
   readonly accept?: string;
-  /** For the object store, which keeps its settings in headers. It answers with `status`, `headers`, `text` and its own `url`. */
+  /** For the object store. The result then has `status`, `headers`, `text` and `url`. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** Tells apart POSTs of one action. */
+  /** Distinguishes the POSTs of one action. */
   readonly step?: string;
 }
 
@@ -114,10 +115,10 @@ export interface NestedStack {
   readonly template: Value;
   readonly parameters: ValueMap;
   readonly files?: Readonly<Record<string, string>>;
-  /** The surrounding environment's types and defaults hold within, unless said. */
+  /** Without it, the parent's registry and parameter defaults apply. */
   readonly ownEnvironment?: true;
   readonly timeoutMins?: number;
-  /** It deletes what it replaces without waiting for the stack around it to commit. */
+  /** It deletes replaced resources without waiting for its parent to commit. */
   readonly cleansUp?: true;
   /** Some of its resources keep their former definitions, which another user may have written. */
   readonly keepsDefinitions?: boolean;
@@ -129,32 +130,34 @@ export interface NestedState {
   readonly failure: string | undefined;
 }
 
-/** Stacks that belong to a resource; their id is the resource's own. */
+/** A resource's nested stack, which has the resource's id. */
 export interface NestedStacks {
-  /** Creates it, or updates it to this. */
+  /** Creates or updates it. */
   ensure(stack: NestedStack): Promise<void>;
   remove(): Promise<void>;
-  /** After a failed change: starts deleting what earlier changes have replaced. False if there is nothing, or a rollback may need it. */
+  /**
+   * After a failed change, starts to delete the resources that earlier changes replaced. Returns
+   * false if there are none, or a rollback may need them.
+   */
   makeRoom(): Promise<boolean>;
-  /** Undefined when it is gone. */
+  /** Undefined if it does not exist. */
   state(): Promise<NestedState | undefined>;
-  /** All of them, those that cannot be had as null; or the one that is named, which may fail. */
+  /** Returns all outputs, with null for failed ones, or only the named one, which may fail. */
   outputs(only?: string): Promise<ValueMap>;
-  /** Names of its resources, with what they stand for; without those that are still being made, if so wished. */
+  /** Its resources' references by name. `made` omits those that are still being created. */
   references(only?: 'made'): Promise<ValueMap>;
-  /** An attribute of one of its resources. */
   attribute(resource: string, path: readonly Value[]): Promise<Value>;
-  /** What its newest template says of its resources, by name; nothing when there is no such stack. */
+  /** The `resources` section of its newest template; empty if the stack does not exist. */
   definitions(): Promise<ValueMap>;
-  /** Does to all that it has what is done to the stack around it, once for each time that it is done there. */
+  /** Propagates the parent's action to all its resources, once for each parent revision. */
   visit(action: string): Promise<void>;
 }
 
-/** Texts that servers are set up with. */
+/** A software config. */
 export interface Config {
   readonly name: string;
   readonly group: string;
-  /** Text, or a map where it is structured. */
+  /** Text, or a map for a structured config. */
   readonly config: Value;
   readonly inputs: Value;
   readonly outputs: Value;
@@ -163,7 +166,7 @@ export interface Config {
 
 export interface Configs {
   find(id: string): Promise<Config | undefined>;
-  /** Under the resource's own id. */
+  /** Stores the config under the resource's id. */
   ensure(config: Config): Promise<void>;
   remove(): Promise<void>;
 }
@@ -175,9 +178,9 @@ export interface NewDeployment {
   readonly config: Config;
 }
 
-/** The one that a resource is: what a guest is to carry out, and what it has said of it. */
+/** A resource's software deployment, and the guest's result. */
 export interface Deployments {
-  /** Once for an action, however often it is asked. */
+  /** Takes effect once for each action. */
   ensure(deployment: NewDeployment): Promise<void>;
   state(): Promise<
     { readonly status: string; readonly reason: string; readonly outputs: ValueMap } | undefined
@@ -185,20 +188,20 @@ export interface Deployments {
   remove(): Promise<void>;
 }
 
-/** Done, or to be asked again; what it has found out is kept either way. */
+/** An action's result. It is stored even if `done` is false, and the action is called again. */
 export interface Progress {
   readonly done: boolean;
   readonly physicalId?: string;
   readonly data?: ValueMap;
   readonly progress?: ValueMap;
-  /** Properties that others have changed. */
+  /** The actual values of drifted properties. */
   readonly drift?: ValueMap;
   /** Becomes the resource's `undo`. */
   readonly undo?: ValueMap;
   readonly expiry?: Expiry;
 }
 
-/** Something that is needed only to restore data, and is deleted when that is no longer possible. */
+/** A resource that exists only for a restore, and is deleted when the restore period ends. */
 export interface Expiry extends Pick<ServiceRequest, 'service' | 'path'> {
   /** It is deleted only if it still has this name: renaming it keeps it. */
   readonly name?: string;
@@ -207,11 +210,11 @@ export interface Expiry extends Pick<ServiceRequest, 'service' | 'path'> {
 export const done = (more: Omit<Progress, 'done'> = {}): Progress => ({ done: true, ...more });
 export const waiting = (more: Omit<Progress, 'done'> = {}): Progress => ({ done: false, ...more });
 
-export type Act = (thing: Resource) => Promise<Progress>;
+export type Act = (resource: Resource) => Promise<Progress>;
 
-/** User data that is destroyed together with a resource. Plans warn about every change that deletes or overwrites it. */
+/** User data that is destroyed with a resource. Plans warn of changes that would lose it. */
 export interface HeldData {
-  /** A noun phrase such as "the contents of the volume"; undefined if a resource with these properties holds no data. */
+  /** A noun phrase such as "the contents of the volume"; undefined if there is no data. */
   what(properties: ValueMap): string | undefined;
   /** Its `remove` keeps the resource restorable when an update removes it. */
   readonly isRestorable?: true;
@@ -221,11 +224,11 @@ export interface HeldData {
   overwritten?(before: ValueMap, after: ValueMap, changed: readonly string[]): string | undefined;
 }
 
-/** What readers do not get of a resource. */
+/** The parts of a resource that are hidden from readers. */
 export interface SecretParts {
   attribute?(name: string): boolean;
   readonly reference?: true;
-  /** The key of a generated secret in its data, which is then masked wherever a template has put it. */
+  /** The key of a generated secret in its data. That value is masked wherever it appears. */
   readonly data?: string;
 }
 
@@ -234,19 +237,22 @@ export interface ResourceType {
   readonly properties: Schema;
   /** Required of every type whose deletion destroys user data. */
   readonly holds?: HeldData;
-  /** Attributes, each with a sentence. */
+  /** Attribute names and their descriptions. */
   readonly attributes: Readonly<Record<string, string>>;
-  /** Required of every type that gives out a secret without asking a service, which would check the caller's token. */
+  /** Required if the type returns a secret without a service checking the caller's token. */
   readonly secret?: SecretParts;
   /** Its attributes repeat its properties, into which a template may have put a secret. */
   readonly showsProperties?: true;
   readonly create: Act;
-  /** Changes in place what `before` and `properties` differ in. */
+  /** Applies the differences between `before` and `properties` in place. */
   readonly update?: Act;
   readonly remove: Act;
-  /** Before a replaced resource is used again: takes back what its replacement took from it. Runs before `update`. */
+  /** Runs before `update` when a replaced resource returns, to undo its replacement's takeovers. */
   readonly reclaim?: Act;
-  /** It only connects other resources, and `create` restores it. An `exclusive` link keeps its target from being linked elsewhere. */
+  /**
+   * The resource only connects others, and `create` restores it. An `exclusive` link keeps its
+   * target from being linked elsewhere.
+   */
   readonly link?: 'shared' | 'exclusive';
   /** Properties that a failed update with this progress has certainly not changed. */
   untouched?(progress: ValueMap): readonly string[];
@@ -254,60 +260,63 @@ export interface ResourceType {
   forbids?(before: ValueMap, after: ValueMap): string | undefined;
   readonly suspend?: Act;
   readonly resume?: Act;
-  /** Fails when the resource is not as it should be. Only a failure of kind `missing` or with the code `resource-in-error` justifies replacing it. */
+  /**
+   * Fails if the resource is unhealthy. Only a failure of kind `missing` or with the code
+   * `resource-in-error` justifies replacing it.
+   */
   readonly check?: Act;
-  /** Properties that others have changed, as they are now; of those alone that `update` can change back. */
-  drift?(thing: Resource): Promise<ValueMap>;
-  /** Keeps its data, and says under `kept` where; `isLast` when it goes after that. */
-  snapshot?(thing: Resource, isLast?: boolean): Promise<Progress>;
-  /** Its properties with what was kept of it in a snapshot. */
+  /** The actual values of drifted properties that `update` can repair. */
+  drift?(resource: Resource): Promise<ValueMap>;
+  /** Saves the data, and records its ids under `kept`. `isLast` is set before a deletion. */
+  snapshot?(resource: Resource, isLast?: boolean): Promise<Progress>;
+  /** Derives the properties for a restore from the snapshot's data. */
   readonly restored?: {
-    /** By a new one, rather than in place. */
+    /** A restore replaces the resource instead of updating it. */
     readonly replaces?: true;
-    properties(properties: ValueMap, kept: ValueMap): ValueMap;
+    properties(properties: ValueMap, saved: ValueMap): ValueMap;
   };
-  /** Every change of the stack makes a new one. */
+  /** Every stack update replaces the resource. */
   readonly isRenewed?: true;
-  /** Of a stack within another: does an action to all that it has. */
-  visit?(thing: Resource, action: string): Promise<Progress>;
-  /** Of a stack within: what it will be, as far as properties say. */
+  /** For nested stacks: propagates a suspension, resumption, check or snapshot. */
+  visit?(resource: Resource, action: string): Promise<Progress>;
+  /** For nested stacks: the stack that these properties describe. */
   within?(properties: ValueMap): NestedStack;
-  /** The same after an update of one that exists, where that depends on more than properties. */
-  withinAfter?(thing: Resource): Promise<NestedStack>;
-  /** Fails when what it names is wrong, before anything is made. */
+  /** The same for an update, if the result also depends on the resource's state. */
+  withinAfter?(resource: Resource): Promise<NestedStack>;
+  /** Validates the properties before anything is created. */
   examine?(properties: ValueMap, region: string): void;
-  /** Pays, within a job, for what its acts will build from these properties: the members of a group. */
+  /** Charges the running job for what actions will build, such as a group's members. */
   afford?(properties: ValueMap): void;
-  /** Takes over what is there; where it does not say how, looking at it is enough. */
+  /** Takes over an existing physical resource. The default is `check`. */
   readonly adopt?: Act;
-  /** What `update_policy` may say of it; the thing has it as `policy`. */
+  /** The schema of its `update_policy`, which actions read as `policy`. */
   readonly policies?: Schema;
-  /** False where it can only be made: nobody else has what it is. */
+  /** False if the type cannot be adopted. */
   readonly adopts?: false;
-  /** Whether this change needs a new resource though its property can change in place, as policies say. */
+  /** Whether a policy requires a replacement, although the property can be updated in place. */
   replaces?(property: string, before: ValueMap, after: ValueMap): boolean;
-  /** Whether this change needs a new resource for what the configurations say that its properties name. */
+  /** Whether the software configs that the properties name require a replacement. */
   renews?(before: ValueMap, after: ValueMap, find: Configs['find']): Promise<boolean>;
-  /** What `get_resource` stands for; the physical id unless said. */
-  reference?(thing: Resource): Value;
+  /** The result of `get_resource`. The default is the physical id. */
+  reference?(resource: Resource): Value;
   /** An update in place can change its reference. */
   readonly isReferenceMutable?: boolean;
-  /** `path` is what will be selected of the answer. */
-  attribute?(thing: Resource, name: string, path: readonly Value[]): Promise<Value>;
-  /** Attributes that are not named above are asked for, too. */
+  /** `path` is the selector that the caller will apply to the result. */
+  attribute?(resource: Resource, name: string, path: readonly Value[]): Promise<Value>;
+  /** Also accepts attributes that `attributes` does not list. */
   readonly anyAttribute?: true;
-  /** It takes whatever it is given. */
+  /** Accepts any properties without validation. */
   readonly anyProperty?: true;
-  /** What the service shows of it. */
-  show?(thing: Resource): Promise<ValueMap | undefined>;
-  /** Its signals are a guest's word on its deployment. */
+  /** The resource as its service shows it. */
+  show?(resource: Resource): Promise<ValueMap | undefined>;
+  /** Its signals carry a guest's result for its deployment. */
   readonly isDeployment?: true;
   /** Its signals change the size of a group. */
   readonly isScaling?: true;
-  /** Of a group or policy with other property names: its properties as those of `OS::Heat::AutoScalingGroup` or `OS::Heat::ScalingPolicy`. */
+  /** For CloudFormation's groups and policies: converts properties to the `OS::Heat` type's. */
   asScaling?(properties: ValueMap, data: ValueMap): ValueMap;
-  /** Data of the type after a signal, or a refusal. */
+  /** Returns the resource's data after a signal, or fails. */
   signal?(data: ValueMap, details: Value): { readonly data: ValueMap; readonly reason: string };
-  /** Why these properties, right each by itself, do not go together. */
+  /** Why these individually valid properties conflict, if they do. */
   refuses?(properties: ValueMap): string | undefined;
 }

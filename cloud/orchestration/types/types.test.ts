@@ -1,4 +1,4 @@
-/** Every type that one request makes: made, changed and removed through a stack, with nothing left. */
+/** Creates, updates and deletes resource types through a stack, and checks that nothing leaks. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
@@ -72,14 +72,14 @@ const goes = async (name: string) => {
     expect((await cloud.call('member', 'GET', `/stacks/${name}`)).status).toBe(404),
   );
 };
-const made = () => [...cloud.services.things.keys()].filter((one) => /-\d+$/.test(one));
+const existing = () => [...cloud.services.things.keys()].filter((one) => /-\d+$/.test(one));
 
-test('types of one request', async () => {
-  const made = await cloud.call('member', 'POST', '/stacks', {
+test('simple resource types are created, updated in place and deleted', async () => {
+  const created = await cloud.call('member', 'POST', '/stacks', {
     stack_name: 'all',
     template: template('one'),
   });
-  expect(made.status).toBe(201);
+  expect(created.status).toBe(201);
   const { outputs, stack_status_reason: reason } = await cloud.settled('all');
   expect(reason).toBe('Stack CREATE completed successfully');
   const [both, config, texts, hush] = outputs.map(
@@ -104,7 +104,7 @@ test('types of one request', async () => {
   expect(cloud.services.changes).toContainEqual(
     expect.stringMatching(/^PUT \/projects\/project-\d+\/users\/user-\d+\/roles\/role-\d+$/),
   );
-  const path = new URL(made.location ?? '').pathname;
+  const path = new URL(created.location ?? '').pathname;
   const before = cloud.services.changes.length;
   await cloud.call('member', 'PUT', path, { template: template('two') });
   expect((await cloud.settled('all')).stack_status_reason).toBe(
@@ -121,7 +121,7 @@ test('types of one request', async () => {
   );
 });
 
-test('servers, disks and addresses by the names of EC2', async () => {
+test('AWS::EC2 instances, volumes and addresses are created, updated and deleted', async () => {
   const get = (name: string) => ({ Ref: name });
   const template = (type: string) => ({
     AWSTemplateFormatVersion: '2010-09-09',
@@ -174,7 +174,7 @@ test('servers, disks and addresses by the names of EC2', async () => {
       Secret: { Value: { 'Fn::GetAtt': ['Keys', 'SecretAccessKey'] } },
     },
   });
-  const before = made();
+  const before = existing();
   await create('ec2', { template: template('small') });
   const { outputs, stack_status_reason: reason } = await cloud.settled('ec2');
   expect([reason, outputs[0].output_value]).toEqual([
@@ -184,28 +184,28 @@ test('servers, disks and addresses by the names of EC2', async () => {
   expect([key, secret]).toEqual([key, secret].map(() => expect.stringMatching(/^[0-9a-f]{32}$/)));
   expect(key).not.toBe(secret);
   const { resources } = (await cloud.call('member', 'GET', `${await own('ec2')}/resources`)).body;
-  const thing = (path: string, name: string) => {
-    const found = resources.find((one: { resource_name: string }) => one.resource_name === name);
-    return cloud.services.things.get(`${path}/${found.physical_resource_id}`);
+  const resource = (path: string, name: string) => {
+    const match = resources.find((one: { resource_name: string }) => one.resource_name === name);
+    return cloud.services.things.get(`${path}/${match.physical_resource_id}`);
   };
-  const web = thing('/servers', 'Web');
+  const web = resource('/servers', 'Web');
   expect(web).toMatchObject({
     flavorRef: 'small',
     imageRef: 'blank',
     key_name: 'mine',
-    security_groups: [{ name: thing('/v2.0/security-groups', 'Group')?.id }],
+    security_groups: [{ name: resource('/v2.0/security-groups', 'Group')?.id }],
   });
-  const told = Buffer.from(String(web?.user_data), 'base64').toString();
-  expect(told).toContain('{"AWS::CloudFormation::Init":{"config":{"files":{}}}}');
-  expect(told).toContain('#!/bin/sh\ncfn-init\n');
-  expect(told).toContain('#cloud-config\nuser: ec2-user\n');
-  expect(thing('/volumes', 'Disk')).toMatchObject({
+  const userData = Buffer.from(String(web?.user_data), 'base64').toString();
+  expect(userData).toContain('{"AWS::CloudFormation::Init":{"config":{"files":{}}}}');
+  expect(userData).toContain('#!/bin/sh\ncfn-init\n');
+  expect(userData).toContain('#cloud-config\nuser: ec2-user\n');
+  expect(resource('/volumes', 'Disk')).toMatchObject({
     size: 1,
     metadata: { a: 'small' },
     attachments: [{ server_id: web?.id }],
   });
-  expect(thing('/v2.0/floatingips', 'Address')).toMatchObject({
-    port_id: thing('/v2.0/ports', 'Port')?.id,
+  expect(resource('/v2.0/floatingips', 'Address')).toMatchObject({
+    port_id: resource('/v2.0/ports', 'Port')?.id,
   });
   expect([...cloud.services.things.values()]).toContainEqual(
     expect.objectContaining({ port_range_min: 22, remote_ip_prefix: '10.0.0.0/8' }),
@@ -213,16 +213,16 @@ test('servers, disks and addresses by the names of EC2', async () => {
   const changes = cloud.services.changes.length;
   await cloud.call('member', 'PUT', await own('ec2'), { template: template('large') });
   expect((await cloud.settled('ec2')).stack_status).toBe('UPDATE_COMPLETE');
-  // Another flavor and other words are changes in place.
+  // The flavor and the other changed properties are updated in place.
   expect(cloud.services.changes.slice(changes).filter((one) => !one.startsWith('PUT'))).toEqual([]);
   await goes('ec2');
-  const left = made().filter((one) => !before.includes(one));
+  const left = existing().filter((one) => !before.includes(one));
   expect(left).toEqual([expect.stringMatching(/^\/backups\//)]);
 });
 
 const head = 'heat_template_version: 2021-04-16\n';
 
-test('groups change a few members at a time', async () => {
+test('groups are created and updated in batches', async () => {
   const template = (name: string) => `${head}
 resources:
   scaled:
@@ -256,7 +256,7 @@ outputs:
         `${one.resource_name.replace(/^rolls-.*/, 'all')} ${one.resource_status}`,
     ) as string[];
   };
-  // One after the other from the beginning.
+  // `batch_create` creates the members one at a time.
   expect((await nested('counted')).filter((one) => one.endsWith('CREATE_COMPLETE'))).toEqual([
     ...['0 CREATE_COMPLETE', 'all CREATE_COMPLETE', '1 CREATE_COMPLETE'],
   ]);
@@ -271,7 +271,7 @@ outputs:
     ...['n UPDATE_COMPLETE', 'n UPDATE_COMPLETE', 'all UPDATE_COMPLETE'],
     ...['n UPDATE_COMPLETE', 'all UPDATE_COMPLETE'],
   ]);
-  // A third one serves while the two are changed.
+  // A temporary third member serves while the two are updated.
   expect(await nested('counted')).toContain('2 CREATE_COMPLETE');
   const odd = template('three').replace('batch_create: {max_batch_size', 'batch_create: {size');
   const refused = await cloud.call('member', 'PUT', path, { template: odd });
@@ -279,7 +279,7 @@ outputs:
   await goes('rolls');
 });
 
-test('some inputs make a new deployment when they change', async () => {
+test('an input with replace_on_change replaces its deployment', async () => {
   const template = (name: string, size: number) => `${head}
 resources:
   config:
@@ -295,9 +295,9 @@ resources:
   const id = async () =>
     (await cloud.call('member', 'GET', `${path}/resources/set`)).body.resource.physical_resource_id;
   const first = await id();
-  const changed = async (wanted: string) => {
-    const plan = await cloud.operators.plan('inputs', { template: wanted });
-    await cloud.call('member', 'PUT', path, { template: wanted });
+  const changed = async (expected: string) => {
+    const plan = await cloud.operators.plan('inputs', { template: expected });
+    await cloud.call('member', 'PUT', path, { template: expected });
     expect((await cloud.settled('inputs')).stack_status).toBe('UPDATE_COMPLETE');
     return [plan.find(({ name }) => name === 'set')?.effect, (await id()) === first];
   };

@@ -1,4 +1,4 @@
-/** Goes on with whatever is under way in a stack, eight at a time, and tells what has come of it. */
+/** Advances a stack's resource actions in progress, eight at a time, and returns the results. */
 
 import { Gate, isFailure, messageOf } from '#common';
 import { isPassing } from '../failures.ts';
@@ -19,15 +19,15 @@ import { heldBack, hookOf, isIdle, isPast, pausedReason, rested } from './hooks.
 
 const atOnceMax = 8;
 
-/** Actions that go over what is there, and change no definition. */
+/** Actions that apply to existing resources, and change no definition. */
 export const visits: ReadonlySet<string> = new Set(['SUSPEND', 'RESUME', 'CHECK', 'SNAPSHOT']);
 
-/** In the progress of an update: the resource had been replaced, and has not yet taken back what its replacement took. */
+/** In the progress of an update: a replaced resource has returned, and `reclaim` has not run. */
 export const returningKey = 'isReturning';
 
 export interface Acted {
   readonly thing: ResourceRecord;
-  /** Whether there is news: the action has ended, or its type has found something out. */
+  /** Whether the action has ended, or has new state to store. */
   readonly changed: boolean;
   readonly gone: boolean;
   readonly expiry?: Expiry | undefined;
@@ -41,11 +41,12 @@ export async function actAll(view: StackView): Promise<Acted[]> {
   });
   const lookups = lookupsFor(view);
   return await Promise.all(
-    view.things.map(async (thing) => {
-      if (thing.status !== 'IN_PROGRESS') return { thing, changed: false, gone: false };
+    view.things.map(async (resource) => {
+      if (resource.status !== 'IN_PROGRESS')
+        return { thing: resource, changed: false, gone: false };
       await gate.enter();
       try {
-        return await withBudget(() => act(view, thing, lookups));
+        return await withBudget(() => act(view, resource, lookups));
       } finally {
         gate.leave();
       }
@@ -53,59 +54,59 @@ export async function actAll(view: StackView): Promise<Acted[]> {
   );
 }
 
-/** Most of what resources name is the stack's own. */
+/** Most ids in properties are the stack's own, and need no lookup. */
 export function lookupsFor(view: StackView): Lookups {
   const { core, stack, things } = view;
-  const asker = { key: '', token: () => tokenFor(core, authorOf(view), stack) };
+  const caller = { key: '', token: () => tokenFor(core, authorOf(view), stack) };
   const own = things.flatMap(({ row }) =>
     isId.test(row.physical_id ?? '') ? [row.physical_id] : [],
   );
   return new Lookups(
-    (request) => askService(core, asker, request),
+    (request) => askService(core, caller, request),
     new Set(own.filter((id) => id !== null)),
   );
 }
 
-/** Other things of services have names that people choose, which may be those of several. */
+/** Other physical ids are names that users choose, which may be ambiguous. */
 const isId = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
-async function act(view: StackView, thing: ResourceRecord, lookups: Lookups): Promise<Acted> {
+async function act(view: StackView, resource: ResourceRecord, lookups: Lookups): Promise<Acted> {
   let live: LiveResource | undefined;
   try {
-    if (hookOf(thing) !== undefined) return { thing, changed: false, gone: false };
-    if (isIdle(thing)) return { thing: rested(thing), changed: true, gone: false };
-    if (isPast(thing)) return ended(thing, { done: true });
-    live = await liveOf(view, thing, lookups);
-    return ended(thing, heldBack(view, thing, await run(view, thing, live)));
+    if (hookOf(resource) !== undefined) return { thing: resource, changed: false, gone: false };
+    if (isIdle(resource)) return { thing: rested(resource), changed: true, gone: false };
+    if (isPast(resource)) return ended(resource, { done: true });
+    live = await liveOf(view, resource, lookups);
+    return ended(resource, heldBack(view, resource, await run(view, resource, live)));
   } catch (error) {
     const id = live?.createdId;
-    const known = id === undefined ? thing : withChange(thing, { physical_id: id });
-    // Somebody is busy or away: again, until the stack's time is up.
+    const known = id === undefined ? resource : withChange(resource, { physical_id: id });
+    // A service is busy or unreachable: retry until the stack's timeout.
     if (isPassing(error))
       return {
         thing: known,
-        changed: known.row.physical_id !== thing.row.physical_id,
+        changed: known.row.physical_id !== resource.row.physical_id,
         gone: false,
       };
     if (!isFailure(error) || error.kind === 'bug')
       view.core.log.error(
-        { err: error, stack: view.stack.id, resource: thing.name },
+        { err: error, stack: view.stack.id, resource: resource.name },
         'a resource failed unexpectedly',
       );
     // The stack does not keep an id that it could not adopt.
     const left =
-      thing.action === 'ADOPT' && thing.row.adopted_by !== null ? { physical_id: null } : {};
+      resource.action === 'ADOPT' && resource.row.adopted_by !== null ? { physical_id: null } : {};
     return { thing: failed(withChange(known, left), error), changed: true, gone: false };
   }
 }
 
-export const failed = (thing: ResourceRecord, error: unknown): ResourceRecord =>
-  withChange(thing, {
+export const failed = (resource: ResourceRecord, error: unknown): ResourceRecord =>
+  withChange(resource, {
     status: 'FAILED',
-    reason: `resources.${thing.name}: ${messageOf(error)}`.slice(0, 2_000),
+    reason: `resources.${resource.name}: ${messageOf(error)}`.slice(0, 2_000),
   });
 
-/** A file that its template was in may be gone with the revision that had it; a stack is a stack all the same. */
+/** The template's file may be gone with its revision. Deletion needs only the generic type. */
 export function typeOfRecord(
   { row }: ResourceRecord,
   files: Readonly<Record<string, string>>,
@@ -117,7 +118,7 @@ export function typeOfRecord(
     : typeOf({ type: row.type, standsFor: row.stands_for }, files);
 }
 
-/** The resource as its type sees it during the action that is under way. */
+/** Builds the `Resource` for the action in progress. */
 export async function liveOf(
   view: StackView,
   record: ResourceRecord,
@@ -125,11 +126,11 @@ export async function liveOf(
 ): Promise<LiveResource> {
   const { row, state } = record;
   const type = typeOfRecord(record, view.content.files);
-  const kept = at(state.progress, 'restore');
-  const wanted = isMap(kept)
-    ? (type.restored?.properties(state.wanted, kept) ?? state.wanted)
+  const saved = at(state.progress, 'restore');
+  const desired = isMap(saved)
+    ? (type.restored?.properties(state.wanted, saved) ?? state.wanted)
     : state.wanted;
-  // What an unchanged property names may be gone by now, such as the image of a running server.
+  // A resource that an unchanged property names may be gone, such as a running server's image.
   const named = async (name: string, value: Value) => {
     const isOld = row.action === 'DELETE' || isEqual(at(state.applied ?? {}, name) ?? null, value);
     try {
@@ -145,25 +146,25 @@ export async function liveOf(
   const applied = Object.entries((row.action === 'UPDATE' ? state.applied : null) ?? {});
   const before = await allNamed(applied.filter(([name]) => !unsure.includes(name)));
   const { core, stack, things: siblings, content } = view;
-  const properties = await allNamed(Object.entries(wanted));
+  const properties = await allNamed(Object.entries(desired));
   return new LiveResource(record, { core, stack, siblings, content }, properties, before);
 }
 
 export async function run(
   view: StackView,
   record: ResourceRecord,
-  thing: LiveResource,
+  resource: LiveResource,
 ): Promise<Progress> {
   const { row, state } = record;
   const type = typeOfRecord(record, view.content.files);
   const isRemoval = row.action === 'DELETE';
   const reclaim = type.reclaim ?? (type.link === undefined ? undefined : type.create);
   if (reclaim !== undefined && at(state.progress, returningKey) === true) {
-    const news = await reclaim(thing);
+    const news = await reclaim(resource);
     return { ...news, done: false, progress: { ...news.progress, [returningKey]: !news.done } };
   }
   if (isRemoval && row.deletion_policy === 'Snapshot' && state.applied !== null) {
-    const last = await keepLast(type, thing);
+    const last = await keepLast(type, resource);
     if (last !== undefined) return last;
   }
   const isOwn = at(state.data, 'external') === undefined;
@@ -171,34 +172,34 @@ export async function run(
   if (
     !isOwn &&
     row.action !== 'CHECK' &&
-    isForeign(await type.show?.(thing), thing.stack.projectId)
+    isForeign(await type.show?.(resource), resource.stack.projectId)
   )
     return { done: true };
-  const news = (await actionOf(type, row.action)?.(thing)) ?? { done: true };
+  const news = (await actionOf(type, row.action)?.(resource)) ?? { done: true };
   return row.action === 'CHECK' && news.done && isOwn
-    ? { ...news, drift: await drifted(type, thing) }
+    ? { ...news, drift: await drifted(type, resource) }
     : news;
 }
 
-/** Without what only a new resource could change back: a check is no reason to lose the one that is there. */
-async function drifted(type: ResourceType, thing: LiveResource): Promise<ValueMap> {
-  const { properties } = thing;
-  const found = Object.entries((await type.drift?.(thing)) ?? {});
+/** Omits drift that only a replacement could repair, so that a check never destroys a resource. */
+async function drifted(type: ResourceType, resource: LiveResource): Promise<ValueMap> {
+  const { properties } = resource;
+  const entries = Object.entries((await type.drift?.(resource)) ?? {});
   return Object.fromEntries(
-    found.filter(
+    entries.filter(
       ([name, now]) => type.replaces?.(name, { ...properties, [name]: now }, properties) !== true,
     ),
   );
 }
 
-/** Before it goes; nothing when that has been done. */
-async function keepLast(type: ResourceType, thing: LiveResource): Promise<Progress | undefined> {
-  if (at(thing.progress, 'isKept') === true) return undefined;
+/** Takes the final snapshot before a deletion. Returns undefined once that is done. */
+async function keepLast(type: ResourceType, resource: LiveResource): Promise<Progress | undefined> {
+  if (at(resource.progress, 'isKept') === true) return undefined;
   try {
-    const news: Progress = (await type.snapshot?.(thing, true)) ?? { done: true };
+    const news: Progress = (await type.snapshot?.(resource, true)) ?? { done: true };
     return { ...news, done: false, progress: { ...news.progress, isKept: news.done } };
   } catch (error) {
-    // There is nothing left to be kept.
+    // The physical resource no longer exists.
     if (isFailure(error, 'missing')) return undefined;
     throw error;
   }
@@ -206,7 +207,7 @@ async function keepLast(type: ResourceType, thing: LiveResource): Promise<Progre
 
 function actionOf(type: ResourceType, action: string): Act | undefined {
   const { create, update, remove, suspend, resume, check, snapshot, visit, adopt = check } = type;
-  if (visit !== undefined && visits.has(action)) return (thing) => visit(thing, action);
+  if (visit !== undefined && visits.has(action)) return (resource) => visit(resource, action);
   const acts: Readonly<Record<string, Act | undefined>> = {
     CREATE: create,
     UPDATE: update,
@@ -220,33 +221,33 @@ function actionOf(type: ResourceType, action: string): Act | undefined {
   return acts[action];
 }
 
-export function ended(thing: ResourceRecord, progress: Progress): Acted {
+export function ended(resource: ResourceRecord, progress: Progress): Acted {
   const { undo: values, expiry } = progress;
-  if (values === undefined && expiry === undefined) return advanced(thing, progress);
-  const undo = values === undefined ? {} : { undo: { revision: thing.revision, values } };
-  return { ...advanced(withChange(thing, {}, undo), progress), changed: true, expiry };
+  if (values === undefined && expiry === undefined) return advanced(resource, progress);
+  const undo = values === undefined ? {} : { undo: { revision: resource.revision, values } };
+  return { ...advanced(withChange(resource, {}, undo), progress), changed: true, expiry };
 }
 
-function advanced(thing: ResourceRecord, progress: Progress): Acted {
-  const { state, row } = thing;
+function advanced(resource: ResourceRecord, progress: Progress): Acted {
+  const { state, row } = resource;
   const physical = progress.physicalId === undefined ? {} : { physical_id: progress.physicalId };
   const data = { ...state.data, ...progress.data };
   if (!progress.done) {
-    const found = progress.physicalId !== undefined && progress.physicalId !== row.physical_id;
-    const changed = found || progress.data !== undefined || progress.progress !== undefined;
+    const hasNewId = progress.physicalId !== undefined && progress.physicalId !== row.physical_id;
+    const changed = hasNewId || progress.data !== undefined || progress.progress !== undefined;
     const more = { data, progress: { ...state.progress, ...progress.progress } };
-    const next = withChange(thing, physical, more);
+    const next = withChange(resource, physical, more);
     const hook = hookOf(next);
-    const said = hook === undefined ? {} : { reason: pausedReason(row.action, hook) };
-    return { thing: withChange(next, said), changed, gone: false };
+    const paused = hook === undefined ? {} : { reason: pausedReason(row.action, hook) };
+    return { thing: withChange(next, paused), changed, gone: false };
   }
   const { drift = {} } = progress;
   const names = Object.keys(drift);
   if (names.length > 0) {
-    const reason = `resources.${thing.name}: Changed outside the stack: ${names.join(', ')}`;
-    const found = { progress: { [driftKey]: drift } };
+    const reason = `resources.${resource.name}: Changed outside the stack: ${names.join(', ')}`;
+    const drifting = { progress: { [driftKey]: drift } };
     return {
-      thing: withChange(thing, { ...physical, status: 'FAILED', reason }, found),
+      thing: withChange(resource, { ...physical, status: 'FAILED', reason }, drifting),
       changed: true,
       gone: false,
     };
@@ -254,7 +255,7 @@ function advanced(thing: ResourceRecord, progress: Progress): Acted {
   const complete = { ...physical, status: 'COMPLETE', reason: 'state changed' } as const;
   const settled = { data, progress: {}, applied: state.wanted, appliedBy: undefined };
   return {
-    thing: withChange(thing, complete, settled),
+    thing: withChange(resource, complete, settled),
     changed: true,
     gone: row.action === 'DELETE',
   };

@@ -1,6 +1,7 @@
 /**
- * Holds a stack to its limits when resources begin. A request has checked what it could foresee; counts and sizes that come from attributes are known
- * only now. The check runs in the transaction that writes the resources, so nested stacks that grow at the same time cannot pass it together.
+ * Enforces a stack's limits when resources start. Counts and sizes that come from attributes are
+ * unknown when the request is validated. The check runs in the transaction that writes the
+ * resources, so nested stacks that grow at the same time cannot all pass it.
  */
 import type { Tx } from '../core.ts';
 import { currentOf } from '../plan/order.ts';
@@ -13,9 +14,9 @@ import { isList, isMap, type Value } from '../template/value.ts';
 import { failed } from './act.ts';
 import { type Decision, nothing } from './decision.ts';
 
-/** The decision, or one in which the first resource that does not fit fails and no other begins. */
+/** If a resource exceeds a limit, returns a decision in which it fails and no other starts. */
 export async function admitted(view: StackView, decision: Decision, tx: Tx): Promise<Decision> {
-  // A rollback returns to what has fitted before.
+  // A rollback returns to a state that was within the limits.
   if (view.content.rollback !== undefined || decision.failure !== undefined) return decision;
   const current = currentOf(view.things);
   const begun = decision.things.filter(
@@ -23,18 +24,18 @@ export async function admitted(view: StackView, decision: Decision, tx: Tx): Pro
   );
   const added = begun.filter(({ name }) => !current.has(name));
   const grown = begun
-    .map((thing) => ({ thing, ...growthOf(current.get(thing.name), thing) }))
+    .map((resource) => ({ thing: resource, ...growthOf(current.get(resource.name), resource) }))
     .filter(({ bytes }) => bytes > smallBytesMax);
   const tooMany = await countRefusal(view, added.length, tx);
-  const thing = tooMany === undefined ? grown[0]?.thing : added[0];
+  const record = tooMany === undefined ? grown[0]?.thing : added[0];
   const refusal = tooMany ?? (await sizeRefusal(view, grown, tx));
-  if (refusal === undefined || thing === undefined) return decision;
-  const former = current.get(thing.name);
+  if (refusal === undefined || record === undefined) return decision;
+  const former = current.get(record.name);
   const action = former?.status === 'COMPLETE' ? { action: 'UPDATE' } : {};
   const refused =
     former === undefined
-      ? withChange(thing, { action: 'CREATE', physical_id: null }, noState)
-      : withChange(former, { ...action, revision: thing.revision });
+      ? withChange(record, { action: 'CREATE', physical_id: null }, noState)
+      : withChange(former, { ...action, revision: record.revision });
   return { ...nothing, things: [failed(refused, refusal)] };
 }
 
@@ -44,7 +45,7 @@ async function countRefusal({ core, stack }: StackView, added: number, tx: Tx) {
   const root = await rootOf(tx, stack);
   const { existing, wanted, older } = await treeSizeOf(tx, root.id, Number(root.begun_at_us));
   const isRootChanging = Number(root.wanted) !== Number(root.settled);
-  // An update may exchange the resources of a stack that is too large already.
+  // An update may replace the resources of a stack that is already too large.
   const fits = isRootChanging
     ? wanted + added <= Math.max(max, older) && existing - older + added <= max
     : wanted + added <= max;
@@ -56,10 +57,10 @@ interface Size {
   readonly bytes: number;
 }
 
-/** Growth below this is bounded by the number of resources, and not worth reading the sizes of the others for. */
+/** Smaller growth is bounded by the number of resources, and is not worth a size query. */
 const smallBytesMax = 4_096;
 
-/** Properties are stored as applied and as wanted, and encoded. */
+/** Properties are stored twice, as `applied` and `wanted`, and then encoded. */
 const storedBytesPerByte = 3;
 
 async function sizeRefusal({ core, stack, things }: StackView, grown: readonly Size[], tx: Tx) {
@@ -88,7 +89,7 @@ const totalOf = (all: readonly Size[]): Size => ({
   bytes: all.reduce((sum, { bytes }) => sum + bytes, 0),
 });
 
-/** About as in JSON. */
+/** Approximates the size in JSON. */
 function sizeOf({ state }: ResourceRecord): Size {
   let [values, bytes] = [0, 0];
   const add = (value: Value): void => {

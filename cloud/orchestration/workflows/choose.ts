@@ -1,6 +1,7 @@
 /**
- * Which resource stands for a name after a change. Until its stack commits, a replaced resource still exists, and it is preferred to its replacement:
- * it has the data. A new resource is created only if none of them can be what the revision wants.
+ * Chooses the resource that a name refers to after a change. Until its stack commits, a replaced
+ * resource still exists, and is preferred to its replacement because it has the data. A new
+ * resource is created only if no existing one can match the revision.
  */
 import { checkedKey, driftOf, type Judgement, judge, type Wanted } from '../plan/judge.ts';
 import { configsOf } from '../stack-resources/configs.ts';
@@ -18,29 +19,29 @@ export interface Choice {
 export async function choose(
   view: StackView,
   current: ResourceRecord,
-  wanted: Omit<Wanted, 'find' | 'isUndoing'> & { readonly converges: boolean },
+  target: Omit<Wanted, 'find' | 'isUndoing'> & { readonly converges: boolean },
 ): Promise<Choice> {
   const { core, stack, content } = view;
   const isRollback = content.rollback !== undefined;
-  const judged = async (thing: ResourceRecord): Promise<Choice> => ({
-    thing,
-    judged: await judge(thing, {
-      ...wanted,
-      find: configsOf(core, stack.project_id, thing.id).find,
-      isUndoing: isRollback && isCommitted(stack, thing),
+  const judged = async (resource: ResourceRecord): Promise<Choice> => ({
+    thing: resource,
+    judged: await judge(resource, {
+      ...target,
+      find: configsOf(core, stack.project_id, resource.id).find,
+      isUndoing: isRollback && isCommitted(stack, resource),
     }),
   });
-  const own = await judged(await asItIs(view, current, wanted));
+  const own = await judged(await asItIs(view, current, target));
   const choices: Choice[] = [];
-  for (const thing of candidates(view, current)) {
-    const choice = thing === current ? own : await judged(await asItIs(view, thing, wanted));
+  for (const resource of candidates(view, current)) {
+    const choice = resource === current ? own : await judged(await asItIs(view, resource, target));
     if (choice.judged.effect !== 'replace' && choice.judged.refusal === undefined) return choice;
     choices.push(choice);
   }
   return choices.find((one) => one.judged.refusal !== undefined) ?? own;
 }
 
-/** The best first. */
+/** In order of preference. */
 function candidates({ stack, things }: StackView, current: ResourceRecord): ResourceRecord[] {
   const replaced = things
     .filter(({ name, isCurrent }) => name === current.name && !isCurrent)
@@ -53,30 +54,33 @@ function candidates({ stack, things }: StackView, current: ResourceRecord): Reso
 }
 
 /**
- * A resource as a change has to take it. A failed check or deletion is no proof that it is broken now, and a replaced resource may have been deleted
- * by hand: these are inspected first, and so is every resource if the user asks to converge.
+ * Returns the resource with its actual state. A failed check or deletion does not prove that it is
+ * broken now, and a replaced resource may have been deleted by hand, so these are inspected first.
+ * With `converge`, every resource is.
  */
 async function asItIs(
   view: StackView,
-  thing: ResourceRecord,
+  resource: ResourceRecord,
   { type, standsFor, converges }: Pick<Wanted, 'type' | 'standsFor'> & { converges: boolean },
 ): Promise<ResourceRecord> {
-  const { row, state, status, action } = thing;
+  const { row, state, status, action } = resource;
   if (type.visit !== undefined)
     return converges && status === 'COMPLETE'
-      ? withChange(thing, {
+      ? withChange(resource, {
           action: 'UPDATE',
           status: 'FAILED',
           reason: 'It is compared with its actual state',
         })
-      : thing;
-  if (row.stands_for !== standsFor || state.applied === null) return thing;
+      : resource;
+  if (row.stands_for !== standsFor || state.applied === null) return resource;
   if (status === 'COMPLETE')
-    return converges || !thing.isCurrent ? ((await inspected(view, thing)) ?? thing) : thing;
+    return converges || !resource.isCurrent
+      ? ((await inspected(view, resource)) ?? resource)
+      : resource;
   const isChecked = action === 'CHECK' && at(state.progress, checkedKey) === true;
   const isDoubted = isChecked
-    ? Object.keys(driftOf(thing)).length === 0
+    ? Object.keys(driftOf(resource)).length === 0
     : action === 'DELETE' && type.check !== undefined;
-  if (!isDoubted) return thing;
-  return (await inspected(view, thing)) ?? withChange(thing, { action: 'UPDATE' });
+  if (!isDoubted) return resource;
+  return (await inspected(view, resource)) ?? withChange(resource, { action: 'UPDATE' });
 }

@@ -1,10 +1,12 @@
 /**
- * The second half of a change. When every resource is as the revision wants it:
+ * The cleanup phase of a change. When every resource matches the revision:
  *
- *  1. The stack commits to the revision. From then on there is no rollback.
- *  2. It deletes what it has replaced or no longer has, users before what they use, and has its nested stacks do the same.
+ * 1. The stack commits to the revision. From then on there is no rollback.
+ * 2. It deletes replaced and removed resources, dependents first, and its nested stacks do the
+ *    same.
  *
- * A nested stack stops before step 1 until the stack around it gets here. So nothing is deleted while any part of the update can still fail.
+ * A nested stack waits before step 1 until its parent gets here, so nothing is deleted while any
+ * part of the update can still fail.
  */
 
 import { removable, unused, unwanted } from '../plan/order.ts';
@@ -27,14 +29,14 @@ export async function cleanUp(view: StackView): Promise<Decision> {
   const holders = things.filter((one) => nested.has(one.id) && !leftovers.includes(one));
   const all = [...leftovers, ...holders];
   if (content.defers !== undefined) return deferred(view, all);
-  // A cleanup that makes room follows a failed change: what that change was about to replace stays.
+  // A cleanup that frees capacity follows a failed change, whose unreplaced originals stay.
   const unfinished = new Set(
     things
       .filter((one) => one.isCurrent && one.status !== 'COMPLETE' && resources.has(one.name))
       .map(({ name }) => name),
   );
-  const going = all.filter(({ name }) => !unfinished.has(name));
-  const next = removable(going, stack.wanted);
+  const obsolete = all.filter(({ name }) => !unfinished.has(name));
+  const next = removable(obsolete, stack.wanted);
   const waiting = next.flatMap((one) => (holders.includes(one) ? (nested.get(one.id) ?? []) : []));
   const refused = waiting.find((one) => hasFailedSince(one, stack));
   if (refused !== undefined && !things.some(({ status }) => status === 'IN_PROGRESS'))
@@ -46,12 +48,15 @@ export async function cleanUp(view: StackView): Promise<Decision> {
     ),
     cleanups: waiting.filter((one) => isAtRest(one) && !hasFailedSince(one, stack)),
     commits: true,
-    settled: going.length === 0,
+    settled: obsolete.length === 0,
     hasLeftovers: false,
   };
 }
 
-/** Only exclusive links go at once: another nested stack may need their target in this very update, and a rollback can create them again. */
+/**
+ * Only exclusive links are deleted at once. Another nested stack may need their target in this
+ * update, and a rollback can create them again.
+ */
 function deferred(view: StackView, all: readonly ResourceRecord[]): Decision {
   const { stack, things } = view;
   const links = unused(all).filter(({ row }) => typeOf(row)?.link === 'exclusive');
@@ -82,28 +87,33 @@ const failureOf = ({ parent_resource: name, failure }: StackRow): string =>
 const typeOf = (row: ResourceRecord['row']) => resourceTypes.get(row.stands_for);
 
 function removals(view: StackView, next: readonly ResourceRecord[]): Decision {
-  const going = next.filter(isKnown);
+  const deletable = next.filter(isKnown);
   const { resources } = view.definition;
   const staying = view.things.filter((one) => one.isCurrent && resources.has(one.name));
-  const dropped = going.filter(
+  const dropped = deletable.filter(
     (one) =>
       one.row.deletion_policy === 'Retain' ||
       isUnadopted(one) ||
       staying.some((other) => isTwin(one, other)),
   );
-  const removed = going.filter((one) => !dropped.includes(one));
+  const removed = deletable.filter((one) => !dropped.includes(one));
   return { ...nothing, dropped, things: removed.map((one) => stopped(view, removing(view, one))) };
 }
 
-/** Its adoption never succeeded: what its id and data name is not the stack's to delete. */
+/** Its adoption never succeeded, so the stack must not delete the physical resource. */
 const isUnadopted = ({ row, state }: ResourceRecord): boolean =>
   row.adopted_by !== null && (state.applied === null || row.physical_id === null);
 
-/** Whoever was killed while making it has to look first what came of it. */
-const isKnown = (thing: ResourceRecord): boolean =>
-  thing.status !== 'IN_PROGRESS' || thing.row.physical_id !== null || hookOf(thing) !== undefined;
+/** An interrupted creation must first find out whether it created a physical resource. */
+const isKnown = (resource: ResourceRecord): boolean =>
+  resource.status !== 'IN_PROGRESS' ||
+  resource.row.physical_id !== null ||
+  hookOf(resource) !== undefined;
 
-/** Two rows for one thing: a key pair that was created again under its name, a renamed attachment, a volume that is an `external_id` now. */
+/**
+ * Whether two rows refer to one physical resource: a key pair recreated under its name, a renamed
+ * attachment, or a volume that has become an `external_id`.
+ */
 function isTwin(one: ResourceRecord, other: ResourceRecord): boolean {
   const [type, otherType] = [typeOf(one.row), typeOf(other.row)];
   const isSameId = one.row.physical_id !== null && one.row.physical_id === other.row.physical_id;
@@ -122,20 +132,20 @@ function removalOf({ stack, content }: StackView, { row, state }: ResourceRecord
   return isUndone || isUnfinished ? 'discarded' : 'retired';
 }
 
-const removing = (view: StackView, thing: ResourceRecord): ResourceRecord =>
+const removing = (view: StackView, resource: ResourceRecord): ResourceRecord =>
   withChange(
-    thing,
+    resource,
     {
       action: 'DELETE',
       status: 'IN_PROGRESS',
       reason: 'state changed',
       revision: view.stack.wanted,
       begun_at_us: view.core.nowUs(),
-      delegation: authorOfApplied(thing),
+      delegation: authorOfApplied(resource),
     },
     {
-      progress: { [removalKey]: removalOf(view, thing) },
-      // What it has is what there is to take back.
-      wanted: thing.state.applied ?? thing.state.wanted,
+      progress: { [removalKey]: removalOf(view, resource) },
+      // The deletion uses the properties that were applied.
+      wanted: resource.state.applied ?? resource.state.wanted,
     },
   );

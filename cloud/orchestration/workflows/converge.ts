@@ -1,10 +1,12 @@
 /**
- * Brings a stack to its newest revision, look by look:
+ * Converges a stack to its newest revision. Each pass does the following:
  *
- *  1. What is under way goes on (`act.ts`): a resource's row says what is to be done before anybody asks a service to do it.
- *  2. What has its requirements begins (`decide.ts`); at the end, what nobody wants goes (`cleanup.ts`).
- *  3. All that is written at once, with the operation's step (`record.ts`). Killed before, the next one does the same again: requests carry
- *     keys by which services know them, so that what was made is found.
+ * 1. It advances the actions in progress (`act.ts`). An action is stored before any service is
+ *    called for it.
+ * 2. It starts the resources whose dependencies are complete (`decide.ts`), and finally deletes
+ *    obsolete ones (`cleanup.ts`).
+ * 3. It writes all results with the operation's step (`record.ts`). After a crash the pass is
+ *    repeated, and idempotency keys let it find what was created.
  */
 
 import Type from 'typebox';
@@ -31,7 +33,7 @@ import { fail, record } from './record.ts';
 
 const input = Type.Object({ stackId: Type.String() });
 
-/** After so many looks that failed by themselves, the stack fails: nothing waits for ever. */
+/** The stack fails after this many failed passes, so that it never stays in progress. */
 const triesMax = 10;
 
 const isAtRest = ({ failure, wanted, settled }: StackRow): boolean =>
@@ -50,7 +52,7 @@ export function convergeWorkflow(core: StackCore): Workflow {
           try {
             return await advance(core, context);
           } catch (error) {
-            // A template that is wrong stays so.
+            // A retry cannot fix an invalid template.
             const mayPass = context.attempt <= triesMax && !isFailure(error, 'invalid');
             if (mayPass || isFailure(error, 'closed')) throw error;
             return {
@@ -61,7 +63,7 @@ export function convergeWorkflow(core: StackCore): Workflow {
         },
       },
     ],
-    // Going back is a revision as any other.
+    // A rollback is an ordinary revision, so the operation has nothing to undo.
     pointOfNoReturn: 'advance',
     ended: async (untyped, operation, { stackId }) => {
       const tx = tablesOf<StackTables>(untyped);
@@ -73,7 +75,7 @@ export function convergeWorkflow(core: StackCore): Workflow {
       const isCancelled = operation.state === 'cancelled';
       if (isCancelled)
         await giveUp(core, tx, stackId, 'Cancelled after a restore of the control plane');
-      // Changed between the last look and the end.
+      // The stack may have been revised between the last pass and the operation's end.
       const next =
         isCancelled || isAtRest(row) ? null : await startConverging(core.operations, tx, row);
       await tx.updateTable('stack').set({ operation_id: next }).where('id', '=', stackId).execute();
@@ -89,16 +91,19 @@ async function advance(
   if (stack === undefined || isAtRest(stack)) return undefined;
   const view = await viewOf(core, stack);
   const acted = await withMaskedFailures(view, await actAll(view));
-  const things = acted.filter(({ gone }) => !gone).map(({ thing }) => thing);
-  const decision = await maskedDecision(view, await withBudget(() => decide({ ...view, things })));
+  const records = acted.filter(({ gone }) => !gone).map(({ thing: resource }) => resource);
+  const decision = await maskedDecision(
+    view,
+    await withBudget(() => decide({ ...view, things: records })),
+  );
   const commit: StepResult['commit'] = (untyped) =>
     record(view, acted, decision, tablesOf<StackTables>(untyped));
-  // Nobody would find them after that.
+  // Snapshots are unreachable once their stack is deleted.
   if (decision.settled && stack.action === 'DELETE')
     for (const row of await snapshotsOf(core, stackId))
       await discardSnapshot(core, row, () => tokenFor(core, stack.delegation, stack));
   if (decision.settled) return { commit };
-  // A failure may have begun another revision, and what has begun is to be gone on with.
+  // Run again at once if resources have started, or a failure may have begun a rollback.
   const isBusy =
     decision.things.length + decision.dropped.length > 0 || decision.failure !== undefined;
   const isNews = acted.some(({ changed }) => changed);

@@ -1,4 +1,4 @@
-/** What is to begin now, seen from what is there: nothing is done here, and nothing written. */
+/** Decides which resource actions start next. It changes and writes nothing. */
 
 import { Failure, messageOf } from '#common';
 import { isPassing } from '../failures.ts';
@@ -43,7 +43,7 @@ export async function decide(view: StackView): Promise<Decision> {
   if (core.nowUs() > endUs) return { ...nothing, failure: 'Timed out', things: busy.map(aborted) };
   const [first] = failed;
   if (first !== undefined) {
-    // What is under way ends first: then nobody has to guess what is there.
+    // Actions in progress end first, so that the state of every resource is known.
     if (busy.some((one) => one.action !== 'DELETE' && !isPatient(one))) return nothing;
     return {
       ...nothing,
@@ -72,16 +72,16 @@ export async function decide(view: StackView): Promise<Decision> {
     return { ...nothing, things: started.flat().map((one) => stopped(view, one)) };
   }
   if (!isAllReady(all, things, stack.wanted)) return nothing;
-  // A check or a snapshot after a failed update must not finish that update by deleting the originals.
+  // A check or snapshot after a failed update must not delete that update's originals.
   return isVisit ? { ...nothing, settled: true } : await cleanUp(view);
 }
 
-/** It waits for somebody's word, which may never come. */
-const isPatient = (thing: ResourceRecord) =>
-  /::(WaitCondition|SwiftSignal)$/.test(thing.row.stands_for) || hookOf(thing) !== undefined;
+/** Whether it waits for a signal or a hook, which may never come. */
+const isPatient = (resource: ResourceRecord) =>
+  /::(WaitCondition|SwiftSignal)$/.test(resource.row.stands_for) || hookOf(resource) !== undefined;
 
-const aborted = (thing: ResourceRecord): ResourceRecord =>
-  withChange(thing, { status: 'FAILED', reason: `${thing.action} aborted` });
+const aborted = (resource: ResourceRecord): ResourceRecord =>
+  withChange(resource, { status: 'FAILED', reason: `${resource.action} aborted` });
 
 async function begin(
   view: StackView,
@@ -95,30 +95,31 @@ async function begin(
     const type = typeOf(definition, view.content.files);
     const path = ['resources', name];
     const external = await values.resolve(definition.externalId, [...path, 'external_id']);
-    const given: Record<string, ValueMap[string]> = {};
+    const resolved: Record<string, ValueMap[string]> = {};
     for (const [property, value] of Object.entries(definition.properties))
-      given[property] = await values.resolve(value, [...propertiesPath(name), property]);
-    const properties = external === null ? await values.checked(type, definition, given) : given;
+      resolved[property] = await values.resolve(value, [...propertiesPath(name), property]);
+    const properties =
+      external === null ? await values.checked(type, definition, resolved) : resolved;
     const metadata = await values.resolve(definition.metadata, [...path, 'metadata']);
-    const restore = keptOf(view, type, name);
+    const restore = savedOf(view, type, name);
     const policy = await policyOf(values, type, definition);
     const progress = { ...(restore === undefined ? {} : { restore }), ...policy };
     const data = type.visit === undefined ? {} : { [surroundingsKey]: view.surroundings };
-    const fresh = { ...freshThing(view, definition, properties, { progress, data }), metadata };
+    const fresh = { ...newRecord(view, definition, properties, { progress, data }), metadata };
     const formerly = current?.state.data.external ?? null;
     if (current !== undefined && formerly !== external) throw otherExternal(definition);
-    if (external !== null && current !== undefined) return [lookedAtAgain(view, current)];
-    if (external !== null) return [lookedAt(fresh.record, textOf(external))];
+    if (external !== null && current !== undefined) return [recheckedExternal(view, current)];
+    if (external !== null) return [asExternal(fresh.record, textOf(external))];
     if (current === undefined) return [adopted(view, type, withMetadata(fresh))];
     return await changed(view, type, definition, current, withMetadata(fresh));
   } catch (error) {
-    // A service that is busy is no failure of the resource.
+    // A busy service does not fail the resource.
     if (isPassing(error)) throw error;
     const why = error instanceof Unknown ? error.message : messageOf(error);
     const reason = `resources.${name}: ${why}`.slice(0, 2_000);
     const failed = { status: 'FAILED', reason, revision: view.stack.wanted } as const;
-    if (current === undefined) return [withChange(freshThing(view, definition, {}).record, failed)];
-    // What is there is as good as before: only the change has failed.
+    if (current === undefined) return [withChange(newRecord(view, definition, {}).record, failed)];
+    // The existing resource is intact: only its update has failed.
     return [
       withChange(current, current.status === 'COMPLETE' ? { ...failed, action: 'UPDATE' } : failed),
     ];
@@ -133,18 +134,18 @@ const withMetadata = ({
   metadata: ValueMap[string];
 }) => withChange(record, {}, { metadata });
 
-/** A thing that exists already: it is looked at, and never removed. */
-const lookedAt = (thing: ResourceRecord, id: string): ResourceRecord =>
+/** An external resource is checked, and never deleted. */
+const asExternal = (resource: ResourceRecord, id: string): ResourceRecord =>
   withChange(
-    thing,
+    resource,
     { action: 'CHECK', physical_id: id, deletion_policy: 'Retain' },
     { data: { external: id } },
   );
 
-const lookedAtAgain = ({ stack, core }: StackView, thing: ResourceRecord): ResourceRecord =>
-  thing.status === 'COMPLETE'
-    ? withChange(thing, { revision: stack.wanted })
-    : withChange(thing, {
+const recheckedExternal = ({ stack, core }: StackView, resource: ResourceRecord): ResourceRecord =>
+  resource.status === 'COMPLETE'
+    ? withChange(resource, { revision: stack.wanted })
+    : withChange(resource, {
         revision: stack.wanted,
         action: 'CHECK',
         status: 'IN_PROGRESS',
@@ -152,7 +153,7 @@ const lookedAtAgain = ({ stack, core }: StackView, thing: ResourceRecord): Resou
         begun_at_us: core.nowUs(),
       });
 
-/** What the stack has made would be removed, and it may be the very thing that is named. */
+/** The managed resource would be deleted, and it may be the one that `external_id` names. */
 const otherExternal = ({ name, type }: ResourceDefinition): Failure =>
   new Failure(
     'invalid',
@@ -173,28 +174,28 @@ async function changed(
   const { wanted, progress, metadata } = fresh.state;
   const { standsFor } = definition;
   const isRestored = at(progress, 'restore') !== undefined;
-  const { thing, judged } = await choose(view, current, {
+  const { thing: resource, judged } = await choose(view, current, {
     type,
     standsFor,
     properties: wanted,
     surroundings: view.surroundings,
     converges: view.content.converge === true && view.stack.action === 'UPDATE',
   });
-  const { changes, unsure, refusal, effect: found } = judged;
+  const { changes, unsure, refusal, effect: judgedEffect } = judged;
   const restored = type.restored?.replaces === true ? 'replace' : 'update';
-  const effect = isRestored && found !== 'replace' ? restored : found;
+  const effect = isRestored && judgedEffect !== 'replace' ? restored : judgedEffect;
   if (refusal !== undefined && effect !== 'replace')
     throw new Failure('invalid', 'not-supported', `NotSupported: ${refusal}`, { worded: true });
   const isChange = effect === 'replace' || changes.length > 0 || isRestored;
-  if (effect !== 'none' && isChange && thing.state.applied !== null && type.isRenewed !== true)
-    refuseRestricted(view, thing, effect);
+  if (effect !== 'none' && isChange && resource.state.applied !== null && type.isRenewed !== true)
+    refuseRestricted(view, resource, effect);
   const former = withChange(current, { is_current: 0 });
   if (effect === 'replace') return [fresh, former];
-  const isIdle = effect === 'none' && thing.isCurrent;
+  const isIdle = effect === 'none' && resource.isCurrent;
   const author = authorOf(view);
-  // Both users wrote these very properties, and the one who created the resource can delete it.
-  const stays = isIdle && exceeds(view.core, thing.row.delegation, author);
-  const delegation = stays ? thing.row.delegation : author;
+  // Both users wrote the same properties, and the original author can delete the resource.
+  const stays = isIdle && exceeds(view.core, resource.row.delegation, author);
+  const delegation = stays ? resource.row.delegation : author;
   const same = {
     revision: view.stack.wanted,
     deletion_policy: definition.deletionPolicy,
@@ -204,55 +205,55 @@ async function changed(
     stands_for: standsFor,
     is_current: 1,
   };
-  const isSaid = isEqual(metadata, thing.state.metadata);
-  if (isIdle && !stopsBefore(view, thing.name))
-    return [withChange(thing, same, isSaid ? undefined : { metadata })];
+  const isSameMetadata = isEqual(metadata, resource.state.metadata);
+  if (isIdle && !stopsBefore(view, resource.name))
+    return [withChange(resource, same, isSameMetadata ? undefined : { metadata })];
   const under = { action: 'UPDATE', status: 'IN_PROGRESS', reason: 'state changed' } as const;
-  const isReturning = !thing.isCurrent || at(thing.state.progress, returningKey) === true;
+  const isReturning = !resource.isCurrent || at(resource.state.progress, returningKey) === true;
   const update: Partial<ResourceState> = {
     wanted,
     metadata,
-    applied: thing.state.applied ?? thing.state.wanted,
-    appliedBy: authorOfApplied(thing),
-    data: { ...thing.state.data, ...fresh.state.data },
+    applied: resource.state.applied ?? resource.state.wanted,
+    appliedBy: authorOfApplied(resource),
+    data: { ...resource.state.data, ...fresh.state.data },
     progress: { ...progress, [unsureKey]: unsure, [returningKey]: isReturning },
   };
   const updating = withChange(
-    thing,
+    resource,
     { ...same, ...under, begun_at_us: view.core.nowUs() },
     isIdle ? { progress: { [idleKey]: true }, metadata } : update,
   );
-  return thing.isCurrent ? [updating] : [updating, former];
+  return resource.isCurrent ? [updating] : [updating, former];
 }
 
-/** What is there already is looked at, and belongs to the stack from then on. */
+/** In an adoption, the existing physical resource is checked instead of created. */
 function adopted(
   { stack, content }: StackView,
   type: ResourceType,
-  thing: ResourceRecord,
+  resource: ResourceRecord,
 ): ResourceRecord {
-  if (stack.action !== 'ADOPT') return thing;
-  const known = at(content.adopt ?? {}, thing.name);
+  if (stack.action !== 'ADOPT') return resource;
+  const known = at(content.adopt ?? {}, resource.name);
   const why = unadoptable(type, known);
   if (why !== undefined || !isMap(known)) throw problem(why ?? '');
   const data = at(known, 'resource_data');
   const name = at(known, 'physical_name');
-  // A stack within is a new one, made of what the former had.
+  // A nested stack is created anew, and adopts the resources of the former one.
   const id = type.visit === undefined ? textOf(at(known, 'resource_id') ?? '') : null;
   return withChange(
-    thing,
-    { action: 'ADOPT', physical_id: id, adopted_by: id === null ? null : thing.row.delegation },
+    resource,
+    { action: 'ADOPT', physical_id: id, adopted_by: id === null ? null : resource.row.delegation },
     {
       data: {
         ...(isMap(data) ? data : {}),
-        ...thing.state.data,
+        ...resource.state.data,
         ...(name === undefined ? {} : { [nameKey]: name }),
       },
     },
   );
 }
 
-/** By which a change is made, where the type knows any. */
+/** Resolves the `update_policy`, for types that have one. */
 async function policyOf(
   values: StackValues,
   { policies }: ResourceType,
@@ -260,22 +261,22 @@ async function policyOf(
 ): Promise<ValueMap> {
   if (policies === undefined) return {};
   const path = ['resources', name, 'update_policy'];
-  const given = await values.resolve(updatePolicy, path);
-  const policy = readProperties(policies, isMap(given) ? given : {}, path);
+  const resolved = await values.resolve(updatePolicy, path);
+  const policy = readProperties(policies, isMap(resolved) ? resolved : {}, path);
   return Object.keys(policy).length === 0 ? {} : { [policyKey]: policy };
 }
 
-/** What a snapshot has of a resource, on the way back to it. */
-function keptOf(
+/** For a restore: the resource's data in the snapshot. */
+function savedOf(
   { stack, content }: StackView,
   type: ResourceType,
   name: string,
 ): ValueMap | undefined {
-  const kept = stack.action === 'RESTORE' ? at(content.restore ?? {}, name) : undefined;
-  return type.restored !== undefined && isMap(kept) ? kept : undefined;
+  const saved = stack.action === 'RESTORE' ? at(content.restore ?? {}, name) : undefined;
+  return type.restored !== undefined && isMap(saved) ? saved : undefined;
 }
 
-/** What an environment protects is left as it is, and the change fails. */
+/** Fails the change if the environment's `restricted_actions` forbid it. */
 function refuseRestricted({ content }: StackView, { name }: ResourceRecord, effect: string): void {
   const registry = content.environment.resource_registry;
   if (!wordsFor(registry, name, 'restricted_actions').includes(effect)) return;
@@ -283,30 +284,30 @@ function refuseRestricted({ content }: StackView, { name }: ResourceRecord, effe
   throw new Failure('denied', 'action-restricted', why, { worded: true });
 }
 
-const visited = ({ stack, core, content }: StackView, thing: ResourceRecord): ResourceRecord => {
-  const { [keptKey]: _, ...data } = thing.state.data;
+const visited = ({ stack, core, content }: StackView, resource: ResourceRecord): ResourceRecord => {
+  const { [keptKey]: _, ...data } = resource.state.data;
   const progress = {
     ...(content.snapshot === undefined ? {} : { [snapshotKey]: content.snapshot }),
     ...(stack.action === 'CHECK' ? { [checkedKey]: true } : {}),
   };
   return withChange(
-    thing,
+    resource,
     {
       action: stack.action,
       status: 'IN_PROGRESS',
       reason: 'state changed',
       revision: stack.wanted,
       begun_at_us: core.nowUs(),
-      delegation: authorOfApplied(thing),
+      delegation: authorOfApplied(resource),
     },
-    { progress, wanted: thing.state.applied ?? thing.state.wanted, data },
+    { progress, wanted: resource.state.applied ?? resource.state.wanted, data },
   );
 };
 
-function freshThing(
+function newRecord(
   { stack, core, content }: StackView,
   definition: ResourceDefinition,
-  wanted: ValueMap,
+  desired: ValueMap,
   more: Partial<ResourceState> = {},
 ) {
   const { name, type, standsFor, requires, deletionPolicy } = definition;
@@ -333,7 +334,7 @@ function freshThing(
       updated_at_us: now,
       begun_at_us: now,
     },
-    { ...noState, wanted, ...more },
+    { ...noState, wanted: desired, ...more },
   );
   return { record };
 }

@@ -1,20 +1,20 @@
-/** What a look at a stack has decided; `record.ts` writes it. */
+/** The result of one convergence pass, which `record.ts` writes. */
 
 import type { ResourceRecord } from '../stack-resources/state.ts';
 import type { StackRow } from '../tables.ts';
 
 export interface Decision {
-  /** New ones, and others with what has changed of them. */
+  /** New and changed resources. */
   readonly things: readonly ResourceRecord[];
-  /** Removed without anything being done to what they stand for. */
+  /** Rows to delete without touching their physical resources. */
   readonly dropped: readonly ResourceRecord[];
   /** Nested stacks that are to delete their leftovers now. */
   readonly cleanups: readonly StackRow[];
   /** The revision can no longer be rolled back. */
   readonly commits: boolean;
-  /** Everything is as the revision wants it. */
+  /** All resources match the revision. */
   readonly settled: boolean;
-  /** Of a settled revision: whether a later cleanup has work left. Undefined if the revision does not change that. */
+  /** For a settled revision: whether a later cleanup has work. Undefined means unchanged. */
   readonly hasLeftovers?: boolean;
   readonly failure: string | undefined;
 }

@@ -1,4 +1,4 @@
-/** Deletes what was kept only so that data can be restored, such as the image of a rebuilt server's disk, when that time is over. */
+/** Deletes resources kept only for a restore, such as a rebuilt disk's image, when they expire. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { isFailure } from '#common';
@@ -60,8 +60,8 @@ export const expireWorkflow = (core: StackCore): Workflow =>
         name: 'delete',
         timeoutMs: 60_000,
         retriesMax: 10,
-        run: async ({ input: given, operation }) => {
-          await expire(core, operation.id, given);
+        run: async ({ input: expiry, operation }) => {
+          await expire(core, operation.id, expiry);
           return undefined;
         },
       },
@@ -75,18 +75,18 @@ async function expire(
 ): Promise<void> {
   const stack = await findStack(core, stackId);
   if (stack === undefined) return;
-  const place = { service: service as Service, path };
+  const endpoint = { service: service as Service, path };
   const delegation = author ?? stack.inherited_author ?? stack.delegation;
-  const asker = { key, token: () => tokenFor(core, delegation, stack) };
+  const caller = { key, token: () => tokenFor(core, delegation, stack) };
   try {
     const shown =
-      name === undefined ? {} : await askService(core, asker, { ...place, method: 'GET' });
-    if (shown?.name === name) await askService(core, asker, { ...place, method: 'DELETE' });
+      name === undefined ? {} : await askService(core, caller, { ...endpoint, method: 'GET' });
+    if (shown?.name === name) await askService(core, caller, { ...endpoint, method: 'DELETE' });
   } catch (error) {
     if (isPassing(error) || !isFailure(error)) throw error;
-    // Protected, or in use by something that was restored: its owner wants it.
+    // It is protected, or used by a restored resource, so its owner still needs it.
     core.log.warn(
-      { err: error, stack: stackId, path: place.path },
+      { err: error, stack: stackId, path: endpoint.path },
       'could not delete an expired stack resource',
     );
   }

@@ -1,4 +1,4 @@
-/** Resources that stop at a hook of their environment: nothing is done to them until it is cleared. */
+/** Hooks: a resource pauses before or after an action until the hook is cleared. */
 
 import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import type { StackView } from '../stacks/view.ts';
@@ -6,10 +6,10 @@ import { wordsFor } from '../template/environment.ts';
 import { at, isMap, textOf } from '../template/value.ts';
 import type { Progress } from '../types/type.ts';
 
-/** In its progress, the hook that it stands at; and whether it is past the last. */
+/** In the progress: the hook at which it is paused, and whether the action itself is done. */
 export const hookKey = 'hook';
 const pastKey = 'isPast';
-/** What was last done of it, which is what people are shown as long as it stands there. */
+/** In the progress: the last action and status, which clients see during the pause. */
 const formerKey = 'former';
 
 export function hookOf({ state }: ResourceRecord): string | undefined {
@@ -19,61 +19,61 @@ export function hookOf({ state }: ResourceRecord): string | undefined {
 
 export const isPast = ({ state }: ResourceRecord): boolean => at(state.progress, pastKey) === true;
 
-/** Its action and status as people read them. */
-export function shownOf(thing: ResourceRecord): Pick<ResourceRecord, 'action' | 'status'> {
-  const { action, status, state } = thing;
-  const former = hookOf(thing) === undefined ? undefined : at(state.progress, formerKey);
+/** The action and status that the API shows. */
+export function shownOf(resource: ResourceRecord): Pick<ResourceRecord, 'action' | 'status'> {
+  const { action, status, state } = resource;
+  const former = hookOf(resource) === undefined ? undefined : at(state.progress, formerKey);
   if (!isMap(former)) return { action, status };
   return { action: textOf(former.action ?? ''), status: former.status as ResourceRecord['status'] };
 }
 
-/** Of a resource that is as it shall be, and stops all the same: when it is let go on, it is what it was. */
+/** In the progress: an unchanged resource is paused, and gets its former status back. */
 export const idleKey = 'isIdle';
 
 export const isIdle = ({ state }: ResourceRecord): boolean => at(state.progress, idleKey) === true;
 
-export function rested(thing: ResourceRecord): ResourceRecord {
-  const former = at(thing.state.progress, formerKey);
-  const action = isMap(former) ? textOf(former.action ?? '') : thing.action;
+export function rested(resource: ResourceRecord): ResourceRecord {
+  const former = at(resource.state.progress, formerKey);
+  const action = isMap(former) ? textOf(former.action ?? '') : resource.action;
   return withChange(
-    thing,
+    resource,
     { action, status: 'COMPLETE', reason: 'state changed' },
     { progress: {} },
   );
 }
 
-/** Whether it stops before a change, also where there is nothing to change. */
+/** A `pre-update` hook pauses a resource even if it is unchanged. */
 export const stopsBefore = (view: StackView, name: string): boolean =>
   hooksFor(view, name).includes('pre-update');
 
-/** Clients look for these words. */
+/** Clients match on this message. */
 export const pausedReason = (action: string, hook: string): string =>
   `${action} paused until Hook ${hook} is cleared`;
 
 const hooksFor = ({ content }: StackView, name: string): string[] =>
   wordsFor(content.environment.resource_registry, name, 'hooks');
 
-/** What is about to begin, stopped where it shall be. */
-export function stopped(view: StackView, thing: ResourceRecord): ResourceRecord {
-  const { action, name } = thing;
-  if (thing.status !== 'IN_PROGRESS') return thing;
+/** Pauses an action that is about to start, if it has a `pre-` hook. */
+export function stopped(view: StackView, resource: ResourceRecord): ResourceRecord {
+  const { action, name } = resource;
+  if (resource.status !== 'IN_PROGRESS') return resource;
   const hooks = hooksFor(view, name);
-  // One that takes another's place is a change of it.
+  // Creating a replacement also counts as an update.
   const isChange = action === 'CREATE' && view.things.some((one) => one.name === name);
   const [stop] = [action, ...(isChange ? ['UPDATE'] : [])].filter((one) =>
     hooks.includes(`pre-${one.toLowerCase()}`),
   );
-  if (stop === undefined) return thing;
+  if (stop === undefined) return resource;
   const hook = `pre-${stop.toLowerCase()}`;
   const last =
-    view.things.find(({ id }) => id === thing.id) ??
+    view.things.find(({ id }) => id === resource.id) ??
     view.things.find((one) => one.name === name && one.isCurrent);
   const former = { action: last?.action ?? 'INIT', status: last?.status ?? 'COMPLETE' };
-  const progress = { ...thing.state.progress, [hookKey]: hook, [formerKey]: former };
-  return withChange(thing, { reason: pausedReason(stop, hook) }, { progress });
+  const progress = { ...resource.state.progress, [hookKey]: hook, [formerKey]: former };
+  return withChange(resource, { reason: pausedReason(stop, hook) }, { progress });
 }
 
-/** What has been done, held back where there is a hook after it. */
+/** Pauses a completed action, if it has a `post-` hook. */
 export function heldBack(
   view: StackView,
   { name, action }: ResourceRecord,

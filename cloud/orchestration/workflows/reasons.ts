@@ -1,4 +1,7 @@
-/** A failure's reason quotes services and guests, who may quote a secret. Reasons are stored unencrypted and outlive the revision, so it is masked first. */
+/**
+ * Masks secrets in failure reasons. Services and guests may quote a secret, and reasons are stored
+ * unencrypted and outlive the revision.
+ */
 
 import { secretsOf } from '../stack-resources/secrets.ts';
 import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
@@ -9,7 +12,7 @@ import type { Acted } from './act.ts';
 import type { Decision } from './decision.ts';
 
 export async function withMaskedFailures(view: StackView, acted: readonly Acted[]) {
-  const news = acted.filter(({ changed }) => changed).map(({ thing }) => thing);
+  const news = acted.filter(({ changed }) => changed).map(({ thing: resource }) => resource);
   const shown = await maskedReasons(view, failuresOf(news));
   return acted.map((one) => (one.changed ? { ...one, thing: reworded(one.thing, shown) } : one));
 }
@@ -20,17 +23,17 @@ export async function maskedDecision(view: StackView, decision: Decision): Promi
   const shown = await maskedReasons(view, [...failuresOf(things), ...own]);
   return {
     ...decision,
-    things: things.map((thing) => reworded(thing, shown)),
+    things: things.map((resource) => reworded(resource, shown)),
     failure: failure && shown.get(failure),
   };
 }
 
-const failuresOf = (things: readonly ResourceRecord[]): string[] =>
-  things.filter(({ status }) => status === 'FAILED').map(({ row }) => row.reason);
+const failuresOf = (records: readonly ResourceRecord[]): string[] =>
+  records.filter(({ status }) => status === 'FAILED').map(({ row }) => row.reason);
 
-function reworded(thing: ResourceRecord, shown: ReadonlyMap<string, string>): ResourceRecord {
-  const reason = shown.get(thing.row.reason) ?? thing.row.reason;
-  return reason === thing.row.reason ? thing : withChange(thing, { reason });
+function reworded(resource: ResourceRecord, shown: ReadonlyMap<string, string>): ResourceRecord {
+  const reason = shown.get(resource.row.reason) ?? resource.row.reason;
+  return reason === resource.row.reason ? resource : withChange(resource, { reason });
 }
 
 async function maskedReasons(view: StackView, reasons: readonly string[]) {
@@ -38,7 +41,7 @@ async function maskedReasons(view: StackView, reasons: readonly string[]) {
   return new Map(reasons.map((reason, at) => [reason, shown[at] ?? '']));
 }
 
-/** The failure is recorded, and rolled back, even if its reason cannot be told. */
+/** The failure is recorded and rolled back even if its reason cannot be shown. */
 async function withoutSecrets(view: StackView, reasons: readonly string[]) {
   try {
     return await masked(view, await secretsOf(view.core, view.stack, { which: 'all' }), reasons);

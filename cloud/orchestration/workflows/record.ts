@@ -1,4 +1,4 @@
-/** Writes what has come of a look at a stack, in the transaction of the operation's step. */
+/** Writes the result of a convergence pass, in the transaction of the operation's step. */
 
 import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
@@ -16,13 +16,13 @@ import type { Decision } from './decision.ts';
 import { startExpiry } from './expire.ts';
 import { hookOf, shownOf } from './hooks.ts';
 
-const eventOf = (thing: ResourceRecord, more: Partial<NewStackEvent> = {}): NewStackEvent => ({
-  stack_id: thing.row.stack_id,
-  resource_name: thing.row.name,
-  physical_id: thing.row.physical_id,
-  type: thing.row.type,
-  ...shownOf(thing),
-  reason: thing.row.reason,
+const eventOf = (resource: ResourceRecord, more: Partial<NewStackEvent> = {}): NewStackEvent => ({
+  stack_id: resource.row.stack_id,
+  resource_name: resource.row.name,
+  physical_id: resource.row.physical_id,
+  type: resource.row.type,
+  ...shownOf(resource),
+  reason: resource.row.reason,
   ...more,
 });
 
@@ -35,30 +35,32 @@ export async function record(
   const { core } = view;
   const news = acted.filter(({ changed }) => changed);
   const events = news
-    .filter(({ thing }) => thing.status !== 'IN_PROGRESS' || hookOf(thing) !== undefined)
-    .map(({ thing }) => eventOf(thing));
-  for (const { thing, gone } of news)
-    if (gone) await deleteRows(tx, 'stack_resource', { id: thing.id });
-    else await save(core, tx, thing);
-  for (const { thing, expiry } of news)
+    .filter(
+      ({ thing: resource }) => resource.status !== 'IN_PROGRESS' || hookOf(resource) !== undefined,
+    )
+    .map(({ thing: resource }) => eventOf(resource));
+  for (const { thing: resource, gone } of news)
+    if (gone) await deleteRows(tx, 'stack_resource', { id: resource.id });
+    else await save(core, tx, resource);
+  for (const { thing: resource, expiry } of news)
     if (expiry !== undefined) {
-      const { delegation, adopted_by: adopter } = thing.row;
+      const { delegation, adopted_by: adopter } = resource.row;
       await startExpiry(core, tx, view.stack, { ...expiry, author: adopter ?? delegation });
     }
   await writeKept(
     core,
     tx,
-    news.map(({ thing }) => thing),
+    news.map(({ thing: resource }) => resource),
   );
-  const found = await findRow(tx, 'stack', { id: view.stack.id });
-  const stack = numbered(found);
-  // Somebody wants something else by now, or nothing any more: what was decided is of the past.
+  const stackRow = await findRow(tx, 'stack', { id: view.stack.id });
+  const stack = numbered(stackRow);
+  // The decision is stale: the stack has been revised, has failed or is gone.
   if (stack === undefined || stack.wanted !== view.stack.wanted || stack.failure !== null)
     return await writeEvents(core, tx, events);
-  const things = acted.filter(({ gone }) => !gone).map(({ thing }) => thing);
-  const decision = await admitted({ ...view, things }, decided, tx);
+  const records = acted.filter(({ gone }) => !gone).map(({ thing: resource }) => resource);
+  const decision = await admitted({ ...view, things: records }, decided, tx);
   const known = new Set(view.things.map(({ id }) => id));
-  const before = new Map(acted.map(({ thing }) => [thing.id, thing]));
+  const before = new Map(acted.map(({ thing: resource }) => [resource.id, resource]));
   const fresh = decision.things.filter(({ id }) => !known.has(id));
   if (fresh.length > 0)
     await insertRows(
@@ -67,10 +69,11 @@ export async function record(
       fresh.map((one) => encryptedRow(core.sealer, one)),
     );
   const old = decision.things.filter(({ id }) => known.has(id));
-  const same = old.filter((thing) => isSame(thing, before.get(thing.id)));
+  const same = old.filter((resource) => isSame(resource, before.get(resource.id)));
   await saveRevision(tx, stack, same);
-  for (const thing of old) if (!same.includes(thing)) await save(core, tx, thing);
-  for (const thing of decision.dropped) await deleteRows(tx, 'stack_resource', { id: thing.id });
+  for (const resource of old) if (!same.includes(resource)) await save(core, tx, resource);
+  for (const resource of decision.dropped)
+    await deleteRows(tx, 'stack_resource', { id: resource.id });
   const begun = decision.things.filter((one) => isNews(one, before.get(one.id)));
   const dropped = decision.dropped.map((one) =>
     eventOf(one, { action: 'DELETE', status: 'COMPLETE', reason: 'state changed' }),
@@ -80,14 +83,14 @@ export async function record(
   if (committed !== stack.committed) await updateRows(tx, 'stack', { id: stack.id }, { committed });
   for (const nested of decision.cleanups) await beginCleanup(view, tx, nested);
   if (decision.failure !== undefined) {
-    for (const thing of decision.things) await giveUpWithin(core, tx, thing);
+    for (const resource of decision.things) await giveUpWithin(core, tx, resource);
     await fail(core, tx, stack, decision.failure);
   } else if (decision.settled) await settle(core, tx, { ...stack, committed }, decision);
 }
 
 async function beginCleanup({ core, stack, content }: StackView, tx: Tx, seen: StackRow) {
   const nested = await findStack({ db: tx }, seen.id);
-  // A signal has changed it meanwhile.
+  // A signal has revised the nested stack meanwhile.
   if (nested?.wanted !== seen.wanted) return;
   const own = lasting(await contentOf(core, nested.id, nested.wanted, tx));
   const { rollback } = content;
@@ -98,46 +101,46 @@ async function beginCleanup({ core, stack, content }: StackView, tx: Tx, seen: S
   });
 }
 
-const isNews = (thing: ResourceRecord, before: ResourceRecord | undefined): boolean =>
+const isNews = (resource: ResourceRecord, before: ResourceRecord | undefined): boolean =>
   before === undefined ||
-  ((thing.isCurrent || !before.isCurrent) &&
-    (thing.status !== before.status || thing.action !== before.action));
+  ((resource.isCurrent || !before.isCurrent) &&
+    (resource.status !== before.status || resource.action !== before.action));
 
-/** Found as it shall be: only the revision that says so is another. */
-function isSame(thing: ResourceRecord, before: ResourceRecord | undefined): boolean {
-  if (before === undefined || thing.hasNewState) return false;
-  const { revision: _, delegation: _delegation, ...row } = thing.row;
+/** Whether only the revision and the delegation have changed. */
+function isSame(resource: ResourceRecord, before: ResourceRecord | undefined): boolean {
+  if (before === undefined || resource.hasNewState) return false;
+  const { revision: _, delegation: _delegation, ...row } = resource.row;
   return Object.entries(row).every(
     ([name, value]) => before.row[name as keyof typeof row] === value,
   );
 }
 
-/** All of them at once: a stack has up to a thousand. */
+/** Updates the rows in bulk, since a stack has up to a thousand. */
 async function saveRevision(
   tx: Tx,
   { wanted: revision }: StackRow,
   all: readonly ResourceRecord[],
 ): Promise<void> {
-  for (const [delegation, things] of Map.groupBy(all, ({ row }) => row.delegation))
+  for (const [delegation, records] of Map.groupBy(all, ({ row }) => row.delegation))
     await tx
       .updateTable('stack_resource')
       .set({ revision, delegation })
       .where(
         'id',
         'in',
-        things.map(({ id }) => id),
+        records.map(({ id }) => id),
       )
       .execute();
 }
 
-/** Signals write into the state of resources that are complete: it is left alone where only the row has changed. */
-async function save(core: StackCore, tx: Tx, thing: ResourceRecord): Promise<void> {
-  const { id, state: _, ...row } = thing.row;
-  const state = thing.hasNewState ? { state: encryptedRow(core.sealer, thing).state } : {};
+/** Signals write to the state of complete resources, so an unchanged state is not written. */
+async function save(core: StackCore, tx: Tx, resource: ResourceRecord): Promise<void> {
+  const { id, state: _, ...row } = resource.row;
+  const state = resource.hasNewState ? { state: encryptedRow(core.sealer, resource).state } : {};
   await updateRows(tx, 'stack_resource', { id }, { ...row, ...state, updated_at_us: core.nowUs() });
 }
 
-/** Nobody waits any more for what a guest or a stack within was asked for. */
+/** Cancels an aborted resource's deployment or nested stack change. */
 async function giveUpWithin(
   core: StackCore,
   tx: Tx,
@@ -149,8 +152,8 @@ async function giveUpWithin(
     .where('id', '=', id)
     .where('status', '=', 'IN_PROGRESS')
     .execute();
-  const found = await findRow(tx, 'stack', { id });
-  const nested = numbered(found);
+  const stackRow = await findRow(tx, 'stack', { id });
+  const nested = numbered(stackRow);
   if (nested === undefined || statusOf(nested) !== 'IN_PROGRESS') return;
   const reason = `${action} aborted`;
   const under = await findRows(tx, 'stack_resource', { stack_id: id, status: 'IN_PROGRESS' }, [
@@ -167,7 +170,7 @@ async function giveUpWithin(
   await writeEvents(core, tx, [
     ofStack(nested, { action: nested.action, status: 'FAILED', reason }),
   ]);
-  for (const thing of under) await giveUpWithin(core, tx, thing);
+  for (const resource of under) await giveUpWithin(core, tx, resource);
 }
 
 async function settle(core: StackCore, tx: Tx, stack: StackRow, decision: Decision): Promise<void> {
@@ -193,10 +196,10 @@ async function settle(core: StackCore, tx: Tx, stack: StackRow, decision: Decisi
   await writeEvents(core, tx, [
     ofStack(stack, { action: stack.action, status: 'COMPLETE', reason: reasonOf(settled) }),
   ]);
-  await tellParent(core, tx, stack);
+  await wakeParent(core, tx, stack);
 }
 
-/** The stack goes back to what it was, where it shall; what it was before its creation is nothing. */
+/** Fails the stack, and starts a rollback if that is enabled and possible. */
 export async function fail(
   core: StackCore,
   tx: Tx,
@@ -212,10 +215,10 @@ export async function fail(
   }
   await updateRows(tx, 'stack', { id: stack.id }, { failure });
   await endSnapshot(tx, stack.id, 'FAILED', failure);
-  await tellParent(core, tx, stack);
+  await wakeParent(core, tx, stack);
 }
 
-async function tellParent(core: StackCore, tx: Tx, { parent_id: id }: StackRow): Promise<void> {
+async function wakeParent(core: StackCore, tx: Tx, { parent_id: id }: StackRow): Promise<void> {
   if (id === null) return;
   const parent = await findRow(tx, 'stack', { id }, ['operation_id']);
   if (parent?.operation_id) await core.operations.hasten(parent.operation_id, tx);

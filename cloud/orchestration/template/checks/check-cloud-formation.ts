@@ -17,31 +17,31 @@ const argumentCounts: ReadonlyMap<string, number> = new Map([
 
 export function checkCloudFormation(data: ValueMap): void {
   for (const [key, date] of Object.entries(cfnFormats)) {
-    const given = textOf(at(data, key) ?? date);
-    if (given !== date)
+    const version = textOf(at(data, key) ?? date);
+    if (version !== date)
       throw problem(
-        `The template version is invalid: "${key}: ${given}". "${key}" should be: ${date}`,
+        `The template version is invalid: "${key}: ${version}". "${key}" should be: ${date}`,
         'template-version',
         [key],
       );
   }
   const parameters = at(data, 'Parameters');
-  for (const [name, given] of Object.entries(isMap(parameters) ? parameters : {})) {
-    const why = isMap(given) ? parameterProblem(name, given) : undefined;
+  for (const [name, declaration] of Object.entries(isMap(parameters) ? parameters : {})) {
+    const why = isMap(declaration) ? parameterProblem(name, declaration) : undefined;
     if (why !== undefined) throw placed(problem(why), ['parameters', name]);
   }
   for (const section of ['Conditions', 'Resources', 'Outputs'])
     checkCounts(at(data, section) ?? null, [section]);
 }
 
-function parameterProblem(name: string, given: ValueMap): string | undefined {
-  const odd = Object.keys(given).find((key) => !parameterKeys.includes(key));
+function parameterProblem(name: string, declaration: ValueMap): string | undefined {
+  const odd = Object.keys(declaration).find((key) => !parameterKeys.includes(key));
   if (odd !== undefined)
     return `Invalid key '${odd}' for parameter (${name})${suggest(odd, parameterKeys)}`;
-  const type = textOf(at(given, 'Type') ?? 'String');
+  const type = textOf(at(declaration, 'Type') ?? 'String');
   if (!Object.hasOwn(cfnParameterTypes, type) && !/^(?:AWS::|List<)/.test(type))
     return `Invalid type (${type})`;
-  const hidden = textOf(at(given, 'NoEcho') ?? false);
+  const hidden = textOf(at(declaration, 'NoEcho') ?? false);
   return /^(?:true|false)$/i.test(hidden)
     ? undefined
     : `"NoEcho" must be true or false, not "${hidden}"`;
@@ -51,10 +51,10 @@ function checkCounts(value: Value, path: Path): void {
   if (!isList(value) && !isMap(value)) return;
   const entries: [string, Value][] = Object.entries(value);
   for (const [key, item] of entries) {
-    const wanted = entries.length === 1 ? argumentCounts.get(key) : undefined;
+    const expected = entries.length === 1 ? argumentCounts.get(key) : undefined;
     const count = isList(item) ? item.length : 1;
-    if (wanted !== undefined && count !== wanted)
-      throw placed(problem(`Incorrect arguments to "${key}": it takes ${wanted}, not ${count}`), [
+    if (expected !== undefined && count !== expected)
+      throw placed(problem(`Incorrect arguments to "${key}": it takes ${expected}, not ${count}`), [
         ...path,
         key,
       ]);

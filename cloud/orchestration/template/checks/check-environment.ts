@@ -1,4 +1,4 @@
-/** Refuses what an environment says and nothing would act on. Stored environments are not checked again. */
+/** Refuses environment entries that would have no effect. Stored ones are not checked again. */
 import { suggest } from '#common';
 import { type Environment, hookNames } from '../environment.ts';
 import { type Path, placed, problem } from '../problem.ts';
@@ -62,10 +62,10 @@ function checkEntry(entry: ValueMap, path: Path): void {
   }
 }
 
-/** A misspelt `restricted_actions` would otherwise map a type of that name, and protect nothing. */
+/** A misspelled `restricted_actions` would otherwise map a type, and protect nothing. */
 function checkMapping(name: string, value: Value, path: Path): void {
-  const isWord = [...lists.values()].some(({ words }) => words.includes(textOf(value)));
-  if (value === null || (typeof value === 'string' && !isWord)) return;
+  const isKeyword = [...lists.values()].some(({ words }) => words.includes(textOf(value)));
+  if (value === null || (typeof value === 'string' && !isKeyword)) return;
   throw placed(
     problem(
       `"${name}" must map to a resource type or a template file${suggest(name, [...lists.keys()])}`,

@@ -1,4 +1,4 @@
-/** The arguments of intrinsic functions as they are written: none may be left over. Their values are checked when they are evaluated. */
+/** Refuses surplus arguments of intrinsic functions. Values are checked during evaluation. */
 
 import { suggest } from '#common';
 import { functionIn } from '../language.ts';
@@ -12,27 +12,27 @@ import { misspelling } from './misspelling.ts';
 const depthMax = 64;
 
 export function checkCalls(value: Value, version: LanguageVersion, path: Path): void {
-  walk(value, path, (name, given, where) => {
+  walk(value, path, (name, args, where) => {
     if (!version.functions.has(name)) return;
-    checkArguments(name, given, version);
-    if (name === 'if' && isList(given)) checkCondition(given[0] ?? null, version, [...where, 0]);
+    checkArguments(name, args, version);
+    if (name === 'if' && isList(args)) checkCondition(args[0] ?? null, version, [...where, 0]);
   });
 }
 
-/** In a condition another function would be compared as the map that it is written as. */
+/** In a condition, any other function would be compared as a plain map instead of being called. */
 export function checkCondition(value: Value, version: LanguageVersion, path: Path): void {
-  walk(value, path, (name, given) => {
-    if (version.conditions.has(name)) checkArguments(name, given, version);
+  walk(value, path, (name, args) => {
+    if (version.conditions.has(name)) checkArguments(name, args, version);
     else if (version.functions.has(name))
       throw problem(`The function "${name}" is invalid in this context`);
   });
 }
 
-/** Visits every map of one key: a call, if that is the name of a function. */
+/** Visits every map with a single key, which is a call if the key names a function. */
 function walk(
   value: Value,
   path: Path,
-  visit: (name: string, given: Value, path: Path) => void,
+  visit: (name: string, args: Value, path: Path) => void,
 ): void {
   if (!isList(value) && !isMap(value)) return;
   if (path.length > 2 * depthMax)
@@ -51,34 +51,34 @@ function walk(
   }
 }
 
-function checkArguments(name: string, given: Value, version: LanguageVersion): void {
-  if (name.startsWith('str_replace')) checkKeys(name, given, ['template', 'params']);
+function checkArguments(name: string, args: Value, version: LanguageVersion): void {
+  if (name.startsWith('str_replace')) checkKeys(name, args, ['template', 'params']);
   if (name === 'repeat') {
     const since = '2017-09-01';
-    checkKeys(name, given, ['template', 'for_each', 'permutations']);
-    if (version.date < since && isMap(given) && (at(given, 'permutations') ?? true) !== true)
+    checkKeys(name, args, ['template', 'for_each', 'permutations']);
+    if (version.date < since && isMap(args) && (at(args, 'permutations') ?? true) !== true)
       throw problem(`"permutations" needs heat_template_version ${since} or later`);
   }
-  if (name === 'str_split' && isList(given) && given.length > 3)
+  if (name === 'str_split' && isList(args) && args.length > 3)
     throw problem(
-      `"${name}" takes a delimiter, a string and an index, not ${given.length} arguments`,
+      `"${name}" takes a delimiter, a string and an index, not ${args.length} arguments`,
     );
-  if (name === 'if' && (!isList(given) || given.length < 2 || given.length > 3))
+  if (name === 'if' && (!isList(args) || args.length < 2 || args.length > 3))
     throw problem(
       `Arguments to "${name}" must be of the form: [condition_name, value_if_true, value_if_false]`,
     );
-  if (name === 'yaql' && isMap(given) && functionIn(given, version) === undefined) {
-    checkKeys(name, given, ['expression', 'data']);
-    const expression = at(given, 'expression');
+  if (name === 'yaql' && isMap(args) && functionIn(args, version) === undefined) {
+    checkKeys(name, args, ['expression', 'data']);
+    const expression = at(args, 'expression');
     if (typeof expression === 'string') parseYaql(expression);
   }
 }
 
-/** An extra key is harmless, as in Heat, unless it is misspelt or is a placeholder of the template with the wrong indentation. */
-function checkKeys(name: string, given: Value, known: readonly string[]): void {
-  const extra = Object.keys(isMap(given) ? given : {}).filter((key) => !known.includes(key));
-  if (!isMap(given) || extra.length === 0) return;
-  const template = at(given, 'template');
+/** As in Heat, an extra key is allowed, unless it is misspelled or a misindented placeholder. */
+function checkKeys(name: string, args: Value, known: readonly string[]): void {
+  const extra = Object.keys(isMap(args) ? args : {}).filter((key) => !known.includes(key));
+  if (!isMap(args) || extra.length === 0) return;
+  const template = at(args, 'template');
   const text = typeof template === 'string' ? template : undefined;
   spend(extra.length * (8 + (text?.length ?? 0) / 64));
   const odd = extra.find((key) => (text?.includes(key) ?? true) || misspelling(key, known) !== '');

@@ -1,4 +1,4 @@
-/** Refuses what a template says and evaluation would skip. It applies to templates that are sent; stored ones open without it. */
+/** Refuses template parts that evaluation would skip. Stored templates are not checked again. */
 import { isCloudFormation } from '../cloud-formation.ts';
 import { resourceKeys } from '../definition.ts';
 import { functionIn } from '../language.ts';
@@ -50,33 +50,34 @@ const constrainedTypes = {
 };
 
 function checkParameter({ name, type, constraints }: Parameter, declared: ValueMap): void {
-  const given = at(declared, name);
-  for (const flag of ['hidden', 'immutable']) checkFlag(flag, isMap(given) ? given : {});
+  const declaration = at(declared, name);
+  for (const flag of ['hidden', 'immutable'])
+    checkFlag(flag, isMap(declaration) ? declaration : {});
   for (const [kind, types] of Object.entries(constrainedTypes))
     if (!types.includes(type) && constraints.some((constraint) => kind in constraint))
       throw problem(`${kind} constraint invalid for ${type}`);
 }
 
-function checkFlag(flag: string, given: ValueMap): void {
-  const value = at(given, flag) ?? false;
+function checkFlag(flag: string, declaration: ValueMap): void {
+  const value = at(declaration, flag) ?? false;
   if (!isTrue(value) && !/^(?:false|no|off|0|n|f)$/i.test(textOf(value)))
     throw problem(`"${flag}" must be true or false, not "${textOf(value)}"`);
 }
 
-/** Also of a resource that its condition leaves out: the mistake would show only when the condition changes. */
-function checkResource(name: string, given: Value, { version }: Template): void {
-  if (!isMap(given) || typeof at(given, 'type') !== 'string')
+/** Also checks a resource whose condition is false, or the error would appear only later. */
+function checkResource(name: string, declaration: Value, { version }: Template): void {
+  if (!isMap(declaration) || typeof at(declaration, 'type') !== 'string')
     throw problem('Each resource must contain a type key.');
-  const odd = Object.keys(given).filter((key) => !resourceKeys(version.date).includes(key));
+  const odd = Object.keys(declaration).filter((key) => !resourceKeys(version.date).includes(key));
   if (odd.length > 0)
     throw problem(`Invalid keyword(s) inside a resource definition: ${odd.join(', ')}`);
   for (const key of ['properties', 'metadata', 'update_policy']) {
-    const value = at(given, key) || {};
+    const value = at(declaration, key) || {};
     if (!isMap(value) && !isEqual(value, []))
       throw problem(`Resource ${name} ${key} type must be object`);
   }
-  const id = at(given, 'external_id');
-  // Taken for no id, an empty one would create the resource instead of referring to it.
+  const id = at(declaration, 'external_id');
+  // An empty id would be read as absent, and create the resource instead of referring to it.
   if (id === null || isList(id) || (isMap(id) && functionIn(id, version) === undefined))
     throw problem(`Resource ${name} external_id type must be string`);
 }

@@ -1,4 +1,4 @@
-/** Heat ignores unknown keys in many places. Ignoring a misspelt one would silently change a request's meaning. */
+/** Detects misspelled keys. Heat often ignores them, which silently changes a request. */
 import { suggest } from '#common';
 
 /** ` (did you mean …?)` if `name` looks like one of the known keys, otherwise ''. */

@@ -1,4 +1,4 @@
-/** Functions over lists and maps, and those that conditions are made of. */
+/** Intrinsic functions for lists, maps and conditions. */
 
 import { holds, type TemplateFunction } from '../language.ts';
 import { limitExceeded, spend, spendOn } from '../meter.ts';
@@ -19,7 +19,7 @@ import { includes, replacedAll } from './text.ts';
 
 const itemsMax = 10_000;
 
-/** `maps`: a map may stand for the list of its keys. `pairs`: `permutations: false` takes lists side by side. */
+/** `maps`: a map counts as the list of its keys. `pairs`: `permutations: false` zips the lists. */
 export const repeat =
   ({ maps, pairs }: { readonly maps: boolean; readonly pairs: boolean }): TemplateFunction =>
   ({ name, given, resolve }) => {
@@ -71,7 +71,7 @@ function sideBySide(lists: readonly (readonly Value[])[], name: string): Value[]
 
 function filled(template: Value, keys: readonly string[], values: readonly Value[]): Value {
   if (typeof template === 'string') {
-    // A placeholder that is all there is stands for the value as it is; upstream needs text there, and refuses others.
+    // A string that is only a placeholder may take a list or a map, which Heat refuses.
     spend(keys.length);
     const whole = keys.indexOf(template);
     const value = values[whole];
@@ -119,18 +119,18 @@ export const mapReplace: TemplateFunction = ({ name, given, resolve, scope }) =>
     throw problem(`Incorrect arguments to "${name}" should be: [map, {keys: map, values: map}]`);
   const keys = mapOrEmpty(by.keys, name);
   const values = mapOrEmpty(by.values, name);
-  const made: Record<string, Value> = {};
+  const result: Record<string, Value> = {};
   for (const [key, value] of Object.entries(from)) {
     const other = textOf(at(keys, key) ?? key);
     if (other !== key && Object.hasOwn(from, other))
       throw problem(`key replacement ${other} collides with a key in the input map`);
-    if (Object.hasOwn(made, other))
+    if (Object.hasOwn(result, other))
       throw problem(`key replacement ${other} collides with a key in the output map`);
     const replaced = isScalar(value) ? at(values, textOf(value)) : undefined;
-    const isKept = replaced === undefined || (replaced === null && scope.edition === 1);
-    made[other] = isKept ? value : replaced;
+    const isUnchanged = replaced === undefined || (replaced === null && scope.edition === 1);
+    result[other] = isUnchanged ? value : replaced;
   }
-  return made;
+  return result;
 };
 
 export const filter: TemplateFunction = ({ name, given, resolve }) => {

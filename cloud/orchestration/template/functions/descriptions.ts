@@ -1,4 +1,4 @@
-/** What each function is for, as `openstack orchestration template function list` shows it. */
+/** Function descriptions for `openstack orchestration template function list`. */
 
 const hot: Readonly<Record<string, string>> = {
   and: 'Returns true if all conditions are true.',

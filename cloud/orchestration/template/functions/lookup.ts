@@ -1,4 +1,4 @@
-/** Functions that ask the stack: parameters, resources, attributes, files. */
+/** Intrinsic functions that read parameters, resources, attributes and files. */
 import type { Call, TemplateFunction } from '../language.ts';
 import { absent, holds } from '../language.ts';
 import { problem } from '../problem.ts';
@@ -12,17 +12,18 @@ const nameAndPath = ({ given, resolve, name }: Call): readonly [string, readonly
   return [first, path];
 };
 
-/** What a path selects within a value; '' or null when it leads nowhere. */
+/** Follows a path within a value. Returns `nowhere` if the path does not exist. */
 export function select(value: Value, path: readonly Value[], nowhere: Value): Value {
-  let found: Value = value;
+  let selected: Value = value;
   for (const step of path) {
     let next: Value | undefined;
-    if (isList(found)) next = /^-?\d+$/.test(String(step)) ? found.at(Number(step)) : undefined;
-    else if (isMap(found)) next = at(found, String(step));
+    if (isList(selected))
+      next = /^-?\d+$/.test(String(step)) ? selected.at(Number(step)) : undefined;
+    else if (isMap(selected)) next = at(selected, String(step));
     if (next === undefined) return nowhere;
-    found = next;
+    selected = next;
   }
-  return found;
+  return selected;
 }
 
 export const getParam: TemplateFunction = (call) => {
@@ -36,7 +37,7 @@ export const getResource: TemplateFunction = (call) => {
   return call.scope.reference(name);
 };
 
-/** `all`: whether the name alone gives all attributes. */
+/** `all`: whether a resource name alone returns all attributes. */
 export const getAttr =
   (all: boolean): TemplateFunction =>
   (call) => {

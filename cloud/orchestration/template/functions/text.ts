@@ -1,4 +1,4 @@
-/** Functions that make or take apart text. */
+/** Intrinsic functions for strings. */
 
 import { createHash, getHashes } from 'node:crypto';
 import type { Call, TemplateFunction } from '../language.ts';
@@ -19,7 +19,7 @@ export function includes(text: string, sought: string): boolean {
   return text.includes(sought);
 }
 
-/** `text.split(separator)`, paid for before the parts exist. */
+/** `text.split(separator)`, charged before the parts are allocated. */
 export function partsOf(text: string, separator: string): string[] {
   spendOnSearch(text, separator);
   let at = text.indexOf(separator);
@@ -31,7 +31,7 @@ export function partsOf(text: string, separator: string): string[] {
   return text.split(separator);
 }
 
-/** `by` is asked only if `old` occurs. */
+/** `by` is called only if `old` occurs. */
 export function replacedAll(text: string, old: string, by: () => string): string {
   const parts = partsOf(text, old);
   if (parts.length === 1) return text;
@@ -43,9 +43,9 @@ export function replacedAll(text: string, old: string, by: () => string): string
 interface Replacing {
   /** Maps and lists are written as JSON. */
   readonly json: boolean;
-  /** What is not in the template is refused. */
+  /** Refuses parameters that do not occur in the template. */
   readonly strict?: boolean;
-  /** So is what is empty. */
+  /** Refuses empty values. */
   readonly filled?: boolean;
 }
 
@@ -75,12 +75,12 @@ export const replace =
       .sort()
       .sort((one, other) => other.length - one.length);
     const left = new Set(keys);
-    // Longer keys first, and never within what another has put there.
+    // Replaces longer keys first, and never within inserted text.
     let pieces: (string | Inserted)[] = template === '' ? [] : [template];
     for (const key of keys) {
       if (!pieces.some((piece) => typeof piece === 'string')) break;
       spend(pieces.length / 4);
-      const inserted = { text: worded(params[key] ?? null, key, name, how) };
+      const inserted = { text: replacementText(params[key] ?? null, key, name, how) };
       const next: typeof pieces = [];
       for (const piece of pieces) {
         const parts = typeof piece === 'string' && key !== '' ? partsOf(piece, key) : [piece];
@@ -101,7 +101,12 @@ export const replace =
     return text;
   };
 
-function worded(value: Value, param: string, name: string, { json, filled }: Replacing): string {
+function replacementText(
+  value: Value,
+  param: string,
+  name: string,
+  { json, filled }: Replacing,
+): string {
   const isEmpty =
     value === null ||
     value === '' ||
@@ -116,7 +121,7 @@ function worded(value: Value, param: string, name: string, { json, filled }: Rep
   throw problem(`"${name}" params must be strings or numbers, param ${param} is not valid`);
 }
 
-/** `many`: several lists after the delimiter, and their maps and lists as JSON. */
+/** `many`: accepts several lists, and writes maps and lists in them as JSON. */
 export const join =
   (many: boolean): TemplateFunction =>
   (call) => {
@@ -159,10 +164,10 @@ export const split: TemplateFunction = ({ name, given, resolve }) => {
   if (text === null) return null;
   const parts = partsOf(text, delimiter);
   if (index === undefined) return parts;
-  const found = /^-?\d+$/.test(String(index)) ? parts.at(Number(index)) : undefined;
-  if (found === undefined)
+  const selected = /^-?\d+$/.test(String(index)) ? parts.at(Number(index)) : undefined;
+  if (selected === undefined)
     throw problem(`Incorrect index to "${name}" should be between 0 and ${parts.length - 1}`);
-  return found;
+  return selected;
 };
 
 export const digest: TemplateFunction = ({ name, given, resolve, scope }) => {
@@ -210,14 +215,14 @@ export const makeUrl: TemplateFunction = (call) => {
   };
   const scheme = part('scheme');
   if (scheme.includes(':')) throw problem('URL "scheme" should not contain \':\'');
-  const place = `${account(part('username'), part('password'))}${hostOf(part('host'))}${portOf(call, args.port)}`;
+  const authority = `${account(part('username'), part('password'))}${hostOf(part('host'))}${portOf(call, args.port)}`;
   const path = quoted(part('path'), pathSafe);
   const query = queryOf(call, args.query);
   const fragment = quoted(part('fragment'), pathSafe);
-  const rooted = place !== '' && path !== '' && !path.startsWith('/') ? `/${path}` : path;
+  const rooted = authority !== '' && path !== '' && !path.startsWith('/') ? `/${path}` : path;
   return [
     scheme === '' ? '' : `${scheme}:`,
-    place === '' ? '' : `//${place}`,
+    authority === '' ? '' : `//${authority}`,
     ...[rooted, query === '' ? '' : `?${query}`, fragment === '' ? '' : `#${fragment}`],
   ].join('');
 };
@@ -227,8 +232,8 @@ function account(user: string, password: string): string {
   return `${quoted(user, plain)}${password === '' ? '' : `:${quoted(password, plain)}`}@`;
 }
 
-function hostOf(given: string): string {
-  const host = quoted(given.replace(/^\[(.*)\]$/, '$1'), /[\w.~:-]/);
+function hostOf(input: string): string {
+  const host = quoted(input.replace(/^\[(.*)\]$/, '$1'), /[\w.~:-]/);
   return host.includes(':') ? `[${host}]` : host;
 }
 

@@ -1,4 +1,4 @@
-/** Bounds the work and memory of one expression. Evaluation is synchronous and never nested, so one counter serves. */
+/** Bounds one expression's work and memory. Evaluation is synchronous, so one counter suffices. */
 import { limitExceeded, requireThread, spend as spendValues } from '../meter.ts';
 
 /** A unit is about one item of a list, or eight characters of a string. */
@@ -15,7 +15,7 @@ export function withBudget<T>(evaluate: () => T): T {
   return evaluate();
 }
 
-/** Called before work whose size is known, and otherwise as it goes. */
+/** Call it before work of known size, and otherwise during the work. */
 export function spend(units: number): void {
   left -= Math.max(0, units);
   if (left < 0)

@@ -1,4 +1,4 @@
-/** Finds the overload that a call's arguments fit, by count, keyword and type. A call that fits none is refused with the signatures. */
+/** Resolves a call to an overload by argument count, keywords and types, or refuses it. */
 import { problem } from '../problem.ts';
 import { type Argument, type Context, type Overload, type Parameter, pair } from './signature.ts';
 import type { Item } from './values.ts';
@@ -28,7 +28,9 @@ export function call(
     if (taken !== undefined) return overload.run(taken, context);
   }
   const named = given.flatMap((one) => one.pair?.[0].word ?? []);
-  const odd = named.find((word) => candidates.every((one) => !Object.hasOwn(one.parameters, word)));
+  const odd = named.find((keyword) =>
+    candidates.every((one) => !Object.hasOwn(one.parameters, keyword)),
+  );
   const cause = odd === undefined ? '' : `: there is no parameter "${odd}"`;
   throw problem(
     `No ${form} "${name}" matches supplied arguments${cause}. It takes ${candidates.map(signatureOf).join(' or ')}`,
@@ -41,21 +43,21 @@ interface Bound {
   readonly keywords: ReadonlyMap<string, Argument>;
 }
 
-/** Gives each argument to a parameter, without evaluating any. */
-function bind({ parameters }: Overload, given: readonly Argument[]): Bound | undefined {
+/** Binds arguments to parameters, without evaluating them. */
+function bind({ parameters }: Overload, args: readonly Argument[]): Bound | undefined {
   const all = Object.entries(parameters);
   const collector = (what: Parameter<unknown>['collects']) =>
     all.find(([, one]) => one.collects === what)?.[1];
   const single = all.filter(([, one]) => one.collects === undefined);
   const takesPairs = collector('positional')?.take === pair.take;
-  const unnamed = given.filter((one) => takesPairs || one.pair === undefined);
+  const unnamed = args.filter((one) => takesPairs || one.pair === undefined);
   const byName = new Map<string, Argument>();
   const keywords = new Map<string, Argument>();
   for (const [index, [name]] of single.entries()) {
     const argument = unnamed[index];
     if (argument !== undefined) byName.set(name, argument);
   }
-  for (const [{ word }, argument] of given.flatMap((one) =>
+  for (const [{ word }, argument] of args.flatMap((one) =>
     !takesPairs && one.pair ? [one.pair] : [],
   )) {
     if (word === undefined || byName.has(word) || keywords.has(word)) return undefined;
@@ -74,7 +76,7 @@ function take({ parameters }: Overload, bound: Bound): Record<string, unknown> |
   for (const [name, parameter] of Object.entries(parameters)) {
     const argument = bound.byName.get(name);
     if (parameter.collects === 'keywords')
-      taken[name] = new Map([...bound.keywords].map(([word, one]) => [word, one.value()]));
+      taken[name] = new Map([...bound.keywords].map(([keyword, one]) => [keyword, one.value()]));
     else if (parameter.collects === 'positional') {
       const values = bound.positional.map((one) => parameter.take(one));
       if (values.includes(undefined)) return undefined;

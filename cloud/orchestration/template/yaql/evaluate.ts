@@ -21,7 +21,7 @@ import {
   typeNameOf,
 } from './values.ts';
 
-/** What one node of the expression costs, in units of the budget. */
+/** The cost of one expression node, in budget units. */
 const stepUnits = 10;
 
 export function evaluateYaql(expression: Expression, data: Value): Value {
@@ -38,7 +38,7 @@ export function evaluateYaql(expression: Expression, data: Value): Value {
   }
 }
 
-/** Functions that do not exist are found whether or not they are reached. */
+/** Refuses unknown functions, even in branches that are not evaluated. */
 function refuseUnknown(expression: Expression): void {
   const calls = partsOf(expression).filter((one) => one.kind === 'call');
   const defined = calls.flatMap(({ name, given: [first] }) =>
@@ -62,8 +62,8 @@ function evaluate(expression: Expression, context: Context): Item {
     case 'map':
       return new Dict(expression.entries.map(([key, value]) => [of(key), of(value)]));
     case 'member': {
-      const found = of(expression.of);
-      return found === null && expression.safe ? null : member(found, expression.name);
+      const receiver = of(expression.of);
+      return receiver === null && expression.safe ? null : member(receiver, expression.name);
     }
     case 'index':
       return indexed(of(expression.of), expression.at.map(of));
@@ -98,9 +98,9 @@ function called({ name, on, given, safe }: Expression & { kind: 'call' }, contex
   if (safe && all[0]?.value() === null) return null;
   const own = on === undefined ? context.defined(name) : undefined;
   const overloads = own === undefined ? (library.get(name) ?? []) : [own];
-  const found = call(overloads, { name, isMethod: on !== undefined, given: all }, context);
-  spend(typeof found === 'string' ? found.length / 8 : (itemsOf(found)?.length ?? 0));
-  return typeof found === 'bigint' ? bounded(found) : found;
+  const result = call(overloads, { name, isMethod: on !== undefined, given: all }, context);
+  spend(typeof result === 'string' ? result.length / 8 : (itemsOf(result)?.length ?? 0));
+  return typeof result === 'bigint' ? bounded(result) : result;
 }
 
 function argumentOf(expression: Expression, context: Context): Argument {
@@ -130,8 +130,8 @@ function member(of: Item, name: string): Item {
 
 function indexed(of: Item, [key, fallback, ...more]: readonly Item[]): Item {
   if (of instanceof Dict && key !== undefined && more.length === 0) {
-    const found = [of.find(key), fallback].find((one) => one !== undefined);
-    if (found !== undefined) return found;
+    const result = [of.find(key), fallback].find((one) => one !== undefined);
+    if (result !== undefined) return result;
     throw problem(
       `There is no "${stringOf(key)}" in the data of the expression. Check the key, or use get() with a default`,
     );
@@ -142,8 +142,8 @@ function indexed(of: Item, [key, fallback, ...more]: readonly Item[]): Item {
         ? `A value of type ${of.typeName} has no index: call toList() first`
         : 'An index must have the form list[integer], dict[key] or dict[key, default]',
     );
-  const found = of.at(Number(key));
-  if (found === undefined)
+  const element = of.at(Number(key));
+  if (element === undefined)
     throw problem(`The index ${key} is out of range. Check the length with len() first`);
-  return found;
+  return element;
 }

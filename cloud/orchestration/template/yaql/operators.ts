@@ -1,4 +1,4 @@
-/** YAQL's operators on values; `and`, `or` and `->`, which do not evaluate both sides, are in `evaluate.ts`. */
+/** YAQL's operators. The short-circuiting `and`, `or` and `->` are in `evaluate.ts`. */
 import { includes } from '../functions/text.ts';
 import { problem } from '../problem.ts';
 import { spend, spendCharacters } from './budget.ts';
@@ -18,8 +18,8 @@ import {
 } from './values.ts';
 
 export function operate(operator: string, one: Item, other: Item): Item {
-  const found = resultOf(operator, one, other);
-  if (found !== undefined) return found;
+  const result = resultOf(operator, one, other);
+  if (result !== undefined) return result;
   throw problem(
     `The operator "${operator}" does not apply to ${typeNameOf(one)} and ${typeNameOf(other)}`,
   );
@@ -42,8 +42,8 @@ function resultOf(operator: string, one: Item, other: Item): Item | undefined {
 }
 
 export function without(items: readonly Item[], others: readonly Item[]): Item[] {
-  const gone = new Set(others.map(keyOf));
-  return items.filter((item) => !gone.has(keyOf(item)));
+  const removed = new Set(others.map(keyOf));
+  return items.filter((item) => !removed.has(keyOf(item)));
 }
 
 function isOrdered(operator: string, left: Item, right: Item): boolean {
@@ -98,14 +98,14 @@ export function bounded(integer: bigint): bigint {
   throw tooLarge();
 }
 
-/** For operations that must not be started. */
+/** Call it before an operation whose result could be too large to compute. */
 export function checkBits(bits: number): void {
   if (bits > bitsMax) throw tooLarge();
 }
 
 const tooLarge = () => problem(`An integer has more than ${bitsMax} bits. Use smaller numbers`);
 
-/** As in Python, integers divide downwards, and a remainder has the sign of the divisor. */
+/** As in Python, integer division rounds down, and a remainder has the divisor's sign. */
 function arithmetic(operator: string, one: bigint | number, other: bigint | number): Item {
   if ((operator === '/' || operator === 'mod') && Number(other) === 0)
     throw problem('Division by zero');

@@ -1,4 +1,4 @@
-/** YAQL's grammar. */
+/** The YAQL parser. */
 
 import { type Edition, newestEdition } from '../edition.ts';
 import { spend } from '../meter.ts';
@@ -46,7 +46,7 @@ type Token = readonly [
   text: string,
 ];
 
-/** From the loosest to the tightest. */
+/** Operators from the lowest precedence to the highest. */
 const levels: readonly (readonly string[])[] = [
   ...[['->'], ['or'], ['and'], ['=', '!=', '<', '>', '<=', '>=', 'in']],
   ...[
@@ -61,7 +61,7 @@ export function parseYaql(text: string, edition: Edition = newestEdition): Expre
   return new Parser(tokensOf(text, edition)).whole();
 }
 
-/** The expression and all that are within it. */
+/** The expression and all its subexpressions. */
 export function partsOf(expression: Expression): Expression[] {
   const parts = [expression];
   for (const part of parts)
@@ -79,12 +79,12 @@ function tokensOf(text: string, edition: Edition): Token[] {
   tokenPattern.lastIndex = 0;
   while (tokenPattern.lastIndex < end) {
     const from = tokenPattern.lastIndex;
-    const found = tokenPattern.exec(text);
-    if (found === null)
+    const match = tokenPattern.exec(text);
+    if (match === null)
       throw problem(
         `Bad expression Lexical error: illegal character '${text.slice(from).trim()[0]}'`,
       );
-    const [, number, quoted, variable, word, sign] = found;
+    const [, number, quoted, variable, word, sign] = match;
     if (number !== undefined) tokens.push(['number', number]);
     else if (quoted !== undefined) tokens.push(['text', unquoted(quoted, edition)]);
     else if (variable !== undefined) tokens.push(['variable', variable]);
@@ -104,7 +104,7 @@ const escapes: Readonly<Record<string, string>> = {
   v: '\v',
 };
 
-/** Python's escapes; a backslash before anything else stays, as regular expressions need it. */
+/** Python's escapes. Any other backslash is preserved, for regular expressions. */
 function unquoted(quoted: string, edition: Edition): string {
   const text = quoted.slice(1, -1);
   if (quoted.startsWith('`')) return text.replaceAll('\\`', '`');
@@ -128,9 +128,9 @@ class Parser {
   }
 
   whole(): Expression {
-    const found = this.expression(0);
+    const expression = this.expression(0);
     if (this.at < this.tokens.length) this.wrong();
-    return found;
+    return expression;
   }
 
   private get next(): Token {
@@ -144,8 +144,8 @@ class Parser {
   }
 
   private takes(text: string): boolean {
-    const [kind, found] = this.next;
-    if ((kind !== 'sign' && kind !== 'word') || found !== text) return false;
+    const [kind, actual] = this.next;
+    if ((kind !== 'sign' && kind !== 'word') || actual !== text) return false;
     this.at++;
     return true;
   }
@@ -163,7 +163,7 @@ class Parser {
       const level = kind === 'sign' || kind === 'word' ? levelOf(operator) : 0;
       if (level <= above) break;
       this.at++;
-      // Only `->` groups to the right.
+      // Only `->` is right-associative.
       const other = this.expression(operator === '->' ? 0 : level);
       one = { kind: 'binary', operator, one, other };
     }

@@ -1,4 +1,4 @@
-/** Regular expressions in Python's syntax, run by RE2, whose time is linear in the text. Lookaround and backreferences are refused. */
+/** Python-style regular expressions on RE2, in linear time. No lookaround or backreferences. */
 import { RE2JS, RE2JSException } from 're2js';
 import { problem } from '../problem.ts';
 import { spend } from './budget.ts';
@@ -38,7 +38,6 @@ export class Regex extends Opaque {
     spend(100 + 4 * this.size);
   }
 
-  /** Group name → number. */
   get names(): Readonly<Record<string, number>> {
     return this.compiled.namedGroups();
   }
@@ -49,12 +48,12 @@ export class Regex extends Opaque {
     return texts.some((one) => this.matches(one, 1).length > 0);
   }
 
-  /** All of them where `countMax` is 0. */
+  /** A `countMax` of 0 means unlimited. */
   matches(text: string, countMax: number): Match[] {
     const matcher = this.compiled.matcher(text);
-    const found: Match[] = [];
+    const all: Match[] = [];
     spend((text.length * this.size) / 8);
-    while ((countMax === 0 || found.length < countMax) && matcher.find()) {
+    while ((countMax === 0 || all.length < countMax) && matcher.find()) {
       const [start, end] = [matcher.start(0), matcher.end(0)];
       // A search may read the rest of the text before it settles on a short match.
       spend(4 + this.size + ((text.length - end) * this.size) / 64);
@@ -63,13 +62,13 @@ export class Regex extends Opaque {
         start: matcher.start(index + 1),
         end: matcher.end(index + 1),
       }));
-      found.push([{ value: text.slice(start, end), start, end }, ...groups]);
+      all.push([{ value: text.slice(start, end), start, end }, ...groups]);
     }
-    return found;
+    return all;
   }
 }
 
-/** Python's `\w` knows all letters, its `\Z` is RE2's `\z`, and `{,3}` is `{0,3}`. */
+/** Python's `\w` covers Unicode letters, its `\Z` is RE2's `\z`, and `{,3}` is `{0,3}`. */
 function translated(pattern: string): string {
   const word = '\\pL\\pN_';
   const outside: Readonly<Record<string, string>> = {

@@ -1,4 +1,4 @@
-/** How a YAQL function declares its parameters. `call.ts` holds every call to them, so no function can overlook an argument. */
+/** Parameter declarations of YAQL functions. `call.ts` checks every call against them. */
 import { spend, spendCharacters } from './budget.ts';
 import { Dict, type Item, Iteration, itemsOf, Opaque, truth } from './values.ts';
 
@@ -33,24 +33,24 @@ export class Context extends Opaque {
 export const numbered = (items: readonly Item[]) =>
   items.map((item, index) => [String(index + 1), item] as const);
 
-/** An argument as it was written; nothing is evaluated until it is asked for. */
+/** A lazily evaluated argument. */
 export interface Argument {
   value(): Item;
-  /** Evaluates it again with these variables, in its own context unless another is given. */
+  /** Evaluates the argument with these variables, by default in its own context. */
   with(variables: Iterable<readonly [string, Item]>, within?: Context): Item;
-  /** Of `left => right`. */
+  /** Set for `left => right`. */
   readonly pair?: readonly [Argument, Argument];
-  /** Of a bare word, which can be the name of a parameter. */
+  /** Set for a bare word, which can be a parameter's name. */
   readonly word?: string;
 }
 
 export interface Parameter<T> {
   readonly type: string;
-  /** Undefined when the argument does not fit. */
+  /** Undefined if the argument has the wrong type. */
   take(argument: Argument): T | undefined;
-  /** For an argument that is left out. */
+  /** The default for an omitted argument. */
   readonly preset?: { readonly value: T };
-  /** Takes all further positional arguments, or all keyword arguments that no other parameter has. */
+  /** Collects all remaining positional arguments, or all unmatched keyword arguments. */
   readonly collects?: 'positional' | 'keywords';
 }
 
@@ -145,7 +145,7 @@ export const func = declarer('function');
 export const method = declarer('method');
 export const extension = declarer('both');
 
-/** A method that gives an iterator. */
+/** A method that returns an iterator. */
 export const query = <P extends Parameters>(
   name: string,
   parameters: P,

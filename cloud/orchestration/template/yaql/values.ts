@@ -1,4 +1,4 @@
-/** YAQL's values, which behave as Python's: an integer is a `bigint`, a float a `number`, and any value can be a key. */
+/** YAQL values, with Python's semantics. An integer is a `bigint`, and any value can be a key. */
 import { compareUtf8 } from '#common';
 import { problem } from '../problem.ts';
 import { floatOf, integerOf, isList, isMap, Numeral, type Value } from '../value.ts';
@@ -6,12 +6,12 @@ import { spend, spendCharacters } from './budget.ts';
 
 export type Item = null | boolean | bigint | number | string | readonly Item[] | Dict | Opaque;
 
-/** A value that only functions look into: a regular expression, a context. */
+/** A value that only functions can inspect, such as a regular expression or a context. */
 export abstract class Opaque {
   abstract readonly typeName: string;
 }
 
-/** What queries return. It is computed at once here, but unlike a list it is spread by `list()` and `set()`. */
+/** The result of a query. It is eager, but unlike a list it is spread by `list()` and `set()`. */
 export class Iteration extends Opaque {
   readonly typeName: string = 'iterator';
   readonly items: readonly Item[];
@@ -65,7 +65,7 @@ export const isArray = (item: Item | undefined): item is readonly Item[] => Arra
 export const isNumeric = (item: Item): item is bigint | number =>
   typeof item === 'bigint' || typeof item === 'number';
 
-/** Undefined for what cannot be iterated, as strings and dicts cannot. */
+/** Undefined for values that are not iterable, including strings and dicts. */
 export const itemsOf = (item: Item): readonly Item[] | undefined =>
   isArray(item) ? item : item instanceof Iteration ? item.items : undefined;
 
@@ -83,7 +83,7 @@ export function truth(item: Item): boolean {
   return isArray(item) ? item.length > 0 : Boolean(item);
 }
 
-/** The same for equal values: 1, 1.0 and true are equal. */
+/** Equal values have equal keys: 1, 1.0 and true are equal. */
 export function keyOf(item: Item): string {
   spend(1);
   if (typeof item === 'boolean') return item ? '1' : '0';

@@ -1,4 +1,4 @@
-/** YAQL answers as yaql 2.0.0 does (`golden/yaql.json`), and its work is bounded. */
+/** YAQL gives the results of yaql 2.0.0 (`golden/yaql.json`), and its work is bounded. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -19,7 +19,7 @@ const { data, cases } = parseJson<Golden>(
 );
 const run = (expression: string) => evaluateYaql(parseYaql(expression), data);
 
-test.each(cases)('$expression', ({ expression, result }) => {
+test.each(cases)('$expression evaluates as in yaql 2.0.0', ({ expression, result }) => {
   if (result !== undefined) expect(run(expression)).toStrictEqual(result);
   else expect(() => run(expression)).toThrow(expect.toSatisfy((one) => isFailure(one, 'invalid')));
 });
@@ -30,7 +30,7 @@ test.each([
   ['true or now()', 'Unknown function "now"'],
   ['"a" =~ "(?=a)"', 'lookaround and backreferences are not supported'],
   ['"{0.real}".format(1)', '"format" does not support "{0.real}"'],
-])('%s is refused by name', (expression, message) => {
+])('%s is refused with a specific message', (expression, message) => {
   expect(() => run(expression)).toThrow(message);
 });
 
@@ -46,11 +46,11 @@ test.each([
   '("a" * 100000).split(regex("a*b|a"))',
   'generate(0, true, $)',
   'def(f, f($)) -> f(1)',
-])('%s ends at a bound', (expression) => {
+])('%s is stopped by a limit', (expression) => {
   expect(() => run(expression)).toThrow(/too many steps|nested too deeply|more than 1024 bits/);
 });
 
-test('a pattern that would make a backtracking engine hang is answered', () => {
+test('a pattern that would hang a backtracking engine completes', () => {
   expect(run('("a" * 5000 + "!") =~ "^(a+)+$"')).toBe(false);
 });
 

@@ -1,4 +1,4 @@
-/** The template function `yaql`: an expression over data. What it cannot do is refused by name, and its work is bounded. */
+/** The intrinsic function `yaql`. Its work is bounded, and unsupported features are refused. */
 import type { TemplateFunction } from '../language.ts';
 import { problem } from '../problem.ts';
 import { at, isMap } from '../value.ts';

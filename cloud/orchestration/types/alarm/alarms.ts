@@ -1,4 +1,4 @@
-/** Alarms: what they watch is their type's, whom they tell is common to all. */
+/** The `OS::Aodh` alarm types. They share their action properties, and differ in the rule. */
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { gone } from '../entity.ts';
 import {
@@ -47,23 +47,23 @@ const threshold = {
   threshold: number({ ...needed, ...inPlace }),
 } satisfies Schema;
 
-const wanted = text({ ...needed, ...inPlace });
+const requiredText = text({ ...needed, ...inPlace });
 
 interface Declared {
   readonly name: string;
-  /** As the service calls it. */
+  /** The alarm type in Aodh's API. */
   readonly type: string;
   readonly properties: Schema;
-  /** The rule that the properties of this type make; they are the rule when nobody says. */
+  /** Builds the rule from the type's own properties. By default they are the rule. */
   readonly rule?: (own: ValueMap) => ValueMap;
 }
 
-function bodyOf({ type, properties, rule }: Declared, thing: Resource): ValueMap {
-  const entries = Object.entries(thing.properties);
+function bodyOf({ type, properties, rule }: Declared, resource: Resource): ValueMap {
+  const entries = Object.entries(resource.properties);
   const isOwn = ([name]: readonly [string, unknown]) => Object.hasOwn(properties, name);
   const own = Object.fromEntries(entries.filter(isOwn));
   return {
-    name: thing.physicalName,
+    name: resource.physicalName,
     type,
     [`${type}_rule`]: rule?.(own) ?? own,
     ...Object.fromEntries(entries.filter((entry) => !isOwn(entry))),
@@ -72,32 +72,36 @@ function bodyOf({ type, properties, rule }: Declared, thing: Resource): ValueMap
 
 const pathOf = ({ physicalId = '' }: Resource) => `${alarms.path}/${physicalId}`;
 
-const show = async (thing: Resource): Promise<ValueMap | undefined> =>
-  thing.physicalId === undefined
+const show = async (resource: Resource): Promise<ValueMap | undefined> =>
+  resource.physicalId === undefined
     ? undefined
-    : await thing.ask({ ...alarms, method: 'GET', path: pathOf(thing) });
+    : await resource.ask({ ...alarms, method: 'GET', path: pathOf(resource) });
 
 const alarmType = (declared: Declared): ResourceType => ({
   name: declared.name,
   properties: { ...common, ...declared.properties },
   attributes: {},
   show,
-  create: async (thing) => {
-    const made = await thing.ask({ ...alarms, method: 'POST', body: bodyOf(declared, thing) });
-    return done({ physicalId: textOf((made && at(made, 'alarm_id')) ?? '') });
+  create: async (resource) => {
+    const response = await resource.ask({
+      ...alarms,
+      method: 'POST',
+      body: bodyOf(declared, resource),
+    });
+    return done({ physicalId: textOf((response && at(response, 'alarm_id')) ?? '') });
   },
-  update: async (thing) => {
-    const body = bodyOf(declared, thing);
-    await thing.ask({ ...alarms, method: 'PUT', path: pathOf(thing), body });
+  update: async (resource) => {
+    const body = bodyOf(declared, resource);
+    await resource.ask({ ...alarms, method: 'PUT', path: pathOf(resource), body });
     return done();
   },
-  remove: async (thing) => {
-    if (thing.physicalId !== undefined)
-      await thing.ask({ ...alarms, method: 'DELETE', path: pathOf(thing) });
+  remove: async (resource) => {
+    if (resource.physicalId !== undefined)
+      await resource.ask({ ...alarms, method: 'DELETE', path: pathOf(resource) });
     return done();
   },
-  check: async (thing) => {
-    if ((await show(thing)) === undefined) throw gone('alarm');
+  check: async (resource) => {
+    if ((await show(resource)) === undefined) throw gone('alarm');
     return done();
   },
 });
@@ -106,7 +110,12 @@ export const alarmTypes: readonly ResourceType[] = [
   alarmType({
     name: 'OS::Aodh::GnocchiResourcesAlarm',
     type: 'gnocchi_resources_threshold',
-    properties: { ...threshold, metric: wanted, resource_id: wanted, resource_type: wanted },
+    properties: {
+      ...threshold,
+      metric: requiredText,
+      resource_id: requiredText,
+      resource_type: requiredText,
+    },
   }),
   alarmType({
     name: 'OS::Aodh::GnocchiAggregationByMetricsAlarm',
@@ -116,7 +125,12 @@ export const alarmTypes: readonly ResourceType[] = [
   alarmType({
     name: 'OS::Aodh::GnocchiAggregationByResourcesAlarm',
     type: 'gnocchi_aggregation_by_resources_threshold',
-    properties: { ...threshold, metric: wanted, query: wanted, resource_type: wanted },
+    properties: {
+      ...threshold,
+      metric: requiredText,
+      query: requiredText,
+      resource_type: requiredText,
+    },
   }),
   alarmType({
     name: 'OS::Aodh::EventAlarm',
@@ -147,8 +161,8 @@ export const alarmTypes: readonly ResourceType[] = [
       ),
     },
     rule: (own) => {
-      const given = at(own, 'composite_rule');
-      const { operator: joined = 'or', rules = [] } = isMap(given) ? given : {};
+      const composite = at(own, 'composite_rule');
+      const { operator: joined = 'or', rules = [] } = isMap(composite) ? composite : {};
       return { [textOf(joined)]: rules };
     },
   }),

@@ -1,4 +1,4 @@
-/** The types of Neutron's first load balancer API, which Heat's classic autoscaling templates use. A pool there is a whole balancer. */
+/** LBaaS v1 types, for Heat's classic autoscaling templates. A v1 pool is a whole balancer. */
 import { isEqual, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { idOf } from '../entity.ts';
 import { found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
@@ -19,15 +19,15 @@ const mapIn = (value: Value | undefined): ValueMap => (isMap(value) ? value : {}
 const listIn = (value: Value | undefined): readonly Value[] => (isList(value) ? value : []);
 const firstId = (value: Value | undefined): string => textOf(mapIn(listIn(value)[0]).id ?? '');
 
-const ask = (
-  thing: Resource,
+const callOctavia = (
+  resource: Resource,
   method: ServiceRequest['method'],
   path: string,
   body?: unknown,
 ): Promise<ValueMap | undefined> =>
-  thing.ask({ service: 'load_balancer', method, path: `${lbaas}/${path}`, body, step: path });
+  resource.ask({ service: 'load_balancer', method, path: `${lbaas}/${path}`, body, step: path });
 
-/** Octavia has no monitor without a pool, so a reference to this one is its definition. */
+/** Octavia has no monitor without a pool, so this resource's reference is its definition. */
 const monitor: ResourceType = {
   name: 'OS::Neutron::HealthMonitor',
   properties: monitorProperties,
@@ -40,13 +40,17 @@ const monitor: ResourceType = {
 };
 
 const showBalancer = async (
-  thing: Resource,
-  id = thing.physicalId,
+  resource: Resource,
+  id = resource.physicalId,
 ): Promise<ValueMap | undefined> => {
-  const answer = id === undefined ? undefined : await ask(thing, 'GET', `pools/${id}`);
+  const answer = id === undefined ? undefined : await callOctavia(resource, 'GET', `pools/${id}`);
   const shown =
     answer &&
-    (await ask(thing, 'GET', `loadbalancers/${firstId(mapIn(answer.pool).loadbalancers)}`));
+    (await callOctavia(
+      resource,
+      'GET',
+      `loadbalancers/${firstId(mapIn(answer.pool).loadbalancers)}`,
+    ));
   return shown && mapIn(shown.loadbalancer);
 };
 
@@ -55,23 +59,24 @@ function poolOf({ properties, physicalName }: Resource): object {
   return { name, description, admin_state_up, lb_algorithm: lb_method };
 }
 
-async function createBalancer(thing: Resource): Promise<string> {
-  const { protocol, subnet, monitors, vip } = thing.properties;
+async function createBalancer(resource: Resource): Promise<string> {
+  const { protocol, subnet, monitors, vip } = resource.properties;
   const { address, subnet: vip_subnet_id = subnet, session_persistence, ...listener } = mapIn(vip);
   const default_pool = {
-    ...poolOf(thing),
+    ...poolOf(resource),
     protocol,
     session_persistence,
     healthmonitor: listIn(monitors)[0],
   };
   const loadbalancer = {
-    name: thing.physicalName,
+    name: resource.physicalName,
     vip_subnet_id,
     vip_address: address,
     listeners: [{ ...listener, protocol, default_pool }],
   };
   return firstId(
-    mapIn((await ask(thing, 'POST', 'loadbalancers', { loadbalancer }))?.loadbalancer).pools,
+    mapIn((await callOctavia(resource, 'POST', 'loadbalancers', { loadbalancer }))?.loadbalancer)
+      .pools,
   );
 }
 
@@ -100,37 +105,39 @@ const pool: ResourceType = {
     ),
   },
   attributes: { vip: 'The `address`, `port_id` and `protocol_port` of its VIP.' },
-  show: (thing) => showBalancer(thing),
-  attribute: async (thing) => {
+  show: (resource) => showBalancer(resource),
+  attribute: async (resource) => {
     const { vip_address: address = null, vip_port_id: port_id = null } =
-      (await showBalancer(thing)) ?? {};
-    return { ...mapIn(thing.properties.vip), address, port_id };
+      (await showBalancer(resource)) ?? {};
+    return { ...mapIn(resource.properties.vip), address, port_id };
   },
-  create: async (thing) => {
-    const physicalId = thing.physicalId ?? (await createBalancer(thing));
-    thing.created(physicalId);
-    return onceActive(await showBalancer(thing, physicalId), done({ physicalId }));
+  create: async (resource) => {
+    const physicalId = resource.physicalId ?? (await createBalancer(resource));
+    resource.created(physicalId);
+    return onceActive(await showBalancer(resource, physicalId), done({ physicalId }));
   },
-  update: async (thing) => {
-    const { physicalId: pool_id, properties, before } = thing;
+  update: async (resource) => {
+    const { physicalId: pool_id, properties, before } = resource;
     const { healthmonitor_id: held } = mapIn(
-      (await ask(thing, 'PUT', `pools/${pool_id}`, { pool: poolOf(thing) }))?.pool,
+      (await callOctavia(resource, 'PUT', `pools/${pool_id}`, { pool: poolOf(resource) }))?.pool,
     );
     if (isEqual(properties.monitors ?? [], before.monitors ?? [])) return done();
-    // The progress is recorded between the two requests, so a retry cannot delete the new monitor.
-    if (!thing.progress.isCleared) {
-      if (held) await ask(thing, 'DELETE', `healthmonitors/${textOf(held)}`);
+    // Progress is recorded between the requests, so a retry cannot delete the new monitor.
+    if (!resource.progress.isCleared) {
+      if (held) await callOctavia(resource, 'DELETE', `healthmonitors/${textOf(held)}`);
       return { done: false, progress: { isCleared: true } };
     }
-    for (const wanted of listIn(properties.monitors))
-      await ask(thing, 'POST', 'healthmonitors', { healthmonitor: { ...mapIn(wanted), pool_id } });
+    for (const spec of listIn(properties.monitors))
+      await callOctavia(resource, 'POST', 'healthmonitors', {
+        healthmonitor: { ...mapIn(spec), pool_id },
+      });
     return done();
   },
-  remove: async (thing) => {
-    const loadbalancer = await showBalancer(thing);
+  remove: async (resource) => {
+    const loadbalancer = await showBalancer(resource);
     if (loadbalancer)
-      await ask(
-        thing,
+      await callOctavia(
+        resource,
         'DELETE',
         `loadbalancers/${idOf({ loadbalancer }, 'loadbalancer')}?cascade=true`,
       );
@@ -148,17 +155,17 @@ const member = octaviaType({
   attributes: memberAttributes,
 });
 
-/** Its members are tagged with its ID, and named after their servers. */
+/** The pool members are tagged with this resource's id, and named after their servers. */
 const setServers =
-  (serversOf: (thing: Resource) => readonly Value[]): Act =>
-  async (thing) => {
+  (serversOf: (resource: Resource) => readonly Value[]): Act =>
+  async (resource) => {
     const [path, servers, members] = [
-      membersPath(thing.properties),
-      serversOf(thing),
+      membersPath(resource.properties),
+      serversOf(resource),
       [] as object[],
     ];
     for (const name of servers) {
-      const shown = await thing.ask({
+      const shown = await resource.ask({
         service: 'compute',
         method: 'GET',
         path: `/servers/${textOf(name)}`,
@@ -167,16 +174,17 @@ const setServers =
       members.push({
         name,
         address: mapIn(first).addr,
-        protocol_port: thing.properties.protocol_port,
-        tags: [thing.id],
+        protocol_port: resource.properties.protocol_port,
+        tags: [resource.id],
       });
     }
-    if (members.length > 0) await ask(thing, 'PUT', `${path}?additive_only=true`, { members });
+    if (members.length > 0)
+      await callOctavia(resource, 'PUT', `${path}?additive_only=true`, { members });
     for (const { id = '', name = '' } of listIn(
-      (await ask(thing, 'GET', `${path}?tags=${thing.id}`))?.members,
+      (await callOctavia(resource, 'GET', `${path}?tags=${resource.id}`))?.members,
     ).map(mapIn))
-      if (!servers.includes(name)) await ask(thing, 'DELETE', `${path}/${textOf(id)}`);
-    return done({ physicalId: thing.id });
+      if (!servers.includes(name)) await callOctavia(resource, 'DELETE', `${path}/${textOf(id)}`);
+    return done({ physicalId: resource.id });
   };
 
 const join = setServers(({ properties }) => listIn(properties.members));

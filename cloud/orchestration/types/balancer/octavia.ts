@@ -23,7 +23,7 @@ const changing = { ...needed, ...inPlace };
 const between = (min: number, max: number, more: Partial<Property> = {}): Property =>
   integer({ ...more, constraints: [{ range: { min, max } }] });
 
-/** Properties that name a resource, whose attribute ends in `_id`. */
+/** Properties that name a resource. Their API fields end in `_id`. */
 const references =
   /^(vip_subnet|subnet|flavor|flavor_profile|loadbalancer|listener|l7policy|(default_|redirect_)?pool)$/;
 
@@ -53,9 +53,9 @@ export function octaviaType(declared: Omit<Entity, 'body'>): ResourceType {
   });
   const awaited =
     (act: Act): Act =>
-    async (thing) => {
-      if (thing.progress.isSent) return onceActive(await type.show?.(thing), done());
-      return { ...(await act(thing)), done: false, progress: { isSent: true } };
+    async (resource) => {
+      if (resource.progress.isSent) return onceActive(await type.show?.(resource), done());
+      return { ...(await act(resource)), done: false, progress: { isSent: true } };
     };
   return {
     ...type,

@@ -1,4 +1,4 @@
-/** Servers, disks and groups by the names of EC2's: each is one of this cloud's own types, told in other words. */
+/** The `AWS::EC2` types for servers, volumes, security groups and addresses, on native types. */
 import { Failure } from '#common';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { server } from '../compute/server.ts';
@@ -31,19 +31,19 @@ interface Renamed {
 }
 
 export function renamed({ of, told, ...declared }: Renamed): ResourceType {
-  const as = (thing: Resource): Resource =>
-    Object.create(thing, {
-      properties: { value: told(thing.properties) },
-      before: { value: told(thing.before) },
+  const as = (resource: Resource): Resource =>
+    Object.create(resource, {
+      properties: { value: told(resource.properties) },
+      before: { value: told(resource.before) },
     }) as Resource;
   const act = (own: Act | undefined, name: string) =>
-    own === undefined ? {} : { [name]: (thing: Resource) => own(as(thing)) };
+    own === undefined ? {} : { [name]: (resource: Resource) => own(as(resource)) };
   const { create, update, remove, suspend, resume, check, show, snapshot } = of;
   const { reclaim, holds, link } = of;
   return {
     ...declared,
-    create: (thing) => create(as(thing)),
-    remove: (thing) => remove(as(thing)),
+    create: (resource) => create(as(resource)),
+    remove: (resource) => remove(as(resource)),
     ...act(update, 'update'),
     ...act(suspend, 'suspend'),
     ...act(resume, 'resume'),
@@ -51,7 +51,9 @@ export function renamed({ of, told, ...declared }: Renamed): ResourceType {
     ...act(reclaim, 'reclaim'),
     ...(link === undefined ? {} : { link }),
     ...(holds === undefined ? {} : { holds: { ...holds, what: (own) => holds.what(told(own)) } }),
-    ...(snapshot === undefined ? {} : { snapshot: (thing, isLast) => snapshot(as(thing), isLast) }),
+    ...(snapshot === undefined
+      ? {}
+      : { snapshot: (resource, isLast) => snapshot(as(resource), isLast) }),
     ...(show === undefined ? {} : { show }),
   };
 }
@@ -65,13 +67,13 @@ const metadataOf = ({ Tags: tags }: ValueMap): ValueMap => {
   );
 };
 
-/** Without what was not said. */
+/** Drops undefined values. */
 export const given = (values: Readonly<Record<string, Value | undefined>>): ValueMap =>
   Object.fromEntries(
     Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   );
 
-/** As upstream: whoever has the key logs in by this name, whatever the image calls its user. */
+/** As in Heat, the key pair logs in as `ec2-user`, whatever the image's default user is. */
 const userPart = mimePart('#cloud-config\nuser: ec2-user\n', 'cloud-config');
 
 export const noEquivalent = unsupported('Heat does not implement it either');
@@ -176,8 +178,8 @@ export const ec2Instance = renamed({
       ...(disks.length === 0 ? {} : { block_device_mapping_v2: disks }),
     };
   },
-  attribute: async (thing, name) => {
-    const shown = (await server.show?.(thing)) ?? {};
+  attribute: async (resource, name) => {
+    const shown = (await server.show?.(resource)) ?? {};
     if (name === 'AvailabilityZone') return at(shown, 'OS-EXT-AZ:availability_zone') ?? null;
     const addresses = at(shown, 'addresses');
     const all = Object.values(isMap(addresses) ? addresses : {}).flatMap((ips) =>
@@ -270,23 +272,27 @@ export const ec2SecurityGroup = renamed({
 
 const network = { service: 'network' } as const;
 
-async function first(thing: Resource, what: string, query: string): Promise<ValueMap | undefined> {
-  const answer = await thing.ask({ ...network, method: 'GET', path: `/v2.0/${what}?${query}` });
+async function first(
+  resource: Resource,
+  what: string,
+  query: string,
+): Promise<ValueMap | undefined> {
+  const answer = await resource.ask({ ...network, method: 'GET', path: `/v2.0/${what}?${query}` });
   const all = answer && at(answer, what);
   return isList(all) ? all.find(isMap) : undefined;
 }
 
-/** To a port, or to the first one of a server. */
+/** Associates the floating IP with a port, or with a server's first port. */
 async function lead(
-  thing: Resource,
+  resource: Resource,
   id: string,
   { InstanceId: instance, NetworkInterfaceId: port }: ValueMap,
 ): Promise<void> {
   const own =
     port === undefined && instance !== undefined
-      ? (await first(thing, 'ports', `device_id=${textOf(instance)}`))?.id
+      ? (await first(resource, 'ports', `device_id=${textOf(instance)}`))?.id
       : port;
-  await thing.ask({
+  await resource.ask({
     ...network,
     method: 'PUT',
     path: `/v2.0/floatingips/${id}`,
@@ -298,8 +304,8 @@ export const ec2Address: ResourceType = {
   name: 'AWS::EC2::EIP',
   properties: { Domain: text(), InstanceId: text(inPlace) },
   attributes: { AllocationId: 'ID that AWS assigns to represent the allocation of the address.' },
-  create: async (thing) => {
-    const outside = await first(thing, 'networks', 'router:external=true');
+  create: async (resource) => {
+    const outside = await first(resource, 'networks', 'router:external=true');
     if (outside === undefined)
       throw new Failure(
         'missing',
@@ -307,36 +313,37 @@ export const ec2Address: ResourceType = {
         'There is no external network. Ask an administrator to create one',
         { worded: true },
       );
-    const answer = await thing.ask({
+    const answer = await resource.ask({
       ...network,
       method: 'POST',
       path: '/v2.0/floatingips',
       body: { floatingip: { floating_network_id: outside.id ?? null } },
     });
-    const made = answer && at(answer, 'floatingip');
-    const id = textOf((isMap(made) ? made.id : undefined) ?? '');
-    thing.created(id);
-    if (at(thing.properties, 'InstanceId') !== undefined) await lead(thing, id, thing.properties);
+    const created = answer && at(answer, 'floatingip');
+    const id = textOf((isMap(created) ? created.id : undefined) ?? '');
+    resource.created(id);
+    if (at(resource.properties, 'InstanceId') !== undefined)
+      await lead(resource, id, resource.properties);
     return done({
       physicalId: id,
-      data: { address: (isMap(made) && made.floating_ip_address) || '' },
+      data: { address: (isMap(created) && created.floating_ip_address) || '' },
     });
   },
-  update: async (thing) => {
-    await lead(thing, thing.physicalId ?? '', thing.properties);
+  update: async (resource) => {
+    await lead(resource, resource.physicalId ?? '', resource.properties);
     return done();
   },
-  remove: async (thing) => {
-    if (thing.physicalId !== undefined)
-      await thing.ask({
+  remove: async (resource) => {
+    if (resource.physicalId !== undefined)
+      await resource.ask({
         ...network,
         method: 'DELETE',
-        path: `/v2.0/floatingips/${thing.physicalId}`,
+        path: `/v2.0/floatingips/${resource.physicalId}`,
       });
     return done();
   },
   reference: ({ data }) => at(data, 'address') ?? null,
-  attribute: async (thing) => thing.physicalId ?? null,
+  attribute: async (resource) => resource.physicalId ?? null,
 };
 
 export const ec2AddressAssociation: ResourceType = {
@@ -351,22 +358,22 @@ export const ec2AddressAssociation: ResourceType = {
   attributes: {},
   create: associate,
   update: associate,
-  remove: async (thing) => {
-    const id = thing.physicalId === undefined ? undefined : await addressOf(thing);
-    if (id !== undefined) await lead(thing, id, {});
+  remove: async (resource) => {
+    const id = resource.physicalId === undefined ? undefined : await addressOf(resource);
+    if (id !== undefined) await lead(resource, id, {});
     return done();
   },
 };
 
-async function addressOf(thing: Resource): Promise<string | undefined> {
-  const { AllocationId: id, EIP: ip = '' } = thing.properties;
+async function addressOf(resource: Resource): Promise<string | undefined> {
+  const { AllocationId: id, EIP: ip = '' } = resource.properties;
   if (id !== undefined) return textOf(id);
-  const found_ = await first(thing, 'floatingips', `floating_ip_address=${textOf(ip)}`);
-  return found_ === undefined ? undefined : textOf(found_.id ?? '');
+  const match = await first(resource, 'floatingips', `floating_ip_address=${textOf(ip)}`);
+  return match === undefined ? undefined : textOf(match.id ?? '');
 }
 
-async function associate(thing: Resource) {
-  const id = await addressOf(thing);
+async function associate(resource: Resource) {
+  const id = await addressOf(resource);
   if (id === undefined)
     throw new Failure(
       'missing',
@@ -374,6 +381,6 @@ async function associate(thing: Resource) {
       'The floating IP was not found. Check EIP or AllocationId',
       { worded: true },
     );
-  await lead(thing, id, thing.properties);
-  return done({ physicalId: thing.physicalName });
+  await lead(resource, id, resource.properties);
+  return done({ physicalId: resource.physicalName });
 }

@@ -1,4 +1,4 @@
-/** Groups of EC2 instances and their policies: `OS::Heat::AutoScalingGroup` and `OS::Heat::ScalingPolicy` under CloudFormation's names. */
+/** CloudFormation's scaling groups and policies, on top of the `OS::Heat` types. */
 import { problem } from '../../template/problem.ts';
 import { isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { autoScalingGroup, scalingPolicy } from '../heat/scaling.ts';
@@ -58,64 +58,65 @@ function rollingOf(policy: Value | undefined): ValueMap | undefined {
   });
 }
 
-/** What is looked up once for a group: its zone, and the server that its members are like. */
-async function originOf(thing: Resource): Promise<ValueMap> {
-  const { AvailabilityZones: listed, InstanceId: server } = thing.properties;
-  const answer = await thing.ask({
+/** Looked up once for each group: its zone, and the server that its members copy. */
+async function originOf(resource: Resource): Promise<ValueMap> {
+  const { AvailabilityZones: listed, InstanceId: server } = resource.properties;
+  const answer = await resource.ask({
     service: 'compute',
     method: 'GET',
     path: '/os-availability-zone',
   });
   const zones = mapsIn(answer?.availabilityZoneInfo).map(({ zoneName }) => zoneName);
   return {
-    // Heat does not read the list, so templates name zones of other clouds too.
+    // Heat ignores the list, so templates may name zones of other clouds.
     ...given({
       AvailabilityZone: (isList(listed) ? listed : []).find((one) => zones.includes(one)),
     }),
-    ...(server === undefined ? {} : await likeServer(thing, server)),
+    ...(server === undefined ? {} : await likeServer(resource, server)),
   };
 }
 
-function memberOf(group: Group, thing: Resource): ValueMap {
+function memberOf(group: Group, resource: Resource): ValueMap {
   const {
     LaunchConfigurationName: name,
     VPCZoneIdentifier: subnets,
     Tags: tags,
-  } = thing.properties;
-  const launched = name === undefined ? undefined : launchedBy(thing, textOf(name));
+  } = resource.properties;
+  const launched = name === undefined ? undefined : launchedBy(resource, textOf(name));
   const isMetered = mapsIn(tags).some(({ Key: key = '' }) => textOf(key).startsWith('metering.'));
   const added = [...(isMetered ? [] : ['metering.groupname']), ...group.tags];
   const properties = {
-    ...(isMap(thing.data.origin) ? thing.data.origin : {}),
+    ...(isMap(resource.data.origin) ? resource.data.origin : {}),
     ...launched?.properties,
     ...given({ SubnetId: isList(subnets) ? subnets[0] : undefined }),
-    Tags: [...mapsIn(tags), ...added.map((key) => ({ Key: key, Value: thing.id }))],
+    Tags: [...mapsIn(tags), ...added.map((key) => ({ Key: key, Value: resource.id }))],
   };
   return given({ type: ec2Instance.name, properties, metadata: launched?.metadata ?? undefined });
 }
 
 /** The same resource with the properties of an `OS::Heat::AutoScalingGroup`. */
-function asScalingGroup(group: Group, thing: Resource): Resource {
-  const { properties, before, data, policy } = thing;
+function asScalingGroup(group: Group, resource: Resource): Resource {
+  const { properties, before, data, policy } = resource;
   const own = given({
-    resource: memberOf(group, thing),
+    resource: memberOf(group, resource),
     rolling_updates: rollingOf(policy[group.policy]),
   });
-  // After a failed update the members have either definition.
+  // After a failed update, each member may have the old or the new definition.
   const isSure = (before.LaunchConfigurationName ?? before.InstanceId) !== undefined;
   const former = given({ ...group.sizes(before), resource: isSure ? data.resource : undefined });
-  return Object.create(thing, {
+  return Object.create(resource, {
     properties: { value: { ...group.sizes(properties), ...own } },
     before: { value: Object.keys(before).length === 0 ? {} : former },
   }) as Resource;
 }
 
-async function settleGroup(group: Group, thing: Resource): Promise<Progress> {
-  if (thing.data.origin === undefined) return waiting({ data: { origin: await originOf(thing) } });
-  const scaling = asScalingGroup(group, thing);
+async function settleGroup(group: Group, resource: Resource): Promise<Progress> {
+  if (resource.data.origin === undefined)
+    return waiting({ data: { origin: await originOf(resource) } });
+  const scaling = asScalingGroup(group, resource);
   const news = await autoScalingGroup.create(scaling);
-  const resource = scaling.properties.resource ?? null;
-  return news.done ? { ...news, data: { ...news.data, resource } } : news;
+  const member = scaling.properties.resource ?? null;
+  return news.done ? { ...news, data: { ...news.data, resource: member } } : news;
 }
 
 const groupType = (group: Group): ResourceType => ({
@@ -132,16 +133,16 @@ const groupType = (group: Group): ResourceType => ({
   attributes: { InstanceList: 'The IP addresses of the members, separated by commas.' },
   policies: { [group.policy]: rollingUpdate },
   ...(group.refuses === undefined ? {} : { refuses: group.refuses }),
-  ...stackActs((thing) => settleGroup(group, thing)),
-  withinAfter: async (thing) =>
-    (await autoScalingGroup.withinAfter?.(asScalingGroup(group, thing))) ?? {
+  ...stackActs((resource) => settleGroup(group, resource)),
+  withinAfter: async (resource) =>
+    (await autoScalingGroup.withinAfter?.(asScalingGroup(group, resource))) ?? {
       template: {},
       parameters: {},
     },
   asScaling: (properties, { resource = {} }) => ({ ...group.sizes(properties), resource }),
-  attribute: async (thing) => {
-    const found = await autoScalingGroup.attribute?.(thing, 'outputs_list', ['PublicIp']);
-    const addresses = isMap(found) ? found.PublicIp : undefined;
+  attribute: async (resource) => {
+    const outputs = await autoScalingGroup.attribute?.(resource, 'outputs_list', ['PublicIp']);
+    const addresses = isMap(outputs) ? outputs.PublicIp : undefined;
     return (isList(addresses) ? addresses.map(textOf).join(',') : '') || null;
   },
 });
@@ -211,7 +212,7 @@ export const awsScalingPolicy: ResourceType = {
     step !== undefined && type !== 'PercentChangeInCapacity'
       ? 'MinAdjustmentStep property should only be specified for AdjustmentType with value PercentChangeInCapacity.'
       : undefined,
-  reference: (thing) => thing.signalling().guestUrl,
+  reference: (resource) => resource.signalling().guestUrl,
   asScaling: (properties) =>
     given({
       adjustment_type: adjustments[textOf(properties.AdjustmentType ?? '')],

@@ -1,6 +1,6 @@
 /**
- * Users and keys that CloudFormation's templates make for their servers, so that these may ask about their stack. Here a server asks at the metadata address,
- * where the network says which one it is: the keys are as random as others, and open nothing.
+ * IAM users and access keys, which CloudFormation templates create so that servers can read their
+ * stack. Here servers use the metadata address, so the keys are random and grant nothing.
  */
 import { at } from '../../template/value.ts';
 import { integer, list, map, needed, oneOf, text } from '../schema.ts';
@@ -15,12 +15,12 @@ export const iamUser: ResourceType = {
     Policies: list(),
   },
   attributes: {},
-  create: async (thing) => done({ physicalId: thing.physicalName }),
+  create: async (resource) => done({ physicalId: resource.physicalName }),
   remove: async () => done(),
 };
 
-const hexOf = (thing: Resource, purpose: string): string =>
-  thing.secretBytes(purpose, 16).toString('hex');
+const hexOf = (resource: Resource, purpose: string): string =>
+  resource.secretBytes(purpose, 16).toString('hex');
 
 export const iamAccessKey: ResourceType = {
   name: 'AWS::IAM::AccessKey',
@@ -34,10 +34,10 @@ export const iamAccessKey: ResourceType = {
     UserName: 'Username associated with the AccessKey.',
   },
   secret: { attribute: (name) => name !== 'UserName', data: 'secret' },
-  create: async (thing) =>
+  create: async (resource) =>
     done({
-      physicalId: hexOf(thing, 'access-key'),
-      data: { secret: hexOf(thing, 'secret-key') },
+      physicalId: hexOf(resource, 'access-key'),
+      data: { secret: hexOf(resource, 'secret-key') },
     }),
   remove: async () => done(),
   attribute: async ({ properties, data }, name) =>

@@ -1,4 +1,4 @@
-/** What the servers of a group are created from. It exists only in its stack, where groups look it up by its reference. */
+/** Launch configurations. They exist only in their stack, where groups find them by reference. */
 import { createHash } from 'node:crypto';
 import { problem } from '../../template/problem.ts';
 import { isEqual, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
@@ -7,10 +7,10 @@ import { found, list, map, needed, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 import { blockDeviceMappings, given, mapsIn, noEquivalent } from './ec2.ts';
 
-/** The properties of an `AWS::EC2::Instance` like this server. */
-export async function likeServer(thing: Resource, id: Value): Promise<ValueMap> {
+/** Returns `AWS::EC2::Instance` properties that copy this server. */
+export async function likeServer(resource: Resource, id: Value): Promise<ValueMap> {
   const path = `/servers/${encodeURIComponent(textOf(id))}`;
-  const server = (await thing.ask({ service: 'compute', method: 'GET', path }))?.server;
+  const server = (await resource.ask({ service: 'compute', method: 'GET', path }))?.server;
   if (!isMap(server)) throw gone(`server ${textOf(id)}`);
   const { image, flavor, key_name: key, security_groups: groups } = server;
   return given({
@@ -40,22 +40,22 @@ export const launchConfiguration: ResourceType = {
     server || (image && flavor)
       ? undefined
       : 'If without InstanceId, ImageId and InstanceType are required.',
-  create: async (thing) => {
-    const { InstanceId: server } = thing.properties;
-    const inherited = server === undefined ? {} : await likeServer(thing, server);
-    return done({ physicalId: thing.physicalName, data: { inherited } });
+  create: async (resource) => {
+    const { InstanceId: server } = resource.properties;
+    const inherited = server === undefined ? {} : await likeServer(resource, server);
+    return done({ physicalId: resource.physicalName, data: { inherited } });
   },
   remove: async () => done(),
-  // Other metadata gives another reference, so that groups pass it on to their members.
+  // The reference changes with the metadata, so that groups update their members.
   reference: ({ physicalId = '', metadata }) =>
     metadata === null || isEqual(metadata, {})
       ? physicalId
       : `${physicalId}@${createHash('sha256').update(jsonOf(metadata)).digest('hex').slice(0, 8)}`,
 };
 
-/** The properties and metadata of the servers that the configuration with this reference describes. */
-export function launchedBy(thing: Resource, reference: string) {
-  const configuration = thing
+/** The server properties and metadata of the launch configuration with this reference. */
+export function launchedBy(resource: Resource, reference: string) {
+  const configuration = resource
     .othersWith(reference.replace(/@[0-9a-f]{8}$/, ''))
     .find(({ type }) => type === launchConfiguration.name);
   if (configuration === undefined)

@@ -16,24 +16,24 @@ export const networkInterface: ResourceType = {
     SubnetId: found('neutron.subnet', needed),
   },
   attributes: { PrivateIpAddress: 'The fixed IP of the interface.' },
-  create: async (thing) => {
-    const { SubnetId: subnet, PrivateIpAddress: ip, GroupSet: groups } = thing.properties;
+  create: async (resource) => {
+    const { SubnetId: subnet, PrivateIpAddress: ip, GroupSet: groups } = resource.properties;
     const fields = given({
-      network_id: (await get(thing, 'subnet', subnet)).network_id,
+      network_id: (await get(resource, 'subnet', subnet)).network_id,
       fixed_ips: [given({ subnet_id: subnet, ip_address: ip || undefined })],
       security_groups: groups,
-      description: thing.properties.Description,
+      description: resource.properties.Description,
     });
-    return done({ physicalId: await create(thing, 'port', fields) });
+    return done({ physicalId: await create(resource, 'port', fields) });
   },
-  update: async (thing) => {
-    const path = `/v2.0/security-groups?name=default&project_id=${thing.stack.projectId}`;
+  update: async (resource) => {
+    const path = `/v2.0/security-groups?name=default&project_id=${resource.stack.projectId}`;
     const defaults = async () =>
-      mapsIn((await thing.ask({ service: 'network', method: 'GET', path }))?.security_groups);
-    const groups = thing.properties.GroupSet ?? (await defaults()).map(({ id = '' }) => id);
-    await put(thing, 'port', thing.physicalId, { port: { security_groups: groups } });
+      mapsIn((await resource.ask({ service: 'network', method: 'GET', path }))?.security_groups);
+    const groups = resource.properties.GroupSet ?? (await defaults()).map(({ id = '' }) => id);
+    await put(resource, 'port', resource.physicalId, { port: { security_groups: groups } });
     return done();
   },
-  attribute: async (thing) =>
-    mapsIn((await get(thing, 'port', thing.physicalId)).fixed_ips)[0]?.ip_address ?? null,
+  attribute: async (resource) =>
+    mapsIn((await get(resource, 'port', resource.physicalId)).fixed_ips)[0]?.ip_address ?? null,
 };

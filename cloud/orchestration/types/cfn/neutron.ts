@@ -13,71 +13,80 @@ const pathOf = (entity: Entity, id: Value | undefined) =>
 
 export const tagged = { Tags: list(map({ Key: text(needed), Value: text(needed) })) };
 
-export async function listed(thing: Resource, entity: Entity, filters: Record<string, string>) {
+export async function listed(resource: Resource, entity: Entity, filters: Record<string, string>) {
   const path = `/v2.0/${entity}s?${new URLSearchParams(filters)}`;
-  return mapsIn((await thing.ask({ service, method: 'GET', path }))?.[`${entity}s`]);
+  return mapsIn((await resource.ask({ service, method: 'GET', path }))?.[`${entity}s`]);
 }
 
-export async function find(thing: Resource, entity: Entity, id: Value | undefined) {
-  const shown = (await thing.ask({ service, method: 'GET', path: pathOf(entity, id) }))?.[entity];
+export async function find(resource: Resource, entity: Entity, id: Value | undefined) {
+  const shown = (await resource.ask({ service, method: 'GET', path: pathOf(entity, id) }))?.[
+    entity
+  ];
   return isMap(shown) ? shown : undefined;
 }
 
 export async function get(
-  thing: Resource,
+  resource: Resource,
   entity: Entity,
   id: Value | undefined,
 ): Promise<ValueMap> {
-  const shown = await find(thing, entity, id);
+  const shown = await find(resource, entity, id);
   if (shown === undefined) throw gone(`${entity} ${textOf(id ?? '')}`);
   return shown;
 }
 
 export const put = (
-  thing: Resource,
+  resource: Resource,
   entity: Entity,
   id: Value | undefined,
   body: ValueMap,
   to = '',
-) => thing.ask({ service, method: 'PUT', path: pathOf(entity, id) + to, body });
+) => resource.ask({ service, method: 'PUT', path: pathOf(entity, id) + to, body });
 
-/** Once for an action; it has the resource's physical name. */
-export async function post(thing: Resource, entity: Entity, fields: ValueMap): Promise<string> {
-  const body = { [entity]: { name: thing.physicalName, ...fields } };
+/** Creates the entity once for each action, under the resource's physical name. */
+export async function post(resource: Resource, entity: Entity, fields: ValueMap): Promise<string> {
+  const body = { [entity]: { name: resource.physicalName, ...fields } };
   const path = `/v2.0/${entity}s`;
-  return idOf(await thing.ask({ service, method: 'POST', path, body, step: entity }), entity);
+  return idOf(await resource.ask({ service, method: 'POST', path, body, step: entity }), entity);
 }
 
-/** Creates what the resource is, with its `Tags` as tags of the form `Key=Value`. */
-export async function create(thing: Resource, entity: Entity, fields: ValueMap): Promise<string> {
-  const id = thing.physicalId ?? (await post(thing, entity, fields));
-  thing.created(id);
-  const tags = mapsIn(thing.properties.Tags).map(
+/** Creates the resource's own entity, with its `Tags` in the form `Key=Value`. */
+export async function create(
+  resource: Resource,
+  entity: Entity,
+  fields: ValueMap,
+): Promise<string> {
+  const id = resource.physicalId ?? (await post(resource, entity, fields));
+  resource.created(id);
+  const tags = mapsIn(resource.properties.Tags).map(
     ({ Key: key = '', Value: value = '' }) => `${textOf(key)}=${textOf(value)}`,
   );
-  if (tags.length > 0) await put(thing, entity, id, { tags }, '/tags');
+  if (tags.length > 0) await put(resource, entity, id, { tags }, '/tags');
   return id;
 }
 
-export const remove = (thing: Resource, entity: Entity, id: Value | undefined) =>
-  thing.ask({ service, method: 'DELETE', path: pathOf(entity, id) });
+export const remove = (resource: Resource, entity: Entity, id: Value | undefined) =>
+  resource.ask({ service, method: 'DELETE', path: pathOf(entity, id) });
 
-/** Waits for a while if what it takes away is still in use. */
-export async function patiently(thing: Resource, work: () => Promise<unknown>): Promise<Progress> {
+/** Retries for a limited time while the entity is still in use. */
+export async function patiently(
+  resource: Resource,
+  work: () => Promise<unknown>,
+): Promise<Progress> {
   try {
-    if (thing.physicalId !== undefined) await work();
+    if (resource.physicalId !== undefined) await work();
     return done();
   } catch (error) {
-    return whileInUse(error, thing);
+    return whileInUse(error, resource);
   }
 }
 
 export const actsOf = (entity: Entity) =>
   ({
-    remove: (thing) => patiently(thing, () => remove(thing, entity, thing.physicalId)),
-    show: (thing) => find(thing, entity, thing.physicalId),
-    check: async (thing) => {
-      await get(thing, entity, thing.physicalId);
+    remove: (resource) => patiently(resource, () => remove(resource, entity, resource.physicalId)),
+    show: (resource) => find(resource, entity, resource.physicalId),
+    check: async (resource) => {
+      await get(resource, entity, resource.physicalId);
       return done();
     },
   }) satisfies Partial<ResourceType>;

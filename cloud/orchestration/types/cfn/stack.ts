@@ -5,11 +5,15 @@ import { settle, settled, stackActs } from '../heat/within.ts';
 import { inPlace, integer, map, needed, text } from '../schema.ts';
 import type { NestedStack, Resource, ResourceType } from '../type.ts';
 
-async function nestedOf(thing: Resource): Promise<NestedStack> {
-  const { TemplateURL: url = '', Parameters: given, TimeoutInMinutes: minutes } = thing.properties;
+async function nestedOf(resource: Resource): Promise<NestedStack> {
+  const {
+    TemplateURL: url = '',
+    Parameters: parameters,
+    TimeoutInMinutes: minutes,
+  } = resource.properties;
   return {
-    template: await thing.templateAt(textOf(url)),
-    parameters: isMap(given) ? given : {},
+    template: await resource.templateAt(textOf(url)),
+    parameters: isMap(parameters) ? parameters : {},
     ...(minutes === undefined ? {} : { timeoutMins: Number(minutes) }),
   };
 }
@@ -22,19 +26,22 @@ export const cfnStack: ResourceType = {
     TimeoutInMinutes: integer(inPlace),
   },
   attributes: {},
-  ...stackActs(async (thing) =>
-    thing.progress.asked === undefined ? settle(thing, await nestedOf(thing)) : settled(thing),
+  ...stackActs(async (resource) =>
+    resource.progress.asked === undefined
+      ? settle(resource, await nestedOf(resource))
+      : settled(resource),
   ),
   withinAfter: nestedOf,
   reference: ({ stack, physicalName, id }) =>
     `arn:openstack:heat::${stack.projectId}:stacks/${physicalName}/${id}`,
   anyAttribute: true,
-  attribute: async (thing, name) => {
+  attribute: async (resource, name) => {
     const [, output] = /^Outputs\.(.+)$/s.exec(name) ?? [];
-    const value = output === undefined ? undefined : at(await thing.nested.outputs(output), output);
+    const value =
+      output === undefined ? undefined : at(await resource.nested.outputs(output), output);
     if (value !== undefined) return value;
     throw problem(
-      `The Referenced Attribute (${thing.name} ${name}) is incorrect.`,
+      `The Referenced Attribute (${resource.name} ${name}) is incorrect.`,
       'template-attribute',
     );
   },

@@ -1,4 +1,7 @@
-/** A VPC is a network with a main router, and a route table is one more router. Their descriptions say which VPC they belong to. */
+/**
+ * The VPC types. A VPC is a network with a main router, and a route table is another router. A
+ * router's description names its VPC.
+ */
 import { BlockList, isIPv4 } from 'node:net';
 import { problem } from '../../template/problem.ts';
 import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
@@ -23,8 +26,8 @@ type Id = Value | undefined;
 
 const mainOf = (vpc: Id) => ({ description: `Main route table of VPC ${textOf(vpc ?? '')}` });
 const tableOf = (vpc: Id) => ({ description: `Route table of VPC ${textOf(vpc ?? '')}` });
-const mainRouter = async (thing: Resource, vpc: Id) =>
-  (await listed(thing, 'router', mainOf(vpc)))[0];
+const mainRouter = async (resource: Resource, vpc: Id) =>
+  (await listed(resource, 'router', mainOf(vpc)))[0];
 
 const cidr = { constraints: [{ allowed_pattern: '[0-9.]+/([12]?[0-9]|3[0-2])' }] };
 const blockPrefix = 'VPC ';
@@ -38,22 +41,22 @@ const vpc: ResourceType = {
     InstanceTenancy: oneOf(['default'], { default: 'default' }),
   },
   attributes: {},
-  create: async (thing) => {
-    const { CidrBlock: block } = thing.properties;
+  create: async (resource) => {
+    const { CidrBlock: block } = resource.properties;
     const fields = block === undefined ? {} : { description: blockPrefix + textOf(block) };
-    const id = await create(thing, 'network', fields);
-    await post(thing, 'router', mainOf(id));
+    const id = await create(resource, 'network', fields);
+    await post(resource, 'router', mainOf(id));
     return done({ physicalId: id });
   },
-  remove: (thing) =>
-    patiently(thing, async () => {
-      const router = await mainRouter(thing, thing.physicalId);
-      if (router !== undefined) await remove(thing, 'router', router.id);
-      await remove(thing, 'network', thing.physicalId);
+  remove: (resource) =>
+    patiently(resource, async () => {
+      const router = await mainRouter(resource, resource.physicalId);
+      if (router !== undefined) await remove(resource, 'router', router.id);
+      await remove(resource, 'network', resource.physicalId);
     }),
 };
 
-/** Any block fits a network that states none. */
+/** Any CIDR block fits a network that declares none. */
 function fits(block: string, { description = '' }: ValueMap): boolean {
   const [, base = '', length] = /^VPC (.*)\/(\d+)$/.exec(textOf(description)) ?? [];
   if (!isIPv4(base)) return true;
@@ -63,8 +66,11 @@ function fits(block: string, { description = '' }: ValueMap): boolean {
   return range.check(address) && Number(own) >= Number(length);
 }
 
-async function routerOfSubnet(thing: Resource, { id, network_id: network }: ValueMap): Promise<Id> {
-  const ports = await listed(thing, 'port', {
+async function routerOfSubnet(
+  resource: Resource,
+  { id, network_id: network }: ValueMap,
+): Promise<Id> {
+  const ports = await listed(resource, 'port', {
     network_id: textOf(network ?? ''),
     fixed_ips: `subnet_id=${textOf(id ?? '')}`,
     device_owner: 'network:router_interface',
@@ -72,13 +78,14 @@ async function routerOfSubnet(thing: Resource, { id, network_id: network }: Valu
   return ports[0]?.device_id;
 }
 
-/** From the router that has it to this one, or to none. */
-async function moveSubnet(thing: Resource, subnet: ValueMap, router: Id): Promise<void> {
-  const present = await routerOfSubnet(thing, subnet);
+/** Moves the subnet from its current router to this one, or only detaches it. */
+async function moveSubnet(resource: Resource, subnet: ValueMap, router: Id): Promise<void> {
+  const present = await routerOfSubnet(resource, subnet);
   if (present === router) return;
   const body = given({ subnet_id: subnet.id });
-  if (present !== undefined) await put(thing, 'router', present, body, '/remove_router_interface');
-  if (router !== undefined) await put(thing, 'router', router, body, '/add_router_interface');
+  if (present !== undefined)
+    await put(resource, 'router', present, body, '/remove_router_interface');
+  if (router !== undefined) await put(resource, 'router', router, body, '/add_router_interface');
 }
 
 const subnet: ResourceType = {
@@ -91,27 +98,35 @@ const subnet: ResourceType = {
     VpcId: found('neutron.network', needed),
   },
   attributes: { AvailabilityZone: 'The zone that the template gives; a subnet spans all zones.' },
-  create: async (thing) => {
-    const { VpcId: network = '', CidrBlock: block = '' } = thing.properties;
-    if (!fits(textOf(block), await get(thing, 'network', network)))
+  create: async (resource) => {
+    const { VpcId: network = '', CidrBlock: block = '' } = resource.properties;
+    if (!fits(textOf(block), await get(resource, 'network', network)))
       throw problem(
         `The CidrBlock ${textOf(block)} is not within the CidrBlock of the VPC. Choose a range inside it`,
       );
-    const id = await create(thing, 'subnet', { network_id: network, cidr: block, ip_version: 4 });
-    await moveSubnet(thing, { id, network_id: network }, (await mainRouter(thing, network))?.id);
+    const id = await create(resource, 'subnet', {
+      network_id: network,
+      cidr: block,
+      ip_version: 4,
+    });
+    await moveSubnet(
+      resource,
+      { id, network_id: network },
+      (await mainRouter(resource, network))?.id,
+    );
     return done({ physicalId: id });
   },
-  remove: (thing) =>
-    patiently(thing, async () => {
-      const shown = await find(thing, 'subnet', thing.physicalId);
-      if (shown !== undefined) await moveSubnet(thing, shown, undefined);
-      await remove(thing, 'subnet', thing.physicalId);
+  remove: (resource) =>
+    patiently(resource, async () => {
+      const shown = await find(resource, 'subnet', resource.physicalId);
+      if (shown !== undefined) await moveSubnet(resource, shown, undefined);
+      await remove(resource, 'subnet', resource.physicalId);
     }),
   attribute: async ({ properties }) => properties.AvailabilityZone ?? null,
 };
 
-const setGateway = (thing: Resource, router: Id, network: Id) =>
-  put(thing, 'router', router, {
+const setGateway = (resource: Resource, router: Id, network: Id) =>
+  put(resource, 'router', router, {
     router: { external_gateway_info: network === undefined ? null : { network_id: network } },
   });
 
@@ -120,11 +135,11 @@ const routeTable: ResourceType = {
   name: 'AWS::EC2::RouteTable',
   properties: { ...tagged, VpcId: found('neutron.network', needed) },
   attributes: {},
-  create: async (thing) => {
-    const { VpcId: network } = thing.properties;
-    const id = await create(thing, 'router', tableOf(network));
-    const gateway = (await mainRouter(thing, network))?.external_gateway_info;
-    if (isMap(gateway)) await setGateway(thing, id, gateway.network_id);
+  create: async (resource) => {
+    const { VpcId: network } = resource.properties;
+    const id = await create(resource, 'router', tableOf(network));
+    const gateway = (await mainRouter(resource, network))?.external_gateway_info;
+    if (isMap(gateway)) await setGateway(resource, id, gateway.network_id);
     return done({ physicalId: id });
   },
 };
@@ -137,43 +152,43 @@ const routeTableAssociation: ResourceType = {
     SubnetId: found('neutron.subnet', needed),
   },
   attributes: {},
-  create: async (thing) => {
-    const { RouteTableId: router, SubnetId: id } = thing.properties;
-    thing.created(thing.physicalName);
-    await moveSubnet(thing, await get(thing, 'subnet', id), router);
-    return done({ physicalId: thing.physicalName });
+  create: async (resource) => {
+    const { RouteTableId: router, SubnetId: id } = resource.properties;
+    resource.created(resource.physicalName);
+    await moveSubnet(resource, await get(resource, 'subnet', id), router);
+    return done({ physicalId: resource.physicalName });
   },
-  remove: (thing) =>
-    patiently(thing, async () => {
-      const { RouteTableId: router, SubnetId: id } = thing.properties;
-      const shown = await find(thing, 'subnet', id);
+  remove: (resource) =>
+    patiently(resource, async () => {
+      const { RouteTableId: router, SubnetId: id } = resource.properties;
+      const shown = await find(resource, 'subnet', id);
       // Another association may have taken the subnet.
-      if (shown === undefined || ((await routerOfSubnet(thing, shown)) ?? router) !== router)
+      if (shown === undefined || ((await routerOfSubnet(resource, shown)) ?? router) !== router)
         return;
-      await moveSubnet(thing, shown, (await mainRouter(thing, shown.network_id))?.id);
+      await moveSubnet(resource, shown, (await mainRouter(resource, shown.network_id))?.id);
     }),
-  check: async (thing) => {
-    const { RouteTableId: router, SubnetId: id } = thing.properties;
-    if ((await routerOfSubnet(thing, await get(thing, 'subnet', id))) !== router)
+  check: async (resource) => {
+    const { RouteTableId: router, SubnetId: id } = resource.properties;
+    if ((await routerOfSubnet(resource, await get(resource, 'subnet', id))) !== router)
       throw gone('subnet association');
     return done();
   },
 };
 
-/** A name for the cloud's external network; the attachment does the work. */
+/** Only a name for the external network. The attachment sets the gateways. */
 const internetGateway: ResourceType = {
   name: 'AWS::EC2::InternetGateway',
   properties: tagged,
   attributes: {},
-  create: async (thing) => done({ physicalId: thing.physicalName }),
+  create: async (resource) => done({ physicalId: resource.physicalName }),
   remove: async () => done(),
 };
 
-/** The main router comes first: a route table that is created meanwhile copies its gateway. */
-async function setGateways(thing: Resource, network: Id): Promise<void> {
+/** The main router comes first, because a route table created meanwhile copies its gateway. */
+async function setGateways(resource: Resource, network: Id): Promise<void> {
   for (const filter of [mainOf, tableOf])
-    for (const router of await listed(thing, 'router', filter(thing.properties.VpcId)))
-      await setGateway(thing, router.id, network);
+    for (const router of await listed(resource, 'router', filter(resource.properties.VpcId)))
+      await setGateway(resource, router.id, network);
 }
 
 const gatewayAttachment: ResourceType = {
@@ -185,19 +200,19 @@ const gatewayAttachment: ResourceType = {
     VpnGatewayId: text(noEquivalent),
   },
   attributes: {},
-  create: async (thing) => {
-    const external = await listed(thing, 'network', { 'router:external': 'true' });
+  create: async (resource) => {
+    const external = await listed(resource, 'network', { 'router:external': 'true' });
     if (external.length !== 1)
       throw problem(`An internet gateway needs one external network; there are ${external.length}`);
-    const physicalId = `${textOf(thing.properties.VpcId ?? '')}:gateway`;
-    thing.created(physicalId);
-    await setGateways(thing, external[0]?.id);
+    const physicalId = `${textOf(resource.properties.VpcId ?? '')}:gateway`;
+    resource.created(physicalId);
+    await setGateways(resource, external[0]?.id);
     return done({ physicalId });
   },
-  remove: (thing) =>
-    patiently(thing, async () => {
-      if (thing.othersWith(thing.physicalId ?? '').every(({ isGoing }) => isGoing))
-        await setGateways(thing, undefined);
+  remove: (resource) =>
+    patiently(resource, async () => {
+      if (resource.othersWith(resource.physicalId ?? '').every(({ isGoing }) => isGoing))
+        await setGateways(resource, undefined);
     }),
 };
 

@@ -1,4 +1,4 @@
-/** CloudFormation's conditions: their handle is an address, to which guests send what has come of their work. */
+/** CloudFormation's wait conditions. A handle is a URL to which guests send their result. */
 import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { waitCondition, waitConditionHandle } from '../heat/wait-conditions.ts';
 import { inPlace, integer, needed, text } from '../schema.ts';
@@ -25,28 +25,28 @@ const handle = (name: string): ResourceType => ({
   secret: { reference: true },
   create: waitConditionHandle.create,
   remove: waitConditionHandle.remove,
-  reference: (thing) => thing.signalling().guestUrl,
+  reference: (resource) => resource.signalling().guestUrl,
   signal: (data, details) =>
     waitConditionHandle.signal?.(data, plainly(details)) ?? { data, reason: '' },
 });
 
 export const cfnHandle = handle('AWS::CloudFormation::WaitConditionHandle');
 
-/** A new one at each update, which has to be signalled again. */
+/** Replaced at each update, so it must be signaled again. */
 export const updateHandle: ResourceType = {
   ...handle('OS::Heat::UpdateWaitConditionHandle'),
   isRenewed: true,
 };
 
-/** In the names of the other. The handle's address ends in its token, which names the resource. */
-function asCondition(thing: Resource): Resource {
-  const { Handle: url = '', Timeout: timeout = null, Count: count = 1 } = thing.properties;
+/** Maps to `OS::Heat::WaitCondition`. The handle's URL ends in a token with the resource's id. */
+function asCondition(resource: Resource): Resource {
+  const { Handle: url = '', Timeout: timeout = null, Count: count = 1 } = resource.properties;
   const [, id = ''] = textOf(url)
     .slice(textOf(url).lastIndexOf('/') + 1)
     .split('.')
     .slice(1);
   const properties: ValueMap = { handle: id, timeout, count };
-  return Object.create(thing, { properties: { value: properties } }) as Resource;
+  return Object.create(resource, { properties: { value: properties } }) as Resource;
 }
 
 export const cfnCondition: ResourceType = {
@@ -59,9 +59,9 @@ export const cfnCondition: ResourceType = {
   attributes: {
     Data: 'JSON serialized dict containing data associated with wait condition signals sent to the handle.',
   },
-  create: (thing) => waitCondition.create(asCondition(thing)),
-  update: (thing) => waitCondition.create(asCondition(thing)),
+  create: (resource) => waitCondition.create(asCondition(resource)),
+  update: (resource) => waitCondition.create(asCondition(resource)),
   remove: waitCondition.remove,
-  attribute: async (thing) =>
-    (await waitCondition.attribute?.(asCondition(thing), 'data', [])) ?? null,
+  attribute: async (resource) =>
+    (await waitCondition.attribute?.(asCondition(resource), 'data', [])) ?? null,
 };

@@ -1,4 +1,4 @@
-/** Host aggregates. The service reuses the number of a deleted one, so the stack knows its own by the UUID. */
+/** Host aggregates. Their numeric ids are reused, so the stack identifies its own by UUID. */
 import {
   at,
   isEqual,
@@ -13,7 +13,7 @@ import { gone } from '../entity.ts';
 import { inPlace, list, map, needed, text } from '../schema.ts';
 import { type Act, done, type Resource, type ResourceType, waiting } from '../type.ts';
 
-/** The first version that shows the UUID. */
+/** The first microversion that shows the UUID. */
 const compute = { service: 'compute', version: '2.41' } as const;
 
 const pathOf = ({ physicalId = '' }: Resource) =>
@@ -21,47 +21,47 @@ const pathOf = ({ physicalId = '' }: Resource) =>
 const namesIn = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
 const mapIn = (value: Value | undefined): ValueMap => (isMap(value) ? value : {});
 
-async function show(thing: Resource): Promise<ValueMap | undefined> {
-  if (thing.physicalId === undefined) return undefined;
-  const answer = await thing.ask({ ...compute, method: 'GET', path: pathOf(thing) });
+async function show(resource: Resource): Promise<ValueMap | undefined> {
+  if (resource.physicalId === undefined) return undefined;
+  const answer = await resource.ask({ ...compute, method: 'GET', path: pathOf(resource) });
   const shown = mapIn(answer?.aggregate);
-  const isOwn = shown.uuid !== undefined && shown.uuid === (thing.data.uuid ?? shown.uuid);
+  const isOwn = shown.uuid !== undefined && shown.uuid === (resource.data.uuid ?? shown.uuid);
   return isOwn ? shown : undefined;
 }
 
-async function existing(thing: Resource): Promise<ValueMap> {
-  const shown = await show(thing);
+async function existing(resource: Resource): Promise<ValueMap> {
+  const shown = await show(resource);
   if (shown === undefined) throw gone('host aggregate');
   return shown;
 }
 
-async function act(thing: Resource, action: string, body: ValueMap): Promise<void> {
-  await thing.ask({
+async function act(resource: Resource, action: string, body: ValueMap): Promise<void> {
+  await resource.ask({
     ...compute,
     method: 'POST',
-    path: `${pathOf(thing)}/action`,
+    path: `${pathOf(resource)}/action`,
     step: `${action}-${textOf(body.host ?? '')}`,
     body: { [action]: body },
   });
 }
 
-/** With the zone, as the service shows it. */
+/** Includes the zone, as the compute service does. */
 function metadataOf({ metadata, availability_zone: zone }: ValueMap): ValueMap {
   const texts = Object.entries(mapIn(metadata)).map(([key, value]) => [key, textOf(value)]);
   return { ...Object.fromEntries(texts), ...(zone ? { availability_zone: zone } : {}) };
 }
 
-/** Hosts leave before the zone changes, and join after it. Hosts and keys that the template never named stay. */
-const converge: Act = async (thing) => {
-  const { properties, before } = thing;
-  const shown = await existing(thing);
+/** Removes hosts before the zone changes, and adds them after. Unmanaged hosts and keys stay. */
+const converge: Act = async (resource) => {
+  const { properties, before } = resource;
+  const shown = await existing(resource);
   const [hosts, present] = [namesIn(properties.hosts), namesIn(shown.hosts)];
   if ((properties.hosts ?? before.hosts) !== undefined)
     for (const host of present.filter((one) => !hosts.includes(one)))
-      await act(thing, 'remove_host', { host });
+      await act(resource, 'remove_host', { host });
   if (shown.name !== properties.name) {
     const body = { aggregate: { name: properties.name } };
-    await thing.ask({ ...compute, method: 'PUT', path: pathOf(thing), body });
+    await resource.ask({ ...compute, method: 'PUT', path: pathOf(resource), body });
   }
   // After a failed update it is not known which keys were set.
   const isUnsure = Object.keys(before).length > 0 && before.metadata === undefined;
@@ -71,9 +71,9 @@ const converge: Act = async (thing) => {
     ([key, value]) => !isEqual(value, at(mapIn(shown.metadata), key) ?? null),
   );
   if (changes.length > 0)
-    await act(thing, 'set_metadata', { metadata: Object.fromEntries(changes) });
+    await act(resource, 'set_metadata', { metadata: Object.fromEntries(changes) });
   for (const host of new Set(hosts.filter((one) => !present.includes(one))))
-    await act(thing, 'add_host', { host });
+    await act(resource, 'add_host', { host });
   return done();
 };
 
@@ -89,10 +89,10 @@ export const hostAggregate: ResourceType = {
   properties,
   attributes: {},
   show,
-  create: async (thing) => {
-    if (thing.physicalId !== undefined) return await converge(thing);
-    const { name, availability_zone: zone } = thing.properties;
-    const answer = await thing.ask({
+  create: async (resource) => {
+    if (resource.physicalId !== undefined) return await converge(resource);
+    const { name, availability_zone: zone } = resource.properties;
+    const answer = await resource.ask({
       ...compute,
       method: 'POST',
       path: '/os-aggregates',
@@ -102,16 +102,16 @@ export const hostAggregate: ResourceType = {
     return waiting({ physicalId: textOf(id), data: { uuid } });
   },
   update: converge,
-  remove: async (thing) => {
-    const shown = await show(thing);
+  remove: async (resource) => {
+    const shown = await show(resource);
     if (shown === undefined) return done();
-    for (const host of namesIn(shown.hosts)) await act(thing, 'remove_host', { host });
-    await thing.ask({ ...compute, method: 'DELETE', path: pathOf(thing) });
+    for (const host of namesIn(shown.hosts)) await act(resource, 'remove_host', { host });
+    await resource.ask({ ...compute, method: 'DELETE', path: pathOf(resource) });
     return done();
   },
-  check: async (thing) => done({ data: { uuid: (await existing(thing)).uuid ?? null } }),
-  drift: async (thing) =>
-    driftBetween(properties, thing.properties, await existing(thing), (own) => ({
+  check: async (resource) => done({ data: { uuid: (await existing(resource)).uuid ?? null } }),
+  drift: async (resource) =>
+    driftBetween(properties, resource.properties, await existing(resource), (own) => ({
       ...own,
       metadata: metadataOf({ metadata: own.metadata ?? {} }),
     })),

@@ -1,6 +1,6 @@
 /**
- * A server is created and waited for. One that ends in error is deleted and created again, as a host may have been full or lost for a moment: its network
- * ports are free again only when it has gone.
+ * Creates a server and waits for it. A server in ERROR is deleted and created again, as a host may
+ * have been briefly full or down. Its ports are free only once it is deleted.
  */
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
@@ -9,36 +9,36 @@ import { spareVolumes } from './remove-server.ts';
 import { serverRequest } from './server-request.ts';
 import { takeOverPorts } from './take-over-ports.ts';
 
-/** Before each further try. */
+/** The delay before each retry. */
 const pausesMs = [1_000, 4_000, 16_000, 64_000];
 
-export async function createServer(thing: Resource): Promise<Progress> {
-  const { physicalId: id, progress } = thing;
+export async function createServer(resource: Resource): Promise<Progress> {
+  const { physicalId: id, progress } = resource;
   const tries = Number(at(progress, 'tries') ?? 0);
-  if (id === undefined) return await make(thing, tries);
-  const server = await serverOf(thing, id);
+  if (id === undefined) return await make(resource, tries);
+  const server = await serverOf(resource, id);
   const isGone = server === undefined || at(server, 'status') === 'DELETED';
   if (at(progress, 'isLost') === true) {
-    const isEarly = thing.nowMs < Number(at(progress, 'againAtMs'));
-    return isGone && !isEarly ? await make(thing, tries) : waiting();
+    const isEarly = resource.nowMs < Number(at(progress, 'againAtMs'));
+    return isGone && !isEarly ? await make(resource, tries) : waiting();
   }
   if (!isGone && at(server, 'status') !== 'ERROR')
     return isReady(server, ['ACTIVE']) ? done() : waiting();
   const pauseMs = pausesMs[tries];
   if (pauseMs === undefined) throw failed(server ?? {});
   if (!isGone) {
-    await spareVolumes(thing, id);
-    await thing.ask({ ...compute, method: 'DELETE', path: `/servers/${id}` });
+    await spareVolumes(resource, id);
+    await resource.ask({ ...compute, method: 'DELETE', path: `/servers/${id}` });
   }
   return waiting({
-    progress: { isLost: true, tries: tries + 1, againAtMs: thing.nowMs + pauseMs },
+    progress: { isLost: true, tries: tries + 1, againAtMs: resource.nowMs + pauseMs },
   });
 }
 
-async function make(thing: Resource, tries: number): Promise<Progress> {
-  if (!(await takeOverPorts(thing))) return waiting();
-  const { body, version } = await serverRequest(thing);
-  const answer = await thing.ask({
+async function make(resource: Resource, tries: number): Promise<Progress> {
+  if (!(await takeOverPorts(resource))) return waiting();
+  const { body, version } = await serverRequest(resource);
+  const answer = await resource.ask({
     ...compute,
     method: 'POST',
     path: '/servers',
@@ -46,7 +46,7 @@ async function make(thing: Resource, tries: number): Promise<Progress> {
     body,
     ...(tries === 0 ? {} : { step: `again-${tries}` }),
   });
-  const made: ValueMap[string] | undefined = answer && at(answer, 'server');
-  const physicalId = textOf((isMap(made) ? at(made, 'id') : undefined) ?? '');
+  const created: ValueMap[string] | undefined = answer && at(answer, 'server');
+  const physicalId = textOf((isMap(created) ? at(created, 'id') : undefined) ?? '');
   return waiting({ physicalId, progress: { isLost: false } });
 }

@@ -1,4 +1,4 @@
-/** A server as the compute service shows it, and what its status means. */
+/** Reads a server from the compute service, and interprets its status. */
 import { Failure } from '#common';
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import type { Resource } from '../type.ts';
@@ -6,11 +6,11 @@ import type { Resource } from '../type.ts';
 export const compute = { service: 'compute' } as const;
 
 export async function serverOf(
-  thing: Resource,
-  id = thing.physicalId,
+  resource: Resource,
+  id = resource.physicalId,
 ): Promise<ValueMap | undefined> {
   if (id === undefined) return undefined;
-  const answer = await thing.ask({
+  const answer = await resource.ask({
     ...compute,
     method: 'GET',
     path: `/servers/${id}`,
@@ -29,8 +29,9 @@ export const isReady = (server: ValueMap, statuses: readonly string[]): boolean 
 
 export function failed(server: ValueMap): Failure {
   const fault = at(server, 'fault');
-  const said = (name: string) => textOf((isMap(fault) ? at(fault, name) : undefined) ?? 'Unknown');
-  const why = `Went to status ERROR due to "Message: ${said('message')}, Code: ${said('code')}"`;
+  const faultField = (name: string) =>
+    textOf((isMap(fault) ? at(fault, name) : undefined) ?? 'Unknown');
+  const why = `Went to status ERROR due to "Message: ${faultField('message')}, Code: ${faultField('code')}"`;
   return new Failure('invalid', 'resource-in-error', why, { worded: true });
 }
 

@@ -1,4 +1,4 @@
-/** Key pairs and groups of servers. */
+/** Key pairs and server groups. */
 import { Failure } from '#common';
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { boolean, list, map, needed, number, oneOf, text } from '../schema.ts';
@@ -9,8 +9,8 @@ const compute = { service: 'compute' } as const;
 export const keyPair: ResourceType = {
   name: 'OS::Nova::KeyPair',
   holds: {
-    what: ({ save_private_key: isSaved, public_key: given }) =>
-      isSaved === true && given === undefined ? 'the private key' : undefined,
+    what: ({ save_private_key: isSaved, public_key: publicKey }) =>
+      isSaved === true && publicKey === undefined ? 'the private key' : undefined,
   },
   properties: {
     name: text({ ...needed, constraints: [{ length: { min: 1, max: 255 } }] }),
@@ -23,10 +23,16 @@ export const keyPair: ResourceType = {
     private_key: 'The private key if it has been saved.',
     public_key: 'The public key.',
   },
-  create: async (thing) => {
-    const { name = null, public_key: key, save_private_key: save, type, user } = thing.properties;
-    // Later versions make no keys.
-    const answer = await thing.ask({
+  create: async (resource) => {
+    const {
+      name = null,
+      public_key: key,
+      save_private_key: save,
+      type,
+      user,
+    } = resource.properties;
+    // Later microversions do not generate keys.
+    const answer = await resource.ask({
       ...compute,
       method: 'POST',
       path: '/os-keypairs',
@@ -40,32 +46,32 @@ export const keyPair: ResourceType = {
         },
       },
     });
-    const made = answer && at(answer, 'keypair');
-    const own = isMap(made) ? at(made, 'private_key') : undefined;
+    const created = answer && at(answer, 'keypair');
+    const own = isMap(created) ? at(created, 'private_key') : undefined;
     return done({
       physicalId: textOf(name),
       ...(save === true && own !== undefined ? { data: { private_key: own } } : {}),
     });
   },
-  remove: async (thing) => {
-    if (thing.physicalId !== undefined)
-      await thing.ask({
+  remove: async (resource) => {
+    if (resource.physicalId !== undefined)
+      await resource.ask({
         ...compute,
         method: 'DELETE',
-        path: `/os-keypairs/${encodeURIComponent(thing.physicalId)}`,
+        path: `/os-keypairs/${encodeURIComponent(resource.physicalId)}`,
       });
     return done();
   },
-  check: async (thing) => {
-    if ((await pairOf(thing)) === undefined) throw missing('key pair');
+  check: async (resource) => {
+    if ((await pairOf(resource)) === undefined) throw missing('key pair');
     return done();
   },
   show: pairOf,
   secret: { attribute: (name) => name === 'private_key', data: 'private_key' },
-  attribute: async (thing, name) =>
+  attribute: async (resource, name) =>
     name === 'private_key'
-      ? (at(thing.data, 'private_key') ?? '')
-      : (at((await pairOf(thing)) ?? {}, name) ?? null),
+      ? (at(resource.data, 'private_key') ?? '')
+      : (at((await pairOf(resource)) ?? {}, name) ?? null),
 };
 
 const missing = (what: string) =>
@@ -76,18 +82,18 @@ const missing = (what: string) =>
     { worded: true },
   );
 
-async function pairOf(thing: Resource): Promise<ValueMap | undefined> {
-  const name = encodeURIComponent(thing.physicalId ?? '');
-  const answer = await thing.ask({ ...compute, method: 'GET', path: `/os-keypairs/${name}` });
+async function pairOf(resource: Resource): Promise<ValueMap | undefined> {
+  const name = encodeURIComponent(resource.physicalId ?? '');
+  const answer = await resource.ask({ ...compute, method: 'GET', path: `/os-keypairs/${name}` });
   const pair = answer && at(answer, 'keypair');
   return isMap(pair) ? pair : undefined;
 }
 
-const groupOf = async (thing: Resource): Promise<ValueMap | undefined> => {
-  const answer = await thing.ask({
+const groupOf = async (resource: Resource): Promise<ValueMap | undefined> => {
+  const answer = await resource.ask({
     ...compute,
     method: 'GET',
-    path: `/os-server-groups/${thing.physicalId}`,
+    path: `/os-server-groups/${resource.physicalId}`,
     version: '2.64',
   });
   const group = answer && at(answer, 'server_group');
@@ -107,35 +113,35 @@ export const serverGroup: ResourceType = {
     rules: map({ max_server_per_host: number() }),
   },
   attributes: {},
-  create: async (thing) => {
-    const { name, policies, rules } = thing.properties;
-    const answer = await thing.ask({
+  create: async (resource) => {
+    const { name, policies, rules } = resource.properties;
+    const answer = await resource.ask({
       ...compute,
       method: 'POST',
       path: '/os-server-groups',
       version: '2.64',
       body: {
         server_group: {
-          name: name ?? thing.physicalName,
+          name: name ?? resource.physicalName,
           policy: (isList(policies) ? policies[0] : undefined) ?? null,
           ...(rules === undefined ? {} : { rules }),
         },
       },
     });
-    const made = answer && at(answer, 'server_group');
-    return done({ physicalId: textOf((isMap(made) ? at(made, 'id') : undefined) ?? '') });
+    const created = answer && at(answer, 'server_group');
+    return done({ physicalId: textOf((isMap(created) ? at(created, 'id') : undefined) ?? '') });
   },
-  remove: async (thing) => {
-    if (thing.physicalId !== undefined)
-      await thing.ask({
+  remove: async (resource) => {
+    if (resource.physicalId !== undefined)
+      await resource.ask({
         ...compute,
         method: 'DELETE',
-        path: `/os-server-groups/${thing.physicalId}`,
+        path: `/os-server-groups/${resource.physicalId}`,
       });
     return done();
   },
-  check: async (thing) => {
-    if ((await groupOf(thing)) === undefined) throw missing('group');
+  check: async (resource) => {
+    if ((await groupOf(resource)) === undefined) throw missing('group');
     return done();
   },
   show: groupOf,

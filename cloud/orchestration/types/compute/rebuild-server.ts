@@ -1,6 +1,7 @@
 /**
- * A rebuild erases the root disk, so an image of the disk is taken first. It is kept as long as a replaced server would be. Until the stack commits,
- * returning to the former image and user data rebuilds from that copy.
+ * Rebuilds a server. That erases the root disk, so an image of it is taken first, and kept as long
+ * as a replaced server would be. Until the stack commits, a return to the former image and user
+ * data rebuilds from that copy.
  */
 import { at, isEqual, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { done, type HeldData, type Progress, type Resource, waiting } from '../type.ts';
@@ -8,7 +9,7 @@ import { compute } from './find-server.ts';
 import { imageServer } from './server-image.ts';
 import { userData } from './server-request.ts';
 
-/** In the progress: the rebuild may have been asked for. */
+/** In the progress: the rebuild request may have been sent. */
 const rebuildingKey = 'isRebuilding';
 
 const names = ['image', 'user_data'];
@@ -28,50 +29,50 @@ export const overwrittenByRebuild: NonNullable<HeldData['overwritten']> = (
 
 const sourceOf = ({ image = null, user_data: text = null }: ValueMap): Value => [image, text];
 
-/** Done when the rebuild has been asked for, or none is needed. */
-export async function rebuildServer(thing: Resource): Promise<Progress> {
-  const { properties, before, progress, undo, rollbackSinceMs: sinceMs } = thing;
+/** Done when the rebuild has been requested, or none is needed. */
+export async function rebuildServer(resource: Resource): Promise<Progress> {
+  const { properties, before, progress, undo, rollbackSinceMs: sinceMs } = resource;
   const changed = names.filter((name) => !isEqual(properties[name] ?? null, before[name] ?? null));
-  if (progress[rebuildingKey] === true) return await rebuild(thing);
+  if (progress[rebuildingKey] === true) return await rebuild(resource);
   const isBack =
     changed.length > 0 &&
     progress.restore === undefined &&
     isEqual(undo?.source ?? null, sourceOf(properties));
   // A rollback erases no disk for user data that was changed without a rebuild.
-  const isWanted =
+  const isNeeded =
     sinceMs === undefined ? rebuilds(properties, changed) : changed.includes('image');
-  if (!isBack && !isWanted) return done();
+  if (!isBack && !isNeeded) return done();
   const isNewDisk = isBack && sinceMs !== undefined && Number(undo?.at_ms) >= sinceMs;
-  if (thing.restorableSeconds > 0 && !isNewDisk) {
-    const saving = await saveDisk(thing);
+  if (resource.restorableSeconds > 0 && !isNewDisk) {
+    const saving = await saveDisk(resource);
     if (!saving.done) return saving;
   }
   const isFirst = undo === undefined || isEqual(undo.source ?? null, sourceOf(before));
-  const saved = { source: sourceOf(before), image: progress.image ?? null, at_ms: thing.nowMs };
+  const saved = { source: sourceOf(before), image: progress.image ?? null, at_ms: resource.nowMs };
   return waiting({
     progress: { [rebuildingKey]: true, isBack, from: (isBack ? undo?.image : null) ?? null },
     ...(isFirst && !isBack ? { undo: saved } : {}),
   });
 }
 
-async function saveDisk(thing: Resource): Promise<Progress> {
-  const name = `${thing.physicalName.slice(0, 230)}-before-rebuild`;
-  const { data: _, ...news } = await imageServer(thing, false, name);
+async function saveDisk(resource: Resource): Promise<Progress> {
+  const name = `${resource.physicalName.slice(0, 230)}-before-rebuild`;
+  const { data: _, ...news } = await imageServer(resource, false, name);
   const id = news.progress?.image;
   if (id === undefined) return news;
   return { ...news, expiry: { service: 'image', path: `/v2/images/${textOf(id)}`, name } };
 }
 
-async function rebuild(thing: Resource): Promise<Progress> {
-  const { properties, progress } = thing;
+async function rebuild(resource: Resource): Promise<Progress> {
+  const { properties, progress } = resource;
   const hasData = progress.isBack === true || properties.user_data_update_policy === 'REBUILD';
-  const data = hasData ? await userData(thing) : {};
+  const data = hasData ? await userData(resource) : {};
   const keep = at(properties, 'image_update_policy') === 'REBUILD_PRESERVE_EPHEMERAL';
-  const imageRef = (await existing(thing, progress.from ?? null)) ?? properties.image ?? null;
-  await thing.ask({
+  const imageRef = (await existing(resource, progress.from ?? null)) ?? properties.image ?? null;
+  await resource.ask({
     ...compute,
     method: 'POST',
-    path: `/servers/${thing.physicalId}/action`,
+    path: `/servers/${resource.physicalId}/action`,
     step: 'rebuild',
     version: Object.keys(data).length > 0 ? '2.57' : '2.36',
     body: { rebuild: { imageRef, ...data, ...(keep ? { preserve_ephemeral: true } : {}) } },
@@ -80,8 +81,8 @@ async function rebuild(thing: Resource): Promise<Progress> {
 }
 
 /** The copy may have expired since the failed update. */
-async function existing(thing: Resource, id: Value): Promise<Value> {
+async function existing(resource: Resource, id: Value): Promise<Value> {
   if (id === null) return null;
   const path = `/v2/images/${textOf(id)}`;
-  return (await thing.ask({ service: 'image', method: 'GET', path })) === undefined ? null : id;
+  return (await resource.ask({ service: 'image', method: 'GET', path })) === undefined ? null : id;
 }

@@ -1,47 +1,51 @@
-/** Deleting a server, with the ports that were created for it. */
+/** Deletes a server and the ports that were created for it. */
 import { at, isList, isMap, textOf } from '../../template/value.ts';
 import { retirementQuery } from '../entity.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 import { compute, isDeleted, serverOf } from './find-server.ts';
 import { removeOwnPorts } from './server-networks.ts';
 
-export async function removeServer(thing: Resource): Promise<Progress> {
-  const { physicalId: id, progress } = thing;
-  let server = await serverOf(thing);
-  // A deletion that has failed leaves no task, and is asked for again.
+export async function removeServer(resource: Resource): Promise<Progress> {
+  const { physicalId: id, progress } = resource;
+  let server = await serverOf(resource);
+  // A failed deletion leaves no task state, and is requested again.
   const isIdle = server !== undefined && at(server, 'OS-EXT-STS:task_state') === null;
   if (id !== undefined && (progress.asked === undefined || (isIdle && !isDeleted(server)))) {
-    if (thing.removal !== 'requested') await spareVolumes(thing, id);
-    const path = `/servers/${id}${retirementQuery(thing)}`;
-    await thing.ask({ ...compute, method: 'DELETE', path });
-    server = await serverOf(thing);
+    if (resource.removal !== 'requested') await spareVolumes(resource, id);
+    const path = `/servers/${id}${retirementQuery(resource)}`;
+    await resource.ask({ ...compute, method: 'DELETE', path });
+    server = await serverOf(resource);
   }
-  // One that its owner had soft-deleted is still giving up its ports.
+  // A server that its owner had soft-deleted is still releasing its ports.
   if (!isDeleted(server) || (server?.['OS-EXT-STS:task_state'] ?? null) !== null)
     return waiting({ progress: { asked: true } });
-  // Also if compute refused the server: its ports are created first.
-  await removeOwnPorts(thing);
+  // Needed even if compute refused the server, because its ports are created first.
+  await removeOwnPorts(resource);
   return done();
 }
 
-/** A volume that existed before the server is deleted with it (`delete_on_termination`) only when the user deletes the stack. */
+/** For existing volumes, `delete_on_termination` applies only when the user deletes the stack. */
 export async function spareVolumes(
-  thing: Resource,
+  resource: Resource,
   serverId: string,
-  properties = thing.properties,
+  properties = resource.properties,
 ): Promise<void> {
   const { block_device_mapping: older, block_device_mapping_v2: newer } = properties;
   const disks = [older, newer].flatMap((all) => (isList(all) ? all.filter(isMap) : []));
   if (!disks.some((disk) => disk.volume_id !== undefined && disk.delete_on_termination === true))
     return;
-  const place = { ...compute, version: '2.85', path: `/servers/${serverId}/os-volume_attachments` };
-  const attached = (await thing.ask({ ...place, method: 'GET' }))?.volumeAttachments;
+  const endpoint = {
+    ...compute,
+    version: '2.85',
+    path: `/servers/${serverId}/os-volume_attachments`,
+  };
+  const attached = (await resource.ask({ ...endpoint, method: 'GET' }))?.volumeAttachments;
   for (const { volumeId = '' } of isList(attached) ? attached.filter(isMap) : [])
     if (disks.some((disk) => disk.volume_id === volumeId))
-      await thing.ask({
-        ...place,
+      await resource.ask({
+        ...endpoint,
         method: 'PUT',
-        path: `${place.path}/${textOf(volumeId)}`,
+        path: `${endpoint.path}/${textOf(volumeId)}`,
         body: { volumeAttachment: { volumeId, delete_on_termination: false } },
       });
 }

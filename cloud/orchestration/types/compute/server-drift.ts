@@ -1,4 +1,4 @@
-/** What others have changed of a server: its name, its size, and metadata that its template gives it. */
+/** Detects drift in a server's name, flavor and managed metadata. */
 import { at, isMap, type ValueMap } from '../../template/value.ts';
 import { driftBetween, givenOf } from '../drift.ts';
 import type { Resource } from '../type.ts';
@@ -6,11 +6,11 @@ import { serverOf } from './find-server.ts';
 import { metadataOf } from './server-request.ts';
 import { serverProperties } from './server-schema.ts';
 
-export async function driftOfServer(thing: Resource): Promise<ValueMap> {
-  const { flavor, ...shown } = (await serverOf(thing)) ?? {};
+export async function driftOfServer(resource: Resource): Promise<ValueMap> {
+  const { flavor, ...shown } = (await serverOf(resource)) ?? {};
   const size = isMap(flavor) ? at(flavor, 'id') : undefined;
   const now = size === undefined ? shown : { ...shown, flavor: size };
-  return driftBetween(serverProperties, thing.properties, now, (properties) => ({
+  return driftBetween(serverProperties, resource.properties, now, (properties) => ({
     ...givenOf(properties, ['name', 'flavor']),
     metadata: metadataOf(properties),
   }));

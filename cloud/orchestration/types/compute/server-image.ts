@@ -1,19 +1,19 @@
-/** What is kept of a server in a snapshot of its stack, or when it goes: an image of its root disk. */
+/** Images a server's root disk, for a stack snapshot or the `Snapshot` deletion policy. */
 import { Failure } from '#common';
 import { at, textOf, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 
 export async function imageServer(
-  thing: Resource,
+  resource: Resource,
   isLast = false,
-  name = thing.physicalName,
+  name = resource.physicalName,
 ): Promise<Progress> {
-  const { physicalId: id, properties, progress } = thing;
-  // Where it boots from a volume, the volume's own resource keeps the data. What goes has no other chance.
+  const { physicalId: id, properties, progress } = resource;
+  // A boot volume's own resource saves its data, but a deleted server has no other chance.
   if (id === undefined || (at(properties, 'image') === undefined && !isLast)) return done();
   const known = at(progress, 'image');
   if (known === undefined) {
-    const answer = await thing.ask({
+    const answer = await resource.ask({
       service: 'compute',
       method: 'POST',
       path: `/servers/${id}/action`,
@@ -24,7 +24,7 @@ export async function imageServer(
     const image = textOf((answer && at(answer, 'image_id')) ?? '');
     return waiting({ progress: { image }, data: { kept: { image_id: image } } });
   }
-  const image = await thing.ask({
+  const image = await resource.ask({
     service: 'image',
     method: 'GET',
     path: `/v2/images/${textOf(known)}`,
@@ -43,11 +43,11 @@ export async function imageServer(
   return waiting();
 }
 
-/** Its disk is that of the image; everything else is as the template has it. */
+/** Rebuilds from the snapshot's image. All other properties come from the template. */
 export const restoredServer = {
-  properties: (properties: ValueMap, kept: ValueMap): ValueMap => {
-    const image = at(kept, 'image_id');
-    const wants = at(properties, 'image') !== undefined && image !== undefined;
-    return wants ? { ...properties, image, image_update_policy: 'REBUILD' } : properties;
+  properties: (properties: ValueMap, saved: ValueMap): ValueMap => {
+    const image = at(saved, 'image_id');
+    const usesImage = at(properties, 'image') !== undefined && image !== undefined;
+    return usesImage ? { ...properties, image, image_update_policy: 'REBUILD' } : properties;
   },
 };

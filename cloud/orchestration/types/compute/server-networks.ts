@@ -1,4 +1,4 @@
-/** Networks of a server: which port stands for which of them, at first and when they change. */
+/** Maps a server's `networks` to ports, at creation and in updates. */
 import { Failure } from '#common';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import type { Resource } from '../type.ts';
@@ -12,20 +12,20 @@ const listIn = (answer: ValueMap | undefined, name: string): ValueMap[] => {
   return isList(all) ? all.filter(isMap) : [];
 };
 
-/** Whether it has more to say than a network, and needs a port of its own for it. */
+/** An entry with a subnet or extra port properties needs a port that the stack creates. */
 const isOwn = ({ port, subnet, port_extra_properties: extra }: ValueMap): boolean =>
   port === undefined && (subnet !== undefined || extra !== undefined);
 
-/** As the compute service wants it. */
+/** Converts an entry to the compute API's format. */
 export async function networkOf(
-  thing: Resource,
-  wanted: ValueMap,
+  resource: Resource,
+  spec: ValueMap,
   index: number,
 ): Promise<ValueMap> {
-  const { port, fixed_ip: address, network: id, tag } = wanted;
+  const { port, fixed_ip: address, network: id, tag } = spec;
   const tagged = tag === undefined ? {} : { tag };
   if (port !== undefined) return { port, ...tagged };
-  if (isOwn(wanted)) return { port: await ownPort(thing, wanted, index), ...tagged };
+  if (isOwn(spec)) return { port: await ownPort(resource, spec, index), ...tagged };
   if (id === undefined)
     throw new Failure(
       'invalid',
@@ -39,26 +39,25 @@ type Named = Pick<Resource, 'physicalName'>;
 
 const portName = (server: Named, index: number | string) => `${server.physicalName}-port-${index}`;
 
-/** Whether the stack created this port for this server. */
 export const isOwnPort = (server: Named, { name = '' }: ValueMap): boolean =>
   textOf(name).startsWith(portName(server, ''));
 
-async function ownPort(thing: Resource, wanted: ValueMap, index: number): Promise<string> {
-  const { fixed_ip: address, subnet, port_extra_properties: extra } = wanted;
-  const networkId = wanted.network ?? (await networkOfSubnet(thing, subnet ?? null));
+async function ownPort(resource: Resource, spec: ValueMap, index: number): Promise<string> {
+  const { fixed_ip: address, subnet, port_extra_properties: extra } = spec;
+  const networkId = spec.network ?? (await networkOfSubnet(resource, subnet ?? null));
   const ip = {
     ...(subnet === undefined ? {} : { subnet_id: subnet }),
     ...(address === undefined ? {} : { ip_address: address }),
   };
-  const groups = await groupsOf(thing);
-  const answer = await thing.ask({
+  const groups = await groupsOf(resource);
+  const answer = await resource.ask({
     ...network,
     method: 'POST',
     path: '/v2.0/ports',
     step: `port-${index}`,
     body: {
       port: {
-        name: portName(thing, index),
+        name: portName(resource, index),
         network_id: networkId,
         ...(Object.keys(ip).length === 0 ? {} : { fixed_ips: [ip] }),
         ...(groups.length === 0 ? {} : { security_groups: groups }),
@@ -66,41 +65,41 @@ async function ownPort(thing: Resource, wanted: ValueMap, index: number): Promis
       },
     },
   });
-  const made = answer && at(answer, 'port');
-  return isMap(made) ? textOf(at(made, 'id') ?? '') : '';
+  const created = answer && at(answer, 'port');
+  return isMap(created) ? textOf(at(created, 'id') ?? '') : '';
 }
 
-/** The service gives a server's groups to ports that it makes itself, and to no others. */
-async function groupsOf(thing: Resource): Promise<string[]> {
-  const given = at(thing.properties, 'security_groups');
-  const found: string[] = [];
-  for (const name of (isList(given) ? given : []).map(textOf)) {
-    if (uuid.test(name)) found.push(name);
+/** Compute applies a server's security groups only to the ports that it creates itself. */
+async function groupsOf(resource: Resource): Promise<string[]> {
+  const groups = at(resource.properties, 'security_groups');
+  const ids: string[] = [];
+  for (const name of (isList(groups) ? groups : []).map(textOf)) {
+    if (uuid.test(name)) ids.push(name);
     else {
       const path = `/v2.0/security-groups?name=${encodeURIComponent(name)}`;
       const [group] = listIn(
-        await thing.ask({ ...network, method: 'GET', path }),
+        await resource.ask({ ...network, method: 'GET', path }),
         'security_groups',
       );
-      found.push(textOf(group?.id ?? name));
+      ids.push(textOf(group?.id ?? name));
     }
   }
-  return found;
+  return ids;
 }
 
-async function networkOfSubnet(thing: Resource, id: Value): Promise<Value> {
-  const answer = await thing.ask({ ...network, method: 'GET', path: `/v2.0/subnets/${id}` });
+async function networkOfSubnet(resource: Resource, id: Value): Promise<Value> {
+  const answer = await resource.ask({ ...network, method: 'GET', path: `/v2.0/subnets/${id}` });
   const shown = answer && at(answer, 'subnet');
   return (isMap(shown) ? at(shown, 'network_id') : undefined) ?? null;
 }
 
 export const networksOf = (properties: ValueMap): ValueMap[] => listIn(properties, 'networks');
 
-/** Whether this port is what is wanted, whatever words had asked for it. */
-function fits(port: ValueMap, wanted: ValueMap): boolean {
-  if (wanted.port !== undefined) return port.port_id === wanted.port;
+/** Whether an attached port satisfies the entry, however it was requested. */
+function fits(port: ValueMap, spec: ValueMap): boolean {
+  if (spec.port !== undefined) return port.port_id === spec.port;
   const ips = listIn(port, 'fixed_ips');
-  const { network: id, subnet, fixed_ip: address } = wanted;
+  const { network: id, subnet, fixed_ip: address } = spec;
   return (
     (id === undefined || port.net_id === id) &&
     ((subnet === undefined && address === undefined) ||
@@ -112,50 +111,50 @@ function fits(port: ValueMap, wanted: ValueMap): boolean {
   );
 }
 
-/** In the progress of a change: places of the networks that have been put in. */
+/** In the progress of an update: the indexes of the networks that have been attached. */
 const pluggedKey = 'plugged';
 
 /**
- * What fits stays, what nobody wants is taken out, then what is new is put in: one at a time, since the service does nothing else with a server
- * meanwhile. Returns progress as long as there is more to do.
+ * Keeps matching ports, detaches obsolete ones, then attaches new ones. It does one at a time, as a
+ * server runs only one task. Returns progress while work remains.
  */
-export async function changeNetworks(thing: Resource): Promise<ValueMap | undefined> {
-  const path = `/servers/${thing.physicalId}/os-interface`;
-  const answer = await thing.ask({ ...compute, method: 'GET', path });
+export async function changeNetworks(resource: Resource): Promise<ValueMap | undefined> {
+  const path = `/servers/${resource.physicalId}/os-interface`;
+  const answer = await resource.ask({ ...compute, method: 'GET', path });
   const left = listIn(answer, 'interfaceAttachments');
-  const wanted = networksOf(thing.properties);
-  // Those that say most choose first.
-  const inOrder = [...wanted.entries()].sort(
+  const specs = networksOf(resource.properties);
+  // The most specific entries are matched first.
+  const inOrder = [...specs.entries()].sort(
     ([, one], [, other]) => Object.keys(other).length - Object.keys(one).length,
   );
   const lacking = new Map<number, ValueMap>();
   for (const [index, one] of inOrder) {
-    const found = left.findIndex((port) => fits(port, one));
-    if (found >= 0) left.splice(found, 1);
+    const position = left.findIndex((port) => fits(port, one));
+    if (position >= 0) left.splice(position, 1);
     else if (one.allocate_network === undefined) lacking.set(index, one);
   }
-  // What others have plugged in is theirs.
-  const former = networksOf(thing.before);
+  // Ports that were attached outside the stack are left alone.
+  const former = networksOf(resource.before);
   const odd = left.find((one) => former.some((was) => fits(one, was)));
   if (odd !== undefined) {
     const port = textOf(odd.port_id ?? '');
-    await thing.ask({ ...compute, method: 'DELETE', path: `${path}/${port}` });
-    await removeOwnPort(thing, port);
+    await resource.ask({ ...compute, method: 'DELETE', path: `${path}/${port}` });
+    await removeOwnPort(resource, port);
     return {};
   }
-  const known = at(thing.progress, pluggedKey);
+  const known = at(resource.progress, pluggedKey);
   const plugged = isList(known) ? known : [];
   const [next] = [...lacking]
     .filter(([index]) => !plugged.includes(index))
     .sort(([first], [second]) => first - second);
   if (next === undefined) return undefined;
   const [index, one] = next;
-  const { port, uuid: id, fixed_ip: address } = await networkOf(thing, one, index);
+  const { port, uuid: id, fixed_ip: address } = await networkOf(resource, one, index);
   const interfaceAttachment = {
     ...(port === undefined ? { net_id: id ?? null } : { port_id: port }),
     ...(address === undefined ? {} : { fixed_ips: [{ ip_address: address }] }),
   };
-  await thing.ask({
+  await resource.ask({
     ...compute,
     method: 'POST',
     path,
@@ -165,16 +164,16 @@ export async function changeNetworks(thing: Resource): Promise<ValueMap | undefi
   return { [pluggedKey]: [...plugged, index] };
 }
 
-/** Whoever took it out of the server leaves it behind, where it was not the service that made it. */
-async function removeOwnPort(thing: Resource, id: string): Promise<void> {
+/** Detaching does not delete a port that the compute service did not create. */
+async function removeOwnPort(resource: Resource, id: string): Promise<void> {
   const path = `/v2.0/ports/${id}`;
-  const answer = await thing.ask({ ...network, method: 'GET', path });
+  const answer = await resource.ask({ ...network, method: 'GET', path });
   const port = answer && at(answer, 'port');
-  if (isMap(port) && isOwnPort(thing, port))
-    await thing.ask({ ...network, method: 'DELETE', path });
+  if (isMap(port) && isOwnPort(resource, port))
+    await resource.ask({ ...network, method: 'DELETE', path });
 }
 
-/** In the data of a server whose networks have changed: how many it has had at most. */
+/** In the data of a server whose networks have changed: the largest number it has had. */
 const countKey = 'networks';
 
 export const networkCount = ({ before, properties, data }: Resource): ValueMap => ({
@@ -183,16 +182,20 @@ export const networkCount = ({ before, properties, data }: Resource): ValueMap =
   ),
 });
 
-/** Ports that were made for it alone, by their names; one may stand for something else by now. */
-export async function removeOwnPorts(thing: Resource): Promise<void> {
-  const now = networksOf(thing.properties);
-  const count = Number(at(thing.data, countKey) ?? 0);
-  const places = count > 0 ? Array.from({ length: count }, (_, index) => index) : [...now.keys()];
-  for (const index of places) {
+/** Finds the server's own ports by name, since an index may now belong to another entry. */
+export async function removeOwnPorts(resource: Resource): Promise<void> {
+  const now = networksOf(resource.properties);
+  const count = Number(at(resource.data, countKey) ?? 0);
+  const indexes = count > 0 ? Array.from({ length: count }, (_, index) => index) : [...now.keys()];
+  for (const index of indexes) {
     if (count === 0 && !isOwn(now[index] ?? {})) continue;
-    const name = encodeURIComponent(portName(thing, index));
-    const answer = await thing.ask({ ...network, method: 'GET', path: `/v2.0/ports?name=${name}` });
+    const name = encodeURIComponent(portName(resource, index));
+    const answer = await resource.ask({
+      ...network,
+      method: 'GET',
+      path: `/v2.0/ports?name=${name}`,
+    });
     for (const { id } of listIn(answer, 'ports'))
-      await thing.ask({ ...network, method: 'DELETE', path: `/v2.0/ports/${textOf(id ?? '')}` });
+      await resource.ask({ ...network, method: 'DELETE', path: `/v2.0/ports/${textOf(id ?? '')}` });
   }
 }

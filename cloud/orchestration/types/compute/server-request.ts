@@ -1,4 +1,4 @@
-/** A server's properties as the compute service wants them. */
+/** Converts a server's properties to a compute API request. */
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { withAgents, withInitData } from '../heat/mime.ts';
 import type { Resource } from '../type.ts';
@@ -11,10 +11,10 @@ export interface ServerRequest {
   readonly version: string;
 }
 
-export async function serverRequest(thing: Resource): Promise<ServerRequest> {
-  const { properties } = thing;
-  const given = at(properties, 'networks');
-  const networks = isList(given) ? given.filter(isMap) : undefined;
+export async function serverRequest(resource: Resource): Promise<ServerRequest> {
+  const { properties } = resource;
+  const specs = at(properties, 'networks');
+  const networks = isList(specs) ? specs.filter(isMap) : undefined;
   const allocated = networks
     ?.map((one) => at(one, 'allocate_network'))
     .find((one) => one !== undefined);
@@ -22,13 +22,13 @@ export async function serverRequest(thing: Resource): Promise<ServerRequest> {
   const disks = disksOf(properties);
   const hasKinds = disks.some((one) => one.volume_type !== undefined);
   const server = {
-    name: at(properties, 'name') ?? thing.physicalName,
+    name: at(properties, 'name') ?? resource.physicalName,
     flavorRef: at(properties, 'flavor') ?? null,
     ...picked(properties, { image: 'imageRef', key_name: 'key_name', admin_pass: 'adminPass' }),
     ...picked(properties, { availability_zone: 'availability_zone', config_drive: 'config_drive' }),
     ...picked(properties, { diskConfig: 'OS-DCF:diskConfig' }),
     metadata: metadataOf(properties),
-    ...(await userData(thing)),
+    ...(await userData(resource)),
     ...(disks.length === 0 ? {} : { block_device_mapping_v2: disks }),
     ...(isList(groups) && groups.length > 0
       ? { security_groups: groups.map((name) => ({ name })) }
@@ -39,13 +39,15 @@ export async function serverRequest(thing: Resource): Promise<ServerRequest> {
       : networks === undefined || networks.length === 0
         ? hasKinds && { networks: 'auto' }
         : {
-            networks: await Promise.all(networks.map((one, index) => networkOf(thing, one, index))),
+            networks: await Promise.all(
+              networks.map((one, index) => networkOf(resource, one, index)),
+            ),
           }),
   };
   const hints = at(properties, 'scheduler_hints');
   return {
     body: { server, ...(hints === undefined ? {} : { 'os:scheduler_hints': hints }) },
-    // Later ones want networks to be said, and take no files.
+    // Later microversions require networks, and accept no personality files.
     version: hasKinds ? '2.67' : allocated === undefined ? '2.36' : '2.37',
   };
 }
@@ -58,7 +60,7 @@ const picked = (properties: ValueMap, names: Readonly<Record<string, string>>): 
     }),
   );
 
-/** Values are text there; maps and lists are written as JSON. */
+/** Metadata values must be strings, so maps and lists are written as JSON. */
 export function metadataOf(properties: ValueMap): ValueMap {
   const metadata = at(properties, 'metadata');
   if (!isMap(metadata)) return {};
@@ -67,14 +69,14 @@ export function metadataOf(properties: ValueMap): ValueMap {
   );
 }
 
-/** Text, or the id of a configuration that the stack keeps. */
-export async function userData(thing: Resource): Promise<ValueMap> {
-  const given = textOf(at(thing.properties, 'user_data') ?? '');
-  const config = uuid.test(given) ? await thing.configs.find(given) : undefined;
-  const own = textOf(config?.config ?? given);
-  const format = at(thing.properties, 'user_data_format');
-  // Templates of CloudFormation say there what `cfn-init` shall do on the server.
-  const { metadata } = thing;
+/** `user_data` is either text or the id of a software config. */
+export async function userData(resource: Resource): Promise<ValueMap> {
+  const input = textOf(at(resource.properties, 'user_data') ?? '');
+  const config = uuid.test(input) ? await resource.configs.find(input) : undefined;
+  const own = textOf(config?.config ?? input);
+  const format = at(resource.properties, 'user_data_format');
+  // CloudFormation templates put the instructions for `cfn-init` in the metadata.
+  const { metadata } = resource;
   const hasInit = isMap(metadata) && at(metadata, 'AWS::CloudFormation::Init') !== undefined;
   const text =
     format === 'SOFTWARE_CONFIG'
@@ -106,7 +108,7 @@ function disksOf(properties: ValueMap): ValueMap[] {
   const boots =
     at(properties, 'image') !== undefined ||
     [...old, ...disks].some(({ boot_index: index }) => index === 0);
-  // Where nothing else is said, the first disk that has anything on it.
+  // By default the server boots from the first disk that is not blank.
   const root = boots ? undefined : disks.find((one) => one.boot_index === undefined && isFull(one));
   return [...old, ...disks].map((one) => diskOf(one === root ? { ...one, boot_index: 0 } : one));
 }
@@ -136,12 +138,12 @@ function diskOf(disk: ValueMap): ValueMap {
         : image !== undefined
           ? { source_type: 'image', destination_type: 'volume', uuid: image }
           : { source_type: 'blank', destination_type: 'local' };
-  const wanted = size ?? swap ?? blank;
+  const sizeGib = size ?? swap ?? blank;
   return {
     ...source,
     boot_index: index ?? -1,
     delete_on_termination: goes ?? false,
-    ...(wanted === undefined ? {} : { volume_size: wanted }),
+    ...(sizeGib === undefined ? {} : { volume_size: sizeGib }),
     ...(swap === undefined ? {} : { guest_format: 'swap' }),
     ...(format === undefined ? {} : { guest_format: format }),
     ...picked(disk, {

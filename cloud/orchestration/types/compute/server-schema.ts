@@ -1,4 +1,4 @@
-/** What a server may be told. */
+/** The property schema of `OS::Nova::Server`. */
 import { boolean, found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
 
 const diskSource = {
@@ -34,7 +34,7 @@ const networkFields = {
 
 export const serverProperties = {
   admin_pass: text(inPlace),
-  // Taken as upstream takes them, and not used: an image names its user, and agents ask the metadata address.
+  // Accepted but unused: the image defines the user, and agents poll the metadata address.
   admin_user: text(inPlace),
   deployment_swift_data: map({ container: text(), object: text() }, inPlace),
   availability_zone: text(),

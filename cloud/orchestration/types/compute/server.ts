@@ -1,4 +1,4 @@
-/** Servers: created and waited for, resized, rebuilt and plugged in place. */
+/** `OS::Nova::Server`: creation, and resizing, rebuilding and network changes in place. */
 import {
   at,
   isEqual,
@@ -28,53 +28,53 @@ import { metadataOf } from './server-request.ts';
 import { serverProperties } from './server-schema.ts';
 import { reclaimPorts } from './take-over-ports.ts';
 
-const act = async (thing: Resource, body: ValueMap, more: Partial<ServiceRequest> = {}) =>
-  await thing.ask({
+const act = async (resource: Resource, body: ValueMap, more: Partial<ServiceRequest> = {}) =>
+  await resource.ask({
     ...compute,
     method: 'POST',
-    path: `/servers/${thing.physicalId}/action`,
+    path: `/servers/${resource.physicalId}/action`,
     body,
     step: Object.keys(body)[0] ?? '',
     ...more,
   });
 
-/** Waits until it has one of these statuses. */
+/** Waits until the server has one of these statuses. */
 async function until(
-  thing: Resource,
+  resource: Resource,
   statuses: readonly string[],
   more: Omit<Progress, 'done'> = {},
 ): Promise<Progress> {
-  const server = await serverOf(thing, more.physicalId ?? thing.physicalId);
+  const server = await serverOf(resource, more.physicalId ?? resource.physicalId);
   if (server === undefined) throw gone();
   if (at(server, 'status') === 'ERROR') throw failed(server);
   return isReady(server, statuses) ? done(more) : waiting(more);
 }
 
-/** What has been done of a change, in this order; each is waited for before the next. One that returns progress goes on after that. */
+/** The steps of an update, run one at a time. A step that returns progress is called again. */
 const changes: readonly (readonly [
   names: readonly string[],
-  change: (thing: Resource) => Promise<unknown>,
+  change: (resource: Resource) => Promise<unknown>,
 ])[] = [
   [
     ['name'],
-    async (thing) => {
-      const name = at(thing.properties, 'name') ?? thing.physicalName;
-      await thing.ask({
+    async (resource) => {
+      const name = at(resource.properties, 'name') ?? resource.physicalName;
+      await resource.ask({
         ...compute,
         method: 'PUT',
-        path: `/servers/${thing.physicalId}`,
+        path: `/servers/${resource.physicalId}`,
         body: { server: { name } },
       });
     },
   ],
   [
     ['metadata'],
-    async (thing) => {
-      const metadata = metadataOf(thing.properties);
-      await thing.ask({
+    async (resource) => {
+      const metadata = metadataOf(resource.properties);
+      await resource.ask({
         ...compute,
         method: 'PUT',
-        path: `/servers/${thing.physicalId}/metadata`,
+        path: `/servers/${resource.physicalId}/metadata`,
         body: { metadata },
       });
     },
@@ -83,32 +83,32 @@ const changes: readonly (readonly [
   [['networks'], changeNetworks],
   [
     ['flavor'],
-    async (thing) => {
-      await act(thing, { resize: { flavorRef: at(thing.properties, 'flavor') ?? null } });
+    async (resource) => {
+      await act(resource, { resize: { flavorRef: at(resource.properties, 'flavor') ?? null } });
     },
   ],
 ];
 
-async function setTags(thing: Resource): Promise<void> {
-  const tags = at(thing.properties, 'tags') ?? [];
-  await thing.ask({
+async function setTags(resource: Resource): Promise<void> {
+  const tags = at(resource.properties, 'tags') ?? [];
+  await resource.ask({
     ...compute,
     method: 'PUT',
-    path: `/servers/${thing.physicalId}/tags`,
+    path: `/servers/${resource.physicalId}/tags`,
     version: '2.26',
     body: { tags },
   });
 }
 
-async function update(thing: Resource): Promise<Progress> {
-  const step = Number(at(thing.progress, 'step') ?? 0);
-  const server = await serverOf(thing);
+async function update(resource: Resource): Promise<Progress> {
+  const step = Number(at(resource.progress, 'step') ?? 0);
+  const server = await serverOf(resource);
   if (server === undefined || isDeleted(server)) throw gone();
   const status = textOf(at(server, 'status') ?? '');
   if (status === 'ERROR') throw failed(server);
   if (at(server, 'OS-EXT-STS:task_state') !== null) return waiting();
   if (status === 'VERIFY_RESIZE') {
-    await act(thing, { confirmResize: null });
+    await act(resource, { confirmResize: null });
     return waiting();
   }
   if (status === 'RESIZE' || status === 'REBUILD') return waiting();
@@ -116,24 +116,24 @@ async function update(thing: Resource): Promise<Progress> {
     if (at_ < step) continue;
     if (
       names.every((name) =>
-        isEqual(at(thing.properties, name) ?? null, at(thing.before, name) ?? null),
+        isEqual(at(resource.properties, name) ?? null, at(resource.before, name) ?? null),
       )
     )
       continue;
-    const more = await change(thing);
-    const data = names.includes('networks') ? { data: networkCount(thing) } : {};
+    const more = await change(resource);
+    const data = names.includes('networks') ? { data: networkCount(resource) } : {};
     const next = isMap(more) ? at_ : at_ + 1;
     return waiting({ progress: { ...(isMap(more) ? more : {}), step: next }, ...data });
   }
   if (step > changes.length) return done();
-  const rebuilt = await rebuildServer(thing);
+  const rebuilt = await rebuildServer(resource);
   if (!rebuilt.done) return rebuilt;
   return waiting({ progress: { step: changes.length + 1 } });
 }
 
-/** A server that is off or paused fails the check at once, but is no reason for a replacement. */
-async function check(thing: Resource): Promise<Progress> {
-  const server = await serverOf(thing);
+/** A stopped or paused server fails the check at once, but is not replaced for that. */
+async function check(resource: Resource): Promise<Progress> {
+  const server = await serverOf(resource);
   if (server === undefined || isDeleted(server)) throw gone();
   if (server.status === 'ERROR') throw failed(server);
   if (server['OS-EXT-STS:task_state'] !== null || server.status === 'BUILD') return waiting();
@@ -141,7 +141,7 @@ async function check(thing: Resource): Promise<Progress> {
   return done();
 }
 
-/** Without volumes that existed before it. */
+/** Excludes volumes that existed before the server. */
 function disksOf({ image, block_device_mapping: older, block_device_mapping_v2: newer }: ValueMap) {
   const disks = [older, newer].flatMap((all) => (isList(all) ? all.filter(isMap) : []));
   const isOwn = (disk: ValueMap) =>
@@ -150,19 +150,19 @@ function disksOf({ image, block_device_mapping: older, block_device_mapping_v2: 
   return image !== undefined || disks.some(isOwn) ? 'the disks of the server' : undefined;
 }
 
-/** By network's name and id, as upstream: an address with its port. */
-async function addresses(thing: Resource, server: ValueMap, onlyIps: boolean): Promise<Value> {
+/** As in Heat, lists each address with its port, under both the network's name and its id. */
+async function addresses(resource: Resource, server: ValueMap, onlyIps: boolean): Promise<Value> {
   const shown = at(server, 'addresses');
-  const answer = await thing.ask({
+  const answer = await resource.ask({
     ...compute,
     method: 'GET',
-    path: `/servers/${thing.physicalId}/os-interface`,
+    path: `/servers/${resource.physicalId}/os-interface`,
   });
   const plugged = answer && at(answer, 'interfaceAttachments');
   const ports = isList(plugged) ? plugged.filter(isMap) : [];
   const all: Record<string, Value> = {};
-  for (const [name, given] of Object.entries(isMap(shown) ? shown : {})) {
-    const ips = isList(given) ? given.filter(isMap) : [];
+  for (const [name, entries] of Object.entries(isMap(shown) ? shown : {})) {
+    const ips = isList(entries) ? entries.filter(isMap) : [];
     const port = ports.find((one) =>
       ips.some((ip) => ip['OS-EXT-IPS-MAC:mac_addr'] === one.mac_addr),
     );
@@ -207,10 +207,10 @@ export const server: ResourceType = {
       return at(after, 'image_update_policy') === 'REPLACE' || at(before, 'image') === undefined;
     return property === 'user_data' && at(after, 'user_data_update_policy') === 'REPLACE';
   },
-  create: async (thing) => {
-    const made = await createServer(thing);
-    if (made.done && at(thing.properties, 'tags') !== undefined) await setTags(thing);
-    return made;
+  create: async (resource) => {
+    const creation = await createServer(resource);
+    if (creation.done && at(resource.properties, 'tags') !== undefined) await setTags(resource);
+    return creation;
   },
   update,
   remove: removeServer,
@@ -221,26 +221,26 @@ export const server: ResourceType = {
   drift: driftOfServer,
   snapshot: imageServer,
   restored: restoredServer,
-  suspend: async (thing) => {
-    if (at(thing.progress, 'asked') === undefined) {
-      await act(thing, { suspend: null });
+  suspend: async (resource) => {
+    if (at(resource.progress, 'asked') === undefined) {
+      await act(resource, { suspend: null });
       return waiting({ progress: { asked: true } });
     }
-    return await until(thing, ['SUSPENDED']);
+    return await until(resource, ['SUSPENDED']);
   },
-  resume: async (thing) => {
-    if (at(thing.progress, 'asked') === undefined) {
-      await act(thing, { resume: null });
+  resume: async (resource) => {
+    if (at(resource.progress, 'asked') === undefined) {
+      await act(resource, { resume: null });
       return waiting({ progress: { asked: true } });
     }
-    return await until(thing, ['ACTIVE']);
+    return await until(resource, ['ACTIVE']);
   },
-  show: (thing) => serverOf(thing),
-  attribute: async (thing, name) => {
-    const shown = await serverOf(thing);
+  show: (resource) => serverOf(resource),
+  attribute: async (resource, name) => {
+    const shown = await serverOf(resource);
     if (shown === undefined) return null;
     if (name === 'addresses' || name === 'networks')
-      return await addresses(thing, shown, name === 'networks');
+      return await addresses(resource, shown, name === 'networks');
     if (name === 'first_address') {
       const all = at(shown, 'addresses');
       const first = Object.values(isMap(all) ? all : {}).flatMap((ips) =>
@@ -250,27 +250,27 @@ export const server: ResourceType = {
     }
     if (name === 'instance_name') return at(shown, 'OS-EXT-SRV-ATTR:instance_name') ?? null;
     if (name === 'tags') {
-      const answer = await thing.ask({
+      const answer = await resource.ask({
         ...compute,
         method: 'GET',
-        path: `/servers/${thing.physicalId}/tags`,
+        path: `/servers/${resource.physicalId}/tags`,
         version: '2.26',
       });
       return (answer && at(answer, 'tags')) ?? [];
     }
-    if (name === 'console_urls') return await consoles(thing);
+    if (name === 'console_urls') return await consoles(resource);
     return at(shown, name) ?? null;
   },
 };
 
-async function consoles(thing: Resource): Promise<Value> {
-  const answer = await thing.ask({
+async function consoles(resource: Resource): Promise<Value> {
+  const answer = await resource.ask({
     ...compute,
     method: 'POST',
-    path: `/servers/${thing.physicalId}/remote-consoles`,
+    path: `/servers/${resource.physicalId}/remote-consoles`,
     version: '2.6',
     body: { remote_console: { protocol: 'vnc', type: 'novnc' } },
-    step: `console-${thing.nowMs}`,
+    step: `console-${resource.nowMs}`,
   });
   const console = answer && at(answer, 'remote_console');
   return { novnc: (isMap(console) ? at(console, 'url') : undefined) ?? null };

@@ -1,6 +1,6 @@
 /**
- * A port or a fixed address belongs to one server at a time. A server takes those that it names from the server that it replaces, which keeps its
- * other ports; a rollback takes them back the same way.
+ * A port or a fixed IP belongs to one server at a time. A replacement takes those that it names
+ * from its predecessor, which keeps its other ports. A rollback takes them back.
  */
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
@@ -13,39 +13,39 @@ const network = { service: 'network' } as const;
 /** A server that is retired before its replacement exists must outlast the update. */
 const retiredSecondsMin = 3_600;
 
-/** Whether the ports and addresses are free; those that are not have been asked for. */
-export async function takeOverPorts(thing: Resource): Promise<boolean> {
-  const { predecessors } = thing;
+/** Returns whether the ports and addresses are free, and requests the release of the others. */
+export async function takeOverPorts(resource: Resource): Promise<boolean> {
+  const { predecessors } = resource;
   if (predecessors.length === 0) return true;
   let isFree = true;
-  for (const wanted of networksOf(thing.properties))
-    for (const port of await portsInTheWay(thing, wanted)) {
+  for (const spec of networksOf(resource.properties))
+    for (const port of await portsInTheWay(resource, spec)) {
       const id = textOf(port.id ?? '');
       const holder = predecessors.find(
         ({ physicalId }) => physicalId !== undefined && physicalId === port.device_id,
       );
-      if (holder !== undefined) await detach(thing, holder, id);
-      else if (wanted.port === undefined && predecessors.some((one) => isOwnPort(one, port)))
-        await thing.ask({ ...network, method: 'DELETE', path: `/v2.0/ports/${id}` });
+      if (holder !== undefined) await detach(resource, holder, id);
+      else if (spec.port === undefined && predecessors.some((one) => isOwnPort(one, port)))
+        await resource.ask({ ...network, method: 'DELETE', path: `/v2.0/ports/${id}` });
       else continue;
       isFree = false;
     }
   return isFree;
 }
 
-export async function reclaimPorts(thing: Resource): Promise<Progress> {
-  if (!(await takeOverPorts(thing))) return waiting();
-  const progress = await changeNetworks(thing);
-  return progress === undefined ? done() : waiting({ progress, data: networkCount(thing) });
+export async function reclaimPorts(resource: Resource): Promise<Progress> {
+  if (!(await takeOverPorts(resource))) return waiting();
+  const progress = await changeNetworks(resource);
+  return progress === undefined ? done() : waiting({ progress, data: networkCount(resource) });
 }
 
-async function portsInTheWay(thing: Resource, wanted: ValueMap): Promise<ValueMap[]> {
-  const get = (path: string) => thing.ask({ ...network, method: 'GET', path: `/v2.0/${path}` });
-  if (wanted.port !== undefined) {
-    const port = (await get(`ports/${textOf(wanted.port)}`))?.port;
+async function portsInTheWay(resource: Resource, spec: ValueMap): Promise<ValueMap[]> {
+  const get = (path: string) => resource.ask({ ...network, method: 'GET', path: `/v2.0/${path}` });
+  if (spec.port !== undefined) {
+    const port = (await get(`ports/${textOf(spec.port)}`))?.port;
     return isMap(port) ? [port] : [];
   }
-  const { fixed_ip: address, port_extra_properties: extra, subnet, network: networkId } = wanted;
+  const { fixed_ip: address, port_extra_properties: extra, subnet, network: networkId } = spec;
   const mac = isMap(extra) ? at(extra, 'mac_address') : undefined;
   const filters = [
     ...(address === undefined
@@ -61,20 +61,20 @@ async function portsInTheWay(thing: Resource, wanted: ValueMap): Promise<ValueMa
 }
 
 async function detach(
-  thing: Resource,
+  resource: Resource,
   holder: Resource['predecessors'][number],
   portId: string,
 ): Promise<void> {
   const { physicalId: serverId = '', properties } = holder;
-  const server = await serverOf(thing, serverId);
+  const server = await serverOf(resource, serverId);
   if (server === undefined || server['OS-EXT-STS:task_state'] !== null) return;
   const path = `/servers/${serverId}`;
   if (server.status !== 'ERROR' && server.status !== 'SOFT_DELETED') {
-    await thing.ask({ ...compute, method: 'DELETE', path: `${path}/os-interface/${portId}` });
+    await resource.ask({ ...compute, method: 'DELETE', path: `${path}/os-interface/${portId}` });
     return;
   }
-  // Compute detaches nothing from such a server. Retiring it frees its ports and keeps its disks.
-  await spareVolumes(thing, serverId, properties);
-  const seconds = Math.max(thing.restorableSeconds, retiredSecondsMin);
-  await thing.ask({ ...compute, method: 'DELETE', path: `${path}?retire_for=${seconds}` });
+  // Compute cannot detach from such a server. Retiring it frees its ports and keeps its disks.
+  await spareVolumes(resource, serverId, properties);
+  const seconds = Math.max(resource.restorableSeconds, retiredSecondsMin);
+  await resource.ask({ ...compute, method: 'DELETE', path: `${path}?retire_for=${seconds}` });
 }

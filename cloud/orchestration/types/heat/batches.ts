@@ -1,6 +1,6 @@
 /**
- * Members of a group changed a few at a time, so that enough of them serve meanwhile. Each batch is a template of the stack within; which members have
- * the new definition after how many batches follows from how the group was at first, so that a batch that is begun twice is the same.
+ * Batched creation and rolling updates of groups. Each batch is one template of the nested stack.
+ * The batches derive from the group's initial state, so a repeated batch is identical.
  */
 
 import { isFailure } from '#common';
@@ -19,26 +19,26 @@ import { done, type NestedStack, type Progress, type Resource, waiting } from '.
 import { settle, settled } from './within.ts';
 
 export interface Pace {
-  /** How many are made or changed at once. */
+  /** Heat's `max_batch_size`. */
   readonly batchMax: number;
-  /** So many are left alone at any time. */
+  /** Heat's `min_in_service`. */
   readonly inServiceMin: number;
   readonly pauseMs: number;
 }
 
-/** After a batch: the members, and which of them are as wanted. */
+/** The members after a batch. The `fresh` ones have the new definition. */
 export interface Stage {
   readonly members: readonly string[];
   readonly fresh: ReadonlySet<string>;
 }
 
-/** How members follow one another. */
+/** The order in which members are updated, and the naming of new ones. */
 export interface Succession {
-  /** The same members, those that change next or go first in front, in a group of this size. */
+  /** Sorts the members that are updated or removed next to the front. */
   order(stage: Stage, size: number): readonly string[];
-  /** What a new one is called. */
+  /** The name of the next new member. */
   next(members: readonly string[], size: number): string;
-  /** Whether those beyond the wanted size are there for the time of the change only, and go again. */
+  /** Whether members beyond the desired size are temporary, and are removed after the update. */
   readonly isByPlace: boolean;
 }
 
@@ -54,10 +54,10 @@ export const rolling: Schema = {
   min_in_service: integer({ default: 0, ...atLeast(0) }),
 };
 
-/** `update_policy` of groups: how they are made, and how they are changed. */
+/** The schema of a group's `update_policy`. */
 export const groupPolicies: Schema = { batch_create: map(batch), rolling_update: map(rolling) };
 
-/** Of a group whose members follow from its properties; undefined where all of them are made or changed at once. */
+/** Reads the batch policy for this change; undefined if all members change at once. */
 export function paceOf({ policy, before }: Resource, isOther: boolean): Pace | undefined {
   const isNew = Object.keys(before).length === 0;
   return isNew || isOther
@@ -65,16 +65,16 @@ export function paceOf({ policy, before }: Resource, isOther: boolean): Pace | u
     : undefined;
 }
 
-export function paceFrom(given: Value | undefined): Pace | undefined {
-  if (!isMap(given)) return undefined;
+export function paceFrom(policy: Value | undefined): Pace | undefined {
+  if (!isMap(policy)) return undefined;
   return {
-    batchMax: Math.min(Number(at(given, 'max_batch_size') ?? 1), resourcesMax),
-    inServiceMin: Number(at(given, 'min_in_service') ?? 0),
-    pauseMs: Number(at(given, 'pause_time') ?? 0) * 1_000,
+    batchMax: Math.min(Number(at(policy, 'max_batch_size') ?? 1), resourcesMax),
+    inServiceMin: Number(at(policy, 'min_in_service') ?? 0),
+    pauseMs: Number(at(policy, 'pause_time') ?? 0) * 1_000,
   };
 }
 
-/** From a group as it is to one of this size in which all are as wanted. */
+/** The batches that lead to a group of this size in which all members are up to date. */
 export function stagesOf(first: Stage, size: number, pace: Pace, by: Succession): Stage[] {
   const stages: Stage[] = [];
   let stage = first;
@@ -98,34 +98,34 @@ function advanced(
   by: Succession,
 ): Stage {
   const ordered = by.order({ members, fresh }, size);
-  const going = new Set(ordered.slice(0, Math.max(0, ordered.length - size)));
-  const all = members.filter((one) => !going.has(one));
-  const made: string[] = [];
+  const removed = new Set(ordered.slice(0, Math.max(0, ordered.length - size)));
+  const all = members.filter((one) => !removed.has(one));
+  const added: string[] = [];
   while (all.length < size) {
     const name = by.next(all, size);
     all.push(name);
-    made.push(name);
+    added.push(name);
   }
-  const stale = ordered.filter((one) => !going.has(one) && !fresh.has(one));
-  const renewed = stale.slice(0, Math.max(0, changing - made.length));
-  return { members: all, fresh: new Set([...fresh, ...made, ...renewed]) };
+  const stale = ordered.filter((one) => !removed.has(one) && !fresh.has(one));
+  const renewed = stale.slice(0, Math.max(0, changing - added.length));
+  return { members: all, fresh: new Set([...fresh, ...added, ...renewed]) };
 }
 
 export interface Group {
-  /** In the end; batches lead to a group that is as large as before at most, and others are made after them. */
+  /** The final size. Members beyond the former size are created after the batches. */
   readonly size: number;
   readonly pace: Pace;
   readonly by: Succession;
   definition(name: string): Value;
 }
 
-/** Goes on with the batches; `last` is how the group is in the end. */
+/** Advances the batches. `last` is the group's final stage. */
 export async function settleInBatches(
-  thing: Resource,
+  resource: Resource,
   { size, pace, by, definition }: Group,
 ): Promise<Progress & { readonly last: Stage }> {
-  const { progress, nowMs } = thing;
-  const there = await thing.nested.definitions();
+  const { progress, nowMs } = resource;
+  const there = await resource.nested.definitions();
   const known = at(progress, 'first');
   const first = isMap(known) ? stageIn(known) : stageFrom(there, definition);
   const stages = wholeOf(first, size, pace, by);
@@ -133,7 +133,7 @@ export async function settleInBatches(
   const step = Number(at(progress, 'batch') ?? 0);
   const stage = stages[step] ?? last;
   const restsUntil = Number(at(progress, 'restsUntilMs') ?? 0);
-  const kept = { first: { members: [...first.members], fresh: [...first.fresh] }, batch: step };
+  const saved = { first: { members: [...first.members], fresh: [...first.fresh] }, batch: step };
   if (nowMs < restsUntil) return { ...waiting(), last };
   const resources = Object.fromEntries(
     stage.members.map((name) => [
@@ -143,37 +143,40 @@ export async function settleInBatches(
   );
   const template = { heat_template_version: '2015-04-30', resources };
   const keepsDefinitions = stage.members.some((name) => !stage.fresh.has(name));
-  const news = await settleBatch(thing, { template, parameters: {}, keepsDefinitions }, step);
-  const more = { ...news, last, progress: { ...kept, ...news.progress } };
+  const news = await settleBatch(resource, { template, parameters: {}, keepsDefinitions }, step);
+  const more = { ...news, last, progress: { ...saved, ...news.progress } };
   if (!news.done) return more;
-  if (step + 1 >= stages.length) return { ...done({ physicalId: thing.id }), last };
-  const next = { ...kept, batch: step + 1, restsUntilMs: nowMs + pace.pauseMs };
-  return { ...waiting({ physicalId: thing.id, progress: next }), last };
+  if (step + 1 >= stages.length) return { ...done({ physicalId: resource.id }), last };
+  const next = { ...saved, batch: step + 1, restsUntilMs: nowMs + pace.pauseMs };
+  return { ...waiting({ physicalId: resource.id, progress: next }), last };
 }
 
-const isOutOfRoom = /quota|OverLimit|No valid host/i;
+const capacityError = /quota|OverLimit|No valid host/i;
 
 /**
- * Replaced members are kept until the whole update has succeeded. If that leaves no room for a batch, and no rollback depends on them, they are
- * deleted, the batch is tried again, and each later batch deletes its own.
+ * Replaced members are kept until the whole update has succeeded. If a batch then runs out of
+ * capacity, and no rollback needs them, they are deleted and the batch is retried. Each later batch
+ * then deletes the members that it replaces.
  */
-async function settleBatch(thing: Resource, wanted: NestedStack, step: number): Promise<Progress> {
-  const room = at(thing.progress, 'room');
+async function settleBatch(resource: Resource, spec: NestedStack, step: number): Promise<Progress> {
+  const room = at(resource.progress, 'room');
   if (room === 'clearing') {
-    const cleared = await settled(thing);
+    const cleared = await settled(resource);
     return cleared.done ? waiting({ progress: { room: 'scarce', asked: null } }) : cleared;
   }
-  if (room === 'scarce') return await settle(thing, { ...wanted, cleansUp: true }, step);
+  if (room === 'scarce') return await settle(resource, { ...spec, cleansUp: true }, step);
   try {
-    return await settle(thing, wanted, step);
+    return await settle(resource, spec, step);
   } catch (error) {
-    const mayHelp = step > 0 && isFailure(error) && isOutOfRoom.test(error.message);
-    if (!mayHelp || !(await thing.nested.makeRoom())) throw error;
+    const mayHelp = step > 0 && isFailure(error) && capacityError.test(error.message);
+    if (!mayHelp || !(await resource.nested.makeRoom())) throw error;
     return waiting({ progress: { room: 'clearing' } });
   }
 }
 
-/** Where members follow by age, those that are there change in batches, and all that lack are made at once. */
+/**
+ * With ordering by age, existing members change in batches, then missing ones are added at once.
+ */
 function wholeOf(first: Stage, size: number, pace: Pace, by: Succession): Stage[] {
   if (by.isByPlace) return stagesOf(first, size, pace, by);
   const stages = stagesOf(first, Math.min(size, first.members.length), pace, by);
@@ -185,12 +188,12 @@ function wholeOf(first: Stage, size: number, pace: Pace, by: Succession): Stage[
 
 const names = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
 
-const stageIn = (kept: ValueMap): Stage => ({
-  members: names(at(kept, 'members')),
-  fresh: new Set(names(at(kept, 'fresh'))),
+const stageIn = (saved: ValueMap): Stage => ({
+  members: names(at(saved, 'members')),
+  fresh: new Set(names(at(saved, 'fresh'))),
 });
 
-/** Members that are as wanted already are not changed again. */
+/** Members that are already up to date are not changed again. */
 const stageFrom = (there: ValueMap, definition: Group['definition']): Stage => ({
   members: Object.keys(there),
   fresh: new Set(
@@ -198,13 +201,13 @@ const stageFrom = (there: ValueMap, definition: Group['definition']): Stage => (
   ),
 });
 
-/** By their places among these names: the last places change first, and what is not among them goes. */
-export const byPlace = (candidates: readonly string[], wanted: number): Succession => {
-  const place = new Map(candidates.map((name, index) => [name, index]));
+/** Orders by index in `candidates`. The last change first, and unlisted members are removed. */
+export const byPlace = (candidates: readonly string[], desired: number): Succession => {
+  const positions = new Map(candidates.map((name, index) => [name, index]));
   const rank = (name: string, size: number): number => {
-    const at_ = place.get(name);
+    const at_ = positions.get(name);
     if (at_ === undefined || at_ >= size) return -1;
-    return at_ < wanted ? wanted - at_ : Number.POSITIVE_INFINITY;
+    return at_ < desired ? desired - at_ : Number.POSITIVE_INFINITY;
   };
   return {
     isByPlace: true,
@@ -220,7 +223,7 @@ export const byPlace = (candidates: readonly string[], wanted: number): Successi
   };
 };
 
-/** By their age: the oldest change and go first, and those that have changed after all others. Numbers from `next` on are names of new ones. */
+/** Orders by age: the oldest change and are removed first. New names count up from `next`. */
 export const byAge = (next: number): Succession => ({
   isByPlace: false,
   order: ({ members, fresh }) => [

@@ -1,4 +1,4 @@
-/** Resources one after the other, and time between them. */
+/** `OS::Heat::ResourceChain` and `OS::Heat::Delay`. */
 import { at, isList, textOf } from '../../template/value.ts';
 import { boolean, inPlace, list, map, needed, number, oneOf } from '../schema.ts';
 import { done, type Resource, type ResourceType, waiting } from '../type.ts';
@@ -29,17 +29,19 @@ const chain = groupOf({
   attributeOf: (name) => name,
 });
 
-/** In the order of the chain, as lists. */
+/** Attributes are lists in the order of the chain. */
 export const resourceChain: ResourceType = {
   ...chain,
-  attribute: async (thing, name, path) => {
-    const references = await thing.nested.references();
+  attribute: async (resource, name, path) => {
+    const references = await resource.nested.references();
     const names = Object.keys(references).sort((one, other) => Number(one) - Number(other));
     if (name === 'refs') return names.map((one) => references[one] ?? null);
-    const wanted = name === 'attributes' ? textOf(path[0] ?? '') : name;
-    const values = await Promise.all(names.map((one) => thing.nested.attribute(one, [wanted])));
+    const attribute = name === 'attributes' ? textOf(path[0] ?? '') : name;
+    const values = await Promise.all(
+      names.map((one) => resource.nested.attribute(one, [attribute])),
+    );
     return name === 'attributes'
-      ? { [wanted]: Object.fromEntries(names.map((one, index) => [one, values[index] ?? null])) }
+      ? { [attribute]: Object.fromEntries(names.map((one, index) => [one, values[index] ?? null])) }
       : values;
   },
 };
@@ -47,18 +49,18 @@ export const resourceChain: ResourceType = {
 const atLeast = (min: number) => ({ constraints: [{ range: { min } }] });
 const actions = ['CREATE', 'DELETE', 'SUSPEND', 'RESUME'];
 
-/** The same time at every look: some of it is chance, so that many do not go on at once. */
-function pauseMs(thing: Resource): number {
-  const of = (name: string) => Number(at(thing.properties, name) ?? 0);
-  const chance = thing.secretBytes('delay', 4).readUInt32BE(0) / 2 ** 32;
+/** The jitter is deterministic, so that every pass computes the same delay. */
+function pauseMs(resource: Resource): number {
+  const of = (name: string) => Number(at(resource.properties, name) ?? 0);
+  const chance = resource.secretBytes('delay', 4).readUInt32BE(0) / 2 ** 32;
   return (of('min_wait') + chance * of('max_jitter') * of('jitter_multiplier')) * 1_000;
 }
 
-const wait = (action: string) => async (thing: Resource) => {
-  const physicalId = thing.physicalName;
-  const applies = at(thing.properties, 'actions');
+const wait = (action: string) => async (resource: Resource) => {
+  const physicalId = resource.physicalName;
+  const applies = at(resource.properties, 'actions');
   const isMeant = isList(applies) && applies.includes(action);
-  return isMeant && thing.nowMs - thing.begunMs < pauseMs(thing)
+  return isMeant && resource.nowMs - resource.begunMs < pauseMs(resource)
     ? waiting({ physicalId })
     : done({ physicalId });
 };

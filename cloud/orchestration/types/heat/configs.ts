@@ -1,4 +1,4 @@
-/** Texts that servers are set up with: scripts, cloud-config, several of them in one. */
+/** Software config types: scripts, structured configs, cloud-config and multipart MIME. */
 
 import { stringify } from 'yaml';
 import { Failure } from '#common';
@@ -28,27 +28,28 @@ const group = text({ default: 'Heat::Ungrouped' });
 
 function configType(
   declared: Pick<ResourceType, 'name' | 'properties'>,
-  configFrom: (thing: Resource) => Value | Promise<Value>,
+  configFrom: (resource: Resource) => Value | Promise<Value>,
   otherwise = 'Heat::Ungrouped',
 ): ResourceType {
   return {
     ...declared,
     attributes: { config: 'The config value of the software config.' },
     secret: { attribute: () => true },
-    create: async (thing) => {
-      const { properties } = thing;
-      await thing.configs.ensure({
-        name: thing.physicalName,
+    create: async (resource) => {
+      const { properties } = resource;
+      await resource.configs.ensure({
+        name: resource.physicalName,
         group: textOf(at(properties, 'group') ?? otherwise),
-        config: await configFrom(thing),
+        config: await configFrom(resource),
         inputs: at(properties, 'inputs') ?? [],
         outputs: at(properties, 'outputs') ?? [],
         options: at(properties, 'options') ?? {},
       });
-      return done({ physicalId: thing.physicalId ?? thing.id });
+      return done({ physicalId: resource.physicalId ?? resource.id });
     },
-    check: async (thing) => {
-      if ((await thing.configs.find(thing.physicalId ?? thing.id)) !== undefined) return done();
+    check: async (resource) => {
+      if ((await resource.configs.find(resource.physicalId ?? resource.id)) !== undefined)
+        return done();
       throw new Failure(
         'missing',
         'resource-gone',
@@ -58,12 +59,12 @@ function configType(
         },
       );
     },
-    remove: async (thing) => {
-      await thing.configs.remove();
+    remove: async (resource) => {
+      await resource.configs.remove();
       return done();
     },
-    attribute: async (thing) =>
-      (await thing.configs.find(thing.physicalId ?? thing.id))?.config ?? null,
+    attribute: async (resource) =>
+      (await resource.configs.find(resource.physicalId ?? resource.id))?.config ?? null,
   };
 }
 
@@ -118,7 +119,7 @@ export const softwareComponent = configType(
   'component',
 );
 
-/** The YAML writer takes as long for a value as a job does for ten. */
+/** Writing a value as YAML costs about ten budget units. */
 export const cloudConfigJob: Job<Value, string> = {
   name: 'cloud-config',
   run: (config) => {
@@ -130,7 +131,7 @@ export const cloudConfigJob: Job<Value, string> = {
 
 export const cloudConfig = configType(
   { name: 'OS::Heat::CloudConfig', properties: { cloud_config: map() } },
-  (thing) => thing.compute(cloudConfigJob, at(thing.properties, 'cloud_config') ?? {}),
+  (resource) => resource.compute(cloudConfigJob, at(resource.properties, 'cloud_config') ?? {}),
 );
 
 const part = map({
@@ -142,19 +143,19 @@ const part = map({
 
 const multipartLengthMax = 4 * 2 ** 20;
 
-/** Counted for each part, which also bounds how many are read. */
+/** Charged for each part, which also bounds how many are read. */
 const partLength = 1_024;
 
 export const multipartMime = configType(
   { name: 'OS::Heat::MultipartMime', properties: { group, parts: list(part, { default: [] }) } },
-  async (thing) => {
-    const given = at(thing.properties, 'parts');
-    const parts = isList(given) ? given.filter(isMap) : [];
+  async (resource) => {
+    const declared = at(resource.properties, 'parts');
+    const parts = isList(declared) ? declared.filter(isMap) : [];
     const texts: string[][] = [];
     let length = 0;
     for (const one of parts) {
-      const given = textOf(one.config ?? '');
-      const config = textOf((await thing.configs.find(given))?.config ?? given);
+      const configOrId = textOf(one.config ?? '');
+      const config = textOf((await resource.configs.find(configOrId))?.config ?? configOrId);
       length += config.length + partLength;
       if (length > multipartLengthMax)
         throw limitExceeded(

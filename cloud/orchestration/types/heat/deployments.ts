@@ -1,4 +1,4 @@
-/** Configurations on servers: the guest carries them out and says what came of it. */
+/** Software deployment types. The guest applies a config and signals the result. */
 
 import { Failure } from '#common';
 import { forAction, noSignal } from '../../deployments/inputs.ts';
@@ -57,10 +57,10 @@ const nothing: Config = {
   options: {},
 };
 
-async function configFor(thing: Resource, action: string): Promise<Config | undefined> {
-  const { config: id, name, actions: wanted } = thing.properties;
-  const found = id === undefined ? nothing : await thing.configs.find(textOf(id));
-  if (found === undefined)
+async function configFor(resource: Resource, action: string): Promise<Config | undefined> {
+  const { config: id, name, actions } = resource.properties;
+  const stored = id === undefined ? nothing : await resource.configs.find(textOf(id));
+  if (stored === undefined)
     throw new Failure(
       'invalid',
       'stack-validation',
@@ -69,35 +69,36 @@ async function configFor(thing: Resource, action: string): Promise<Config | unde
         worded: true,
       },
     );
-  if (found.group !== 'component' && !(isList(wanted) && wanted.includes(action))) return undefined;
-  const config = forAction(found, action);
-  return config && { ...config, name: textOf(name ?? (found.name || thing.physicalName)) };
+  if (stored.group !== 'component' && !(isList(actions) && actions.includes(action)))
+    return undefined;
+  const config = forAction(stored, action);
+  return config && { ...config, name: textOf(name ?? (stored.name || resource.physicalName)) };
 }
 
-/** Where the action is one that the deployment is for: asks the guest, and waits for its word. */
+/** If the deployment covers this action, starts it and waits for the guest's signal. */
 async function deploy(
-  thing: Resource,
+  resource: Resource,
   action: string,
-  filled: (config: Config, thing: Resource) => Config | Promise<Config>,
+  filled: (config: Config, resource: Resource) => Config | Promise<Config>,
 ): Promise<Progress> {
-  const physicalId = thing.id;
-  if (at(thing.progress, 'asked') === undefined) {
-    const config = await configFor(thing, action);
+  const physicalId = resource.id;
+  if (at(resource.progress, 'asked') === undefined) {
+    const config = await configFor(resource, action);
     if (config === undefined) return done({ physicalId });
     const {
       server = '',
       input_values: inputs,
       signal_transport: transport = '',
-    } = thing.properties;
-    await thing.deployments.ensure({
+    } = resource.properties;
+    await resource.deployments.ensure({
       serverId: textOf(server),
       transport: textOf(transport),
       inputs: isMap(inputs) ? inputs : {},
-      config: await filled(config, thing),
+      config: await filled(config, resource),
     });
     return waiting({ physicalId, progress: { asked: true } });
   }
-  const state = await thing.deployments.state();
+  const state = await resource.deployments.state();
   if (state?.status === 'FAILED')
     throw new Failure(
       'invalid',
@@ -110,34 +111,37 @@ async function deploy(
   return state === undefined || state.status === 'COMPLETE' ? done({ physicalId }) : waiting();
 }
 
-async function remove(thing: Resource, filled: Parameters<typeof deploy>[2]): Promise<Progress> {
-  const wanted = at(thing.properties, 'actions');
-  // A server that has gone will not answer any more.
+async function remove(resource: Resource, filled: Parameters<typeof deploy>[2]): Promise<Progress> {
+  const actions = at(resource.properties, 'actions');
+  // A deleted server will never signal.
   const answers =
-    thing.physicalId !== undefined && isList(wanted) && wanted.includes('DELETE')
-      ? await thing.ask({
+    resource.physicalId !== undefined && isList(actions) && actions.includes('DELETE')
+      ? await resource.ask({
           service: 'compute',
           method: 'GET',
-          path: `/servers/${textOf(at(thing.properties, 'server') ?? '')}`,
+          path: `/servers/${textOf(at(resource.properties, 'server') ?? '')}`,
         })
       : undefined;
-  const last = answers === undefined ? done() : await deploy(thing, 'DELETE', filled);
-  if (last.done) await thing.deployments.remove();
+  const last = answers === undefined ? done() : await deploy(resource, 'DELETE', filled);
+  if (last.done) await resource.deployments.remove();
   return last;
 }
 
-/** An input may be declared so that another value of it makes a new deployment. */
+/** An input with `replace_on_change` replaces the deployment when its value changes. */
 async function isOtherInput(
   before: ValueMap,
   after: ValueMap,
   find: Configs['find'],
 ): Promise<boolean> {
   const former = await inputsOf(before, find);
-  // What is not known yet is not there.
+  // A config that is not known yet is absent.
   const next = after.config === undefined ? former : await inputsOf(after, find);
   const [was, is] = [before, after].map((one) => at(one, 'input_values'));
-  const chosen = (given: Value | undefined, input: ValueMap | undefined, name: string): Value =>
-    (isMap(given) ? at(given, name) : undefined) ?? input?.default ?? null;
+  const chosen = (
+    inputValues: Value | undefined,
+    input: ValueMap | undefined,
+    name: string,
+  ): Value => (isMap(inputValues) ? at(inputValues, name) : undefined) ?? input?.default ?? null;
   return [...next].some(([name, input]) => {
     const isKnown = former.has(name) || (isMap(was) && at(was, name) !== undefined);
     return (
@@ -160,7 +164,7 @@ async function inputsOf(
 function deploymentType(
   name: string,
   properties: Schema,
-  filled: (config: Config, thing: Resource) => Config | Promise<Config> = (config) => config,
+  filled: (config: Config, resource: Resource) => Config | Promise<Config> = (config) => config,
 ): ResourceType {
   return {
     name,
@@ -170,38 +174,41 @@ function deploymentType(
     isDeployment: true,
     properties: { ...properties, server: text(needed) },
     secret: { attribute: (attribute) => attribute !== 'deploy_status_code' },
-    create: (thing) => deploy(thing, 'CREATE', filled),
-    update: (thing) => deploy(thing, 'UPDATE', filled),
+    create: (resource) => deploy(resource, 'CREATE', filled),
+    update: (resource) => deploy(resource, 'UPDATE', filled),
     renews: isOtherInput,
-    suspend: (thing) => deploy(thing, 'SUSPEND', filled),
-    resume: (thing) => deploy(thing, 'RESUME', filled),
-    remove: (thing) => remove(thing, filled),
-    attribute: async (thing, attribute) =>
-      at((await thing.deployments.state())?.outputs ?? {}, attribute) ?? null,
+    suspend: (resource) => deploy(resource, 'SUSPEND', filled),
+    resume: (resource) => deploy(resource, 'RESUME', filled),
+    remove: (resource) => remove(resource, filled),
+    attribute: async (resource, attribute) =>
+      at((await resource.deployments.state())?.outputs ?? {}, attribute) ?? null,
   };
 }
 
 export const softwareDeployment = deploymentType('OS::Heat::SoftwareDeployment', common);
 
-/** Inputs are filled into the configuration itself, wherever it asks for one. */
+/** Input values are substituted into the config itself, at each `get_input`. */
 export const structuredDeployment = deploymentType(
   'OS::Heat::StructuredDeployment',
   structured,
-  async (config, thing) => {
-    const { properties } = thing;
+  async (config, resource) => {
+    const { properties } = resource;
     const key = textOf(at(properties, 'input_key') ?? 'get_input');
-    const given = at(properties, 'input_values');
+    const inputValues = at(properties, 'input_values');
     const values: Record<string, Value> = {};
     for (const input of isList(config.inputs) ? config.inputs.filter(isMap) : [])
       values[textOf(at(input, 'name') ?? '')] = at(input, 'default') ?? null;
-    Object.assign(values, isMap(given) ? given : {});
+    Object.assign(values, isMap(inputValues) ? inputValues : {});
     const isStrict = at(properties, 'input_values_validate') === 'STRICT';
     const input = { config: config.config, key, values, isStrict };
-    return { ...config, config: await thing.compute(fillJob, input) };
+    return { ...config, config: await resource.compute(fillJob, input) };
   },
 );
 
-/** A value is repeated wherever it is asked for. The result is stored, and sent to the guest at each poll, so it counts several times. */
+/**
+ * A value is repeated at each use. The result is stored, and sent to the guest at each poll, so it
+ * is charged several times.
+ */
 export const fillJob: Job<
   { readonly config: Value; readonly key: string; readonly values: ValueMap; isStrict: boolean },
   Value
@@ -211,7 +218,7 @@ export const fillJob: Job<
     spendOn(filledIn(spendOn(mapIn(config)), key, values, isStrict), 8),
 };
 
-/** Maps were kept as text once. */
+/** Earlier releases stored maps as text. */
 function mapIn(config: Value): Value {
   if (typeof config !== 'string' || !config.startsWith('{')) return config;
   try {
@@ -227,8 +234,8 @@ function filledIn(value: Value, key: string, values: ValueMap, isStrict: boolean
   if (!isMap(value)) return value;
   const [first, ...others] = Object.entries(value);
   if (first !== undefined && others.length === 0 && first[0] === key) {
-    const found = at(values, textOf(first[1]));
-    if (found === undefined && isStrict)
+    const stored = at(values, textOf(first[1]));
+    if (stored === undefined && isStrict)
       throw new Failure(
         'invalid',
         'stack-validation',
@@ -237,7 +244,7 @@ function filledIn(value: Value, key: string, values: ValueMap, isStrict: boolean
           worded: true,
         },
       );
-    return found ?? null;
+    return stored ?? null;
   }
   return Object.fromEntries(
     Object.entries(value).map(([name, one]) => [name, filledIn(one, key, values, isStrict)]),

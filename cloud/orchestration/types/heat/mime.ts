@@ -1,4 +1,4 @@
-/** Several texts for a guest in one, as cloud-init reads them. */
+/** Multipart MIME user data, as cloud-init reads it. */
 import { createHash } from 'node:crypto';
 import { collectConfig } from '../../deployments/address.ts';
 import { textOf, type Value, type ValueMap } from '../../template/value.ts';
@@ -20,7 +20,7 @@ export function mimePart(config: string, subtype: Value, filename?: Value): stri
   ].join('\n');
 }
 
-/** The parts of a multipart text, to join others. */
+/** Splits a multipart message, so that its parts can join another. */
 export function partsWithin(message: string): string[] {
   const boundary = /boundary="?([^"\s;]+)"?/.exec(message)?.[1];
   if (boundary === undefined) return [message];
@@ -29,7 +29,7 @@ export function partsWithin(message: string): string[] {
 }
 
 export function mime(all: readonly string[]): string {
-  // The same parts make the same text.
+  // The boundary derives from the parts, so equal parts give equal text.
   const boundary = `===============${createHash('sha256').update(all.join()).digest('hex').slice(0, 32)}==`;
   return [
     `Content-Type: multipart/mixed; boundary="${boundary}"`,
@@ -42,7 +42,7 @@ export function mime(all: readonly string[]): string {
 
 const initFile = '/var/lib/heat-cfntools/cfn-init-data';
 
-/** Leaves for an image's own tools what they look for, before anything else is run. */
+/** A boot hook that writes the file that the image's tools read, before anything else runs. */
 const forTools = (data: ValueMap) => `#cloud-boothook
 #!/bin/sh
 mkdir -p ${initFile.slice(0, initFile.lastIndexOf('/'))}
@@ -52,14 +52,14 @@ ${JSON.stringify(data)}
 END
 `;
 
-/** With where agents look for deployments. */
+/** Adds the URL at which agents poll for deployments. */
 export const withAgents = (text: string): string => withInitData(text, collectConfig);
 
-/** With what `cfn-init` and agents read. */
+/** Adds the data that `cfn-init` and agents read. */
 export const withInitData = (text: string, data: ValueMap): string =>
   mime([mimePart(forTools(data), 'cloud-boothook'), ...partsOf(text)]);
 
-/** What a guest is told, as parts to join others. */
+/** Converts user data to MIME parts. */
 export function partsOf(text: string): string[] {
   if (/^content-type: *multipart\//i.test(text)) return partsWithin(text);
   return text === '' ? [] : [mimePart(text, 'plain')];

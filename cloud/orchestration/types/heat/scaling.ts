@@ -1,4 +1,4 @@
-/** Groups that grow and shrink by signals. Members have numbers as names, and the oldest go first. */
+/** Scaling groups and policies. Members have numeric names, and the oldest are removed first. */
 
 import { Cron } from 'croner';
 import { requireThread } from '../../template/meter.ts';
@@ -20,7 +20,7 @@ const membersMax = 1_000;
 
 export interface Members {
   readonly names: readonly string[];
-  /** What the next new one is called. */
+  /** The name of the next new member. */
   readonly next: number;
 }
 
@@ -29,7 +29,7 @@ export function membersIn(data: ValueMap): Members | undefined {
   return isList(members) ? { names: members.map(textOf), next: Number(next) } : undefined;
 }
 
-/** Members that nobody is led to any more, and when they go. */
+/** Draining members, which are no longer listed, and the time of their deletion. */
 export interface Leaving {
   readonly names: readonly string[];
   readonly untilMs: number;
@@ -47,13 +47,13 @@ export const leavingData = ({ names, untilMs }: Leaving): ValueMap => ({
 
 export const membersData = ({ names, next }: Members): ValueMap => ({ members: names, next });
 
-/** Within what the group may have. */
-export function sizeWithin(wanted: number, properties: ValueMap): number {
+/** Clamps to the group's size limits. */
+export function sizeWithin(desired: number, properties: ValueMap): number {
   const [min, max] = [Number(at(properties, 'min_size')), Number(at(properties, 'max_size'))];
-  return Math.max(min, Math.min(max, wanted, membersMax));
+  return Math.max(min, Math.min(max, desired, membersMax));
 }
 
-/** Nobody is sent away for the price; `min_size` is had in any case. */
+/** The price limit never removes members, and `min_size` overrides it. */
 export function affordable(
   count: number,
   priced: number | undefined,
@@ -61,17 +61,17 @@ export function affordable(
 ): number {
   const limit = at(properties, 'hourly_price_max');
   if (limit === undefined || priced === undefined || priced === 0) return Number.POSITIVE_INFINITY;
-  // Prices have few places, and their fractions in binary have none that end.
+  // The epsilon absorbs the binary rounding of decimal prices.
   return Math.max(count, Math.floor(Number(limit) / priced + 1e-9));
 }
 
-export function resized({ names, next }: Members, wanted: number, properties: ValueMap): Members {
-  const count = sizeWithin(wanted, properties);
+export function resized({ names, next }: Members, desired: number, properties: ValueMap): Members {
+  const count = sizeWithin(desired, properties);
   const fresh = Array.from({ length: Math.max(0, count - names.length) }, (_, index) =>
     String(next + index),
   );
-  const kept = names.slice(Math.max(0, names.length - count));
-  return { names: [...kept, ...fresh], next: next + fresh.length };
+  const retained = names.slice(Math.max(0, names.length - count));
+  return { names: [...retained, ...fresh], next: next + fresh.length };
 }
 
 export const templateOf = (properties: ValueMap, { names }: Pick<Members, 'names'>): Value => ({
@@ -79,20 +79,20 @@ export const templateOf = (properties: ValueMap, { names }: Pick<Members, 'names
   resources: Object.fromEntries(names.map((name) => [name, at(properties, 'resource') ?? {}])),
 });
 
-/** The members that an update leads to. Signals have changed the group's size: a new template alone does not. */
-function membersAfter(thing: Resource, known: Members | undefined): Members {
-  const { properties, before } = thing;
-  const original = originalsOf(thing, known);
-  if (original !== undefined && thing.rollbackSinceMs !== undefined) return original;
+/** The members after an update. A new template alone keeps the size that signals have set. */
+function membersAfter(resource: Resource, known: Members | undefined): Members {
+  const { properties, before } = resource;
+  const original = originalsOf(resource, known);
+  if (original !== undefined && resource.rollbackSinceMs !== undefined) return original;
   const desired = at(properties, 'desired_capacity');
-  // One that is adopted is as large as it is.
+  // An adopted group keeps its size.
   const isOld = Object.keys(before).length > 0;
-  const isAsked = isOld && desired !== undefined && desired !== at(before, 'desired_capacity');
-  const wanted = known === undefined || isAsked ? Number(desired ?? 0) : known.names.length;
-  return resized(original ?? known ?? { names: [], next: 0 }, wanted, properties);
+  const isResized = isOld && desired !== undefined && desired !== at(before, 'desired_capacity');
+  const size = known === undefined || isResized ? Number(desired ?? 0) : known.names.length;
+  return resized(original ?? known ?? { names: [], next: 0 }, size, properties);
 }
 
-/** The members from before an update that is not committed, if the group returns to their definition. They still exist. */
+/** The members from before an uncommitted update, if the group returns to their definition. */
 function originalsOf(
   { undo, properties }: Resource,
   known: Members | undefined,
@@ -103,38 +103,38 @@ function originalsOf(
   return { names: original.names, next: Math.max(original.next, known?.next ?? 0) };
 }
 
-async function settleScaling(thing: Resource): Promise<Progress> {
-  const { properties, before, data, progress } = thing;
+async function settleScaling(resource: Resource): Promise<Progress> {
+  const { properties, before, data, progress } = resource;
   const start = at(progress, 'start');
   const known = membersIn(isMap(start) ? start : data);
   const former = at(before, 'resource');
   if (known !== undefined && start === undefined) {
-    const isFirst = thing.undo === undefined && former !== undefined;
+    const isFirst = resource.undo === undefined && former !== undefined;
     const undo = isFirst ? { undo: { ...membersData(known), resource: former } } : {};
     return waiting({ progress: { start: membersData(known) }, ...undo });
   }
-  const members = membersAfter(thing, known);
-  const resource = at(properties, 'resource') ?? {};
+  const members = membersAfter(resource, known);
+  const member = at(properties, 'resource') ?? {};
   const pace = paceFrom(at(properties, 'rolling_updates'));
-  const isReturning = originalsOf(thing, known) !== undefined;
-  // Originals that come back are running already, beside their replacements.
+  const isReturning = originalsOf(resource, known) !== undefined;
+  // Returning originals are already running, beside their replacements.
   const isAtOnce =
     former === undefined ||
-    isEqual(former, resource) ||
+    isEqual(former, member) ||
     (isReturning && !isEqual(members.names, known?.names ?? []));
   if (known === undefined || pace === undefined || isAtOnce) {
     const template = templateOf(properties, members);
-    const news = await settle(thing, { template, parameters: {} });
+    const news = await settle(resource, { template, parameters: {} });
     return { ...news, data: membersData(members) };
   }
   const size = members.names.length;
   const spare = Array.from({ length: pace.batchMax }, (_, index) => String(known.next + index));
   const by = isReturning ? byPlace([...members.names, ...spare], size) : byAge(known.next);
-  const { last, ...news } = await settleInBatches(thing, {
+  const { last, ...news } = await settleInBatches(resource, {
     size,
     pace,
     by,
-    definition: () => resource,
+    definition: () => member,
   });
   const next = Math.max(known.next, ...last.members.map((name) => Number(name) + 1));
   return { ...news, ...(news.done ? { data: membersData({ names: last.members, next }) } : {}) };
@@ -147,9 +147,9 @@ export const autoScalingGroup: ResourceType = {
   properties: {
     cooldown: integer(inPlace),
     desired_capacity: integer(inPlace),
-    // Beyond upstream: how long members stay that are not listed any more, for those who still know them.
+    // An extension: how long removed members keep running for their remaining clients.
     drain_seconds: integer({ ...inPlace, ...range(0) }),
-    // Beyond upstream: what all members may cost together, in the currency of the prices.
+    // An extension: the maximum hourly price of all members together.
     hourly_price_max: number({ ...inPlace, ...range(0) }),
     max_size: integer({ ...needed, ...inPlace, ...range(0) }),
     min_size: integer({ ...needed, ...inPlace, ...range(0) }),
@@ -178,18 +178,18 @@ export const autoScalingGroup: ResourceType = {
     const members = resized({ names: [], next: 0 }, desired, properties);
     return { template: templateOf(properties, members), parameters: {} };
   },
-  withinAfter: async (thing) => ({
-    template: templateOf(thing.properties, membersAfter(thing, membersIn(thing.data))),
+  withinAfter: async (resource) => ({
+    template: templateOf(resource.properties, membersAfter(resource, membersIn(resource.data))),
     parameters: {},
   }),
   anyAttribute: true,
-  attribute: async (thing, name, path) => {
-    // Who is still being made or about to go is not listed, so that nobody is led to it.
+  attribute: async (resource, name, path) => {
+    // Members in creation or draining are not listed, so that they get no traffic.
     const isList = !/^(current_size|resource\..*)$/.test(name);
-    const there = Object.entries(await thing.nested.references(isList ? 'made' : undefined));
-    const members = membersIn(thing.data);
-    const wanted = members && new Set(members.names);
-    const listed = there.filter(([one]) => wanted?.has(one) !== false);
+    const there = Object.entries(await resource.nested.references(isList ? 'made' : undefined));
+    const members = membersIn(resource.data);
+    const current = members && new Set(members.names);
+    const listed = there.filter(([one]) => current?.has(one) !== false);
     const references = Object.fromEntries(listed);
     const names = Object.keys(references).sort((one, other) => Number(one) - Number(other));
     if (name === 'current_size') return names.length;
@@ -199,14 +199,14 @@ export const autoScalingGroup: ResourceType = {
     if (member !== undefined)
       return attribute === ''
         ? (references[member] ?? null)
-        : await thing.nested.attribute(member, [attribute]);
-    const values = await Promise.all(names.map((one) => thing.nested.attribute(one, path)));
-    const found: Value =
+        : await resource.nested.attribute(member, [attribute]);
+    const values = await Promise.all(names.map((one) => resource.nested.attribute(one, path)));
+    const result: Value =
       name === 'outputs'
         ? Object.fromEntries(names.map((one, index) => [one, values[index] ?? null]))
         : values;
-    // The path is followed again by whoever asks.
-    return path.reduceRight<Value>((within, key) => ({ [textOf(key)]: within }), found);
+    // The caller applies the path again, so the value is wrapped in it.
+    return path.reduceRight<Value>((within, key) => ({ [textOf(key)]: within }), result);
   },
 };
 
@@ -224,7 +224,7 @@ export const scalingPolicy: ResourceType = {
     cooldown: number(inPlace),
     min_adjustment_step: integer({ ...inPlace, ...range(0) }),
     scaling_adjustment: number({ ...needed, ...inPlace }),
-    // Beyond upstream: times at which it acts by itself, as in a crontab.
+    // An extension: a cron schedule on which the policy runs without a signal.
     schedule: map(
       { start: text({ ...needed, constraints: [cronForm] }), timezone: text() },
       inPlace,
@@ -239,30 +239,30 @@ export const scalingPolicy: ResourceType = {
     step !== undefined && type !== 'percent_change_in_capacity'
       ? 'min_adjustment_step property should only be specified for adjustment_type with value percent_change_in_capacity.'
       : scheduleProblem(rest),
-  create: async (thing) => done({ physicalId: thing.physicalName }),
+  create: async (resource) => done({ physicalId: resource.physicalName }),
   update: async () => done(),
   remove: async () => done(),
-  attribute: async (thing, name) => {
-    const { url, guestUrl } = thing.signalling();
+  attribute: async (resource, name) => {
+    const { url, guestUrl } = resource.signalling();
     return name === 'signal_url' ? url : guestUrl;
   },
   isScaling: true,
 };
 
 export interface Schedule {
-  /** The latest of its times up to a moment. */
+  /** The latest scheduled time up to `nowMs`. */
   last(nowMs: number): number | undefined;
 }
 
-/** Fails when it is none. */
+/** Fails if the cron expression is invalid. */
 export function scheduleOf(policy: ValueMap): Schedule | undefined {
-  const given = at(policy, 'schedule');
-  if (!isMap(given ?? null)) return undefined;
-  const { start = '', timezone = '' } = given as ValueMap;
+  const schedule = at(policy, 'schedule');
+  if (!isMap(schedule ?? null)) return undefined;
+  const { start = '', timezone = '' } = schedule as ValueMap;
   const zone = textOf(timezone);
   const cron = new Cron(textOf(start), { paused: true, timezone: zone === '' ? 'UTC' : zone });
   return {
-    // One that is right now counts as well.
+    // A time that is exactly now counts.
     last: (nowMs) => cron.previousRuns(1, new Date(nowMs + 1_000))[0]?.getTime(),
   };
 }
@@ -273,7 +273,7 @@ function scheduleProblem(policy: ValueMap): string | undefined {
   if (at(policy, 'schedule') !== undefined) requireThread();
   try {
     const schedule = scheduleOf(policy);
-    // Its time zone is looked at only when a time is asked for; and to find none takes long each time.
+    // Only a search validates the time zone, and a schedule that never fires is slow to search.
     const isNever = schedule !== undefined && schedule.last(farMs) === undefined;
     return isNever
       ? 'The schedule never triggers: its date does not exist. Correct the cron expression.'
@@ -283,7 +283,7 @@ function scheduleProblem(policy: ValueMap): string | undefined {
   }
 }
 
-/** How many members there shall be after a signal. Parts of a member count away from zero, whole ones towards it. */
+/** The size after a signal. As in Heat, a fraction below 1 rounds up, and others round down. */
 export function adjusted(count: number, policy: ValueMap): number {
   const adjustment = Number(at(policy, 'scaling_adjustment'));
   const type = at(policy, 'adjustment_type');
@@ -295,8 +295,8 @@ export function adjusted(count: number, policy: ValueMap): number {
   return count + Math.sign(delta) * (delta === 0 ? 0 : Math.max(size, step));
 }
 
-/** What an alarm says of itself; a signal without words is one. */
+/** Whether a signal reports the state `alarm`. A signal without a state counts as one. */
 export function isAlarm(details: Value): boolean {
-  const given = isMap(details) ? details : {};
-  return textOf(at(given, 'current') ?? at(given, 'state') ?? 'alarm').toLowerCase() === 'alarm';
+  const body = isMap(details) ? details : {};
+  return textOf(at(body, 'current') ?? at(body, 'state') ?? 'alarm').toLowerCase() === 'alarm';
 }

@@ -1,4 +1,4 @@
-/** Resources that are stacks themselves: by a template's text, by a file of the environment, or the same thing several times. */
+/** Nested stack types: `OS::Heat::Stack`, template resources and resource groups. */
 
 import { isFailure } from '#common';
 import { resourcesMax } from '../../template/definition.ts';
@@ -49,14 +49,14 @@ export const stack: ResourceType = {
     outputs: 'A dict of key-value pairs output from the stack.',
     stack_name: 'Name of the stack.',
   },
-  ...stackActs((thing) => settle(thing, nestedOf(thing.properties))),
+  ...stackActs((resource) => settle(resource, nestedOf(resource.properties))),
   within: (properties) => nestedOf(properties),
   examine: examineStack,
-  attribute: async (thing, name) =>
-    name === 'stack_name' ? thing.physicalName : await thing.nested.outputs(),
+  attribute: async (resource, name) =>
+    name === 'stack_name' ? resource.physicalName : await resource.nested.outputs(),
 };
 
-/** In upstream's words, which come from asking another cloud. */
+/** Uses Heat's messages, which come from calling a remote region. */
 function examineStack({ context, template }: ValueMap, region: string): void {
   const elsewhere = isMap(context ?? null) ? (context as ValueMap) : {};
   const named = at(elsewhere, 'region_name');
@@ -100,15 +100,14 @@ const schemaTypes = {
   boolean: 'boolean',
 } as const;
 
-/** What a template offers to the stack that uses it. */
 export type TemplateInterface = Pick<ResourceType, 'properties' | 'attributes'>;
 
-/** Its parameters are properties, its outputs attributes. */
+/** A template's parameters become properties, and its outputs become attributes. */
 export function interfaceOf(source: string): TemplateInterface {
   const template = readInterface(source);
-  const attributes = Object.entries(template.outputs).map(([output, given]) => [
+  const attributes = Object.entries(template.outputs).map(([output, declaration]) => [
     output,
-    textOf((isMap(given) ? at(given, 'description') : undefined) ?? ''),
+    textOf((isMap(declaration) ? at(declaration, 'description') : undefined) ?? ''),
   ]);
   return { properties: schemaOf(template), attributes: Object.fromEntries(attributes) };
 }
@@ -116,7 +115,7 @@ export function interfaceOf(source: string): TemplateInterface {
 /** The output that `get_resource` returns in place of the nested stack's ID. */
 const idOutput = 'OS::stack_id';
 
-/** A type that a template is. */
+/** The type of a template resource. */
 export function templateType(
   name: string,
   source: string,
@@ -127,27 +126,27 @@ export function templateType(
     parameters: properties,
   });
   const hasOwnId = Object.hasOwn(offered.attributes, idOutput);
-  const converge = async (thing: Resource, takesId: boolean): Promise<Progress> => {
-    const progress = await settle(thing, within(thing.properties));
+  const converge = async (resource: Resource, takesId: boolean): Promise<Progress> => {
+    const progress = await settle(resource, within(resource.properties));
     if (!progress.done || !takesId) return progress;
-    const reference = at(await thing.nested.outputs(idOutput), idOutput) ?? null;
+    const reference = at(await resource.nested.outputs(idOutput), idOutput) ?? null;
     return { ...progress, data: { ...progress.data, reference } };
   };
   return {
     name,
     ...offered,
-    ...stackActs((thing) => converge(thing, hasOwnId)),
-    // A resource that was created without the output keeps its reference, since a new one would replace its dependents.
-    update: (thing) => converge(thing, thing.data.reference !== undefined),
+    ...stackActs((resource) => converge(resource, hasOwnId)),
+    // One created without the output keeps its reference; a new one would replace its dependents.
+    update: (resource) => converge(resource, resource.data.reference !== undefined),
     within,
     isReferenceMutable: hasOwnId,
     reference: ({ physicalId, data }) => data.reference ?? physicalId ?? null,
-    attribute: async (thing, attribute) => {
+    attribute: async (resource, attribute) => {
       try {
-        return at(await thing.nested.outputs(attribute), attribute) ?? null;
+        return at(await resource.nested.outputs(attribute), attribute) ?? null;
       } catch (error) {
         if (!isFailure(error, 'invalid') || isLimit(error)) throw error;
-        throw problem(`Error in ${thing.name} output ${attribute}: ${bareOf(error)}`);
+        throw problem(`Error in ${resource.name} output ${attribute}: ${bareOf(error)}`);
       }
     },
   };
@@ -155,7 +154,7 @@ export function templateType(
 
 const schemaOf = ({ parameters }: Template): Schema =>
   Object.fromEntries(
-    // Defaults and constraints are for the stack within: the environment may have others.
+    // Defaults and constraints are left to the nested stack, whose environment may override them.
     [...parameters.values()].map(({ name, type }) => [
       name,
       { type: schemaTypes[type], updates: true as const },
@@ -163,24 +162,24 @@ const schemaOf = ({ parameters }: Template): Schema =>
   );
 
 export interface Group extends Pick<ResourceType, 'name' | 'attributes' | 'properties'> {
-  /** Resources by name, as a template has them. */
+  /** The members as a template's `resources` section. */
   members(properties: ValueMap): ValueMap;
-  /** What an attribute of the group is called in its members. */
+  /** Maps an attribute of the group to the members' attribute. */
   attributeOf(name: string): string;
-  /** Whether its `update_policy` may say how many are made or changed at once. */
+  /** Whether its `update_policy` supports batches. */
   readonly isPaced?: true;
 }
 
-/** Resources that follow from properties; their attributes are maps by the names of members. */
+/** A group whose members derive from its properties. Its attributes are maps by member name. */
 export function groupOf({ members, attributeOf, isPaced, ...declared }: Group): ResourceType {
-  const settled = async (thing: Resource): Promise<Progress> => {
-    const all = members(thing.properties);
-    const pace = paceOf(thing, true);
-    if (pace === undefined) return await settle(thing, templateWith(all));
+  const settled = async (resource: Resource): Promise<Progress> => {
+    const all = members(resource.properties);
+    const pace = paceOf(resource, true);
+    if (pace === undefined) return await settle(resource, templateWith(all));
     const names = Object.keys(all);
     const by = byPlace(names, names.length);
     const definition = (name: string) => all[name] ?? {};
-    const { last: _, ...news } = await settleInBatches(thing, {
+    const { last: _, ...news } = await settleInBatches(resource, {
       size: names.length,
       pace,
       by,
@@ -197,10 +196,10 @@ export function groupOf({ members, attributeOf, isPaced, ...declared }: Group): 
     },
     ...(isPaced === true ? { policies: groupPolicies } : {}),
     anyAttribute: true,
-    attribute: async (thing, name) => {
-      const names = Object.keys(await thing.nested.references()).sort();
-      const wanted = [attributeOf(name)];
-      const values = await Promise.all(names.map((one) => thing.nested.attribute(one, wanted)));
+    attribute: async (resource, name) => {
+      const names = Object.keys(await resource.nested.references()).sort();
+      const path = [attributeOf(name)];
+      const values = await Promise.all(names.map((one) => resource.nested.attribute(one, path)));
       return Object.fromEntries(names.map((one, index) => [one, values[index] ?? null]));
     },
   };
@@ -211,13 +210,13 @@ const templateWith = (resources: ValueMap): NestedStack => ({
   parameters: {},
 });
 
-/** Names of the members: as many as wanted, without those that were asked to go. */
+/** Returns `count` member names, skipping those that a removal policy excludes. */
 function memberNames(properties: ValueMap, removed: readonly string[]): string[] {
   const count = Math.min(Number(at(properties, 'count')), resourcesMax);
-  const gone = new Set(removed);
+  const excluded = new Set(removed);
   const names: string[] = [];
   for (let index = 0; names.length < count; index++)
-    if (!gone.has(String(index))) names.push(String(index));
+    if (!excluded.has(String(index))) names.push(String(index));
   return names;
 }
 
@@ -233,35 +232,35 @@ function filled(value: Value, marker: string, name: string): Value {
   );
 }
 
-/** Members are named by policies: by name, or by what they stand for. */
-async function removedOf(thing: Resource): Promise<string[]> {
-  const original = thing.rollbackSinceMs === undefined ? undefined : thing.undo?.removed;
+/** Removal policies identify members by name or by reference. */
+async function removedOf(resource: Resource): Promise<string[]> {
+  const original = resource.rollbackSinceMs === undefined ? undefined : resource.undo?.removed;
   if (isList(original)) return original.map(textOf);
-  const policies = at(thing.properties, 'removal_policies');
+  const policies = at(resource.properties, 'removal_policies');
   const named = (isList(policies) ? policies : []).flatMap((policy) => {
     const all = isMap(policy) ? at(policy, 'resource_list') : undefined;
     return isList(all) ? all.map(textOf) : [];
   });
-  const before = at(thing.data, 'removed');
+  const before = at(resource.data, 'removed');
   const former =
-    isList(before) && at(thing.properties, 'removal_policies_mode') !== 'update'
+    isList(before) && at(resource.properties, 'removal_policies_mode') !== 'update'
       ? before.map(textOf)
       : [];
   if (named.length === 0) return former;
   const references = Object.entries(
-    thing.physicalId === undefined ? {} : await thing.nested.references(),
+    resource.physicalId === undefined ? {} : await resource.nested.references(),
   );
   const members = new Map(
     references.map(([name, reference]) => [reference, name] as const).reverse(),
   );
-  const found = named.map((one) => members.get(one) ?? one);
-  return [...new Set([...former, ...found])];
+  const resolved = named.map((one) => members.get(one) ?? one);
+  return [...new Set([...former, ...resolved])];
 }
 
 const memberOf =
-  ({ index_var: marker, resource_def: given }: ValueMap) =>
+  ({ index_var: marker, resource_def: snippet }: ValueMap) =>
   (name: string): Value => {
-    const definition = isMap(given ?? null) ? (given as ValueMap) : {};
+    const definition = isMap(snippet ?? null) ? (snippet as ValueMap) : {};
     const properties = at(definition, 'properties') ?? {};
     return { ...definition, properties: filled(properties, textOf(marker ?? '%index%'), name) };
   };
@@ -269,23 +268,25 @@ const memberOf =
 const groupWith = (names: readonly string[], member: (name: string) => Value): NestedStack =>
   templateWith(Object.fromEntries(names.map((name) => [name, member(name)])));
 
-async function settleGroup(thing: Resource): Promise<Progress> {
-  const kept = at(thing.progress, 'removed');
-  const removed = isList(kept) ? kept.map(textOf) : await removedOf(thing);
-  const member = memberOf(thing.properties);
-  const names = memberNames(thing.properties, removed);
-  const wanted = () => groupWith(names, member);
-  const [was, is] = [thing.before, thing.properties].map((one) => at(one, 'resource_def') ?? {});
-  // Members that a rollback brings back are running already.
-  const isReturning = thing.rollbackSinceMs !== undefined && thing.undo !== undefined;
-  const pace = paceOf(thing, !isEqual(was ?? {}, is ?? {}) && !isReturning);
-  const former = at(thing.data, 'removed') ?? removed;
-  const isFirst = thing.undo === undefined && !isEqual(former, removed);
+async function settleGroup(resource: Resource): Promise<Progress> {
+  const recorded = at(resource.progress, 'removed');
+  const removed = isList(recorded) ? recorded.map(textOf) : await removedOf(resource);
+  const member = memberOf(resource.properties);
+  const names = memberNames(resource.properties, removed);
+  const spec = () => groupWith(names, member);
+  const [was, is] = [resource.before, resource.properties].map(
+    (one) => at(one, 'resource_def') ?? {},
+  );
+  // Members that a rollback brings back are already running.
+  const isReturning = resource.rollbackSinceMs !== undefined && resource.undo !== undefined;
+  const pace = paceOf(resource, !isEqual(was ?? {}, is ?? {}) && !isReturning);
+  const former = at(resource.data, 'removed') ?? removed;
+  const isFirst = resource.undo === undefined && !isEqual(former, removed);
   const undo = isFirst ? { undo: { removed: former } } : {};
   const news =
-    pace === undefined || (names.length === 0 && thing.physicalId === undefined)
-      ? await settle(thing, wanted)
-      : await inBatches(thing, { names, removed, pace, member });
+    pace === undefined || (names.length === 0 && resource.physicalId === undefined)
+      ? await settle(resource, spec)
+      : await inBatches(resource, { names, removed, pace, member });
   return { ...news, ...undo, progress: { ...news.progress, removed }, data: { removed } };
 }
 
@@ -296,11 +297,11 @@ interface Batched {
   member(name: string): Value;
 }
 
-/** Some may be there for the time of the change only, so that enough serve. */
-async function inBatches(thing: Resource, { names, removed, pace, member }: Batched) {
+/** Temporary members may be added during the update, to satisfy `min_in_service`. */
+async function inBatches(resource: Resource, { names, removed, pace, member }: Batched) {
   const size = names.length;
   const by = byPlace(memberNames({ count: size + pace.batchMax }, removed), size);
-  const { last: _, ...news } = await settleInBatches(thing, {
+  const { last: _, ...news } = await settleInBatches(resource, {
     size,
     pace,
     by,
@@ -333,26 +334,31 @@ export const resourceGroup: ResourceType = {
   ...stackActs(settleGroup),
   afford: ({ count, resource_def: member = {} }) => spendOnMembers(member, Number(count)),
   within: (properties) => groupWith(memberNames(properties, []), memberOf(properties)),
-  withinAfter: async (thing) =>
-    groupWith(memberNames(thing.properties, await removedOf(thing)), memberOf(thing.properties)),
+  withinAfter: async (resource) =>
+    groupWith(
+      memberNames(resource.properties, await removedOf(resource)),
+      memberOf(resource.properties),
+    ),
   policies: groupPolicies,
-  attribute: async (thing, name, path) => {
-    const references = await thing.nested.references();
+  attribute: async (resource, name, path) => {
+    const references = await resource.nested.references();
     const names = Object.keys(references).sort((one, other) => Number(one) - Number(other));
     if (name === 'refs_map') return references;
     if (name === 'refs') return names.map((one) => references[one] ?? null);
-    if (name === 'removed_rsrc_list') return at(thing.data, 'removed') ?? [];
+    if (name === 'removed_rsrc_list') return at(resource.data, 'removed') ?? [];
     const [, member] = /^resource\.([^.]+)/.exec(name) ?? [];
     if (member !== undefined) {
       const rest = name.slice(`resource.${member}.`.length);
       return rest === ''
         ? (references[member] ?? null)
-        : await thing.nested.attribute(member, [rest]);
+        : await resource.nested.attribute(member, [rest]);
     }
-    const wanted = name === 'attributes' ? textOf(path[0] ?? '') : name;
-    const values = await Promise.all(names.map((one) => thing.nested.attribute(one, [wanted])));
+    const attribute = name === 'attributes' ? textOf(path[0] ?? '') : name;
+    const values = await Promise.all(
+      names.map((one) => resource.nested.attribute(one, [attribute])),
+    );
     return name === 'attributes'
-      ? { [wanted]: Object.fromEntries(names.map((one, index) => [one, values[index] ?? null])) }
+      ? { [attribute]: Object.fromEntries(names.map((one, index) => [one, values[index] ?? null])) }
       : values;
   },
   anyAttribute: true,

@@ -1,4 +1,4 @@
-/** Waiting for somebody's word: a handle takes signals, a condition waits until there are enough. */
+/** Wait conditions. A handle receives signals, and a condition waits until there are enough. */
 import { Failure } from '#common';
 import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { inPlace, integer, needed, number, text } from '../schema.ts';
@@ -12,7 +12,7 @@ const signalsOf = (data: ValueMap): ValueMap => {
   return isMap(signals) ? signals : {};
 };
 
-/** Whoever signalled is told, by the API. */
+/** The API returns this error to the sender of the signal. */
 const unfit = (why: string) =>
   new Failure('invalid', 'bad-request', why, { facts: { why }, worded: true });
 
@@ -28,11 +28,11 @@ export const waitConditionHandle: ResourceType = {
     token: 'Token for stack-user which can be used for signalling handle.',
   },
   secret: { attribute: (name) => name !== 'endpoint' },
-  create: async (thing) => done({ physicalId: thing.physicalName, data: { signals: {} } }),
+  create: async (resource) => done({ physicalId: resource.physicalName, data: { signals: {} } }),
   remove: async () => done(),
-  reference: (thing) => thing.id,
-  attribute: async (thing, name) => {
-    const { url, token, guestUrl } = thing.signalling();
+  reference: (resource) => resource.id,
+  attribute: async (resource, name) => {
+    const { url, token, guestUrl } = resource.signalling();
     if (name === 'token') return token;
     if (name === 'endpoint') return url;
     if (name === 'signal') return jsonOf({ endpoint: url, token });
@@ -41,18 +41,18 @@ export const waitConditionHandle: ResourceType = {
   signal: (data, details) => {
     const signals = signalsOf(data);
     const number = Object.keys(signals).length + 1;
-    const given = isMap(details) ? details : {};
-    const status = at(given, 'status') ?? 'SUCCESS';
-    const odd = Object.keys(given).find((key) => !signalKeys.includes(key));
+    const body = isMap(details) ? details : {};
+    const status = at(body, 'status') ?? 'SUCCESS';
+    const odd = Object.keys(body).find((key) => !signalKeys.includes(key));
     if (odd !== undefined || (status !== 'SUCCESS' && status !== 'FAILURE'))
       throw unfit('Metadata format invalid');
     if (number > signalsMax)
       throw unfit(
         `A wait condition handle takes at most ${signalsMax} signals. Use another handle`,
       );
-    const reason = textOf(at(given, 'reason') ?? `Signal ${number} received`);
-    const id = textOf(at(given, 'id') ?? number);
-    const signal = { status, reason, data: at(given, 'data') ?? null };
+    const reason = textOf(at(body, 'reason') ?? `Signal ${number} received`);
+    const id = textOf(at(body, 'id') ?? number);
+    const signal = { status, reason, data: at(body, 'data') ?? null };
     return {
       data: { ...data, signals: { ...signals, [id]: signal } },
       reason: `status:${status} reason:${reason}`,
@@ -70,9 +70,9 @@ export const waitCondition: ResourceType = {
   attributes: {
     data: 'JSON string containing data associated with wait condition signals sent to the handle.',
   },
-  create: async (thing) => {
-    const { handle, count, timeout } = thing.properties;
-    const data = await thing.dataOf(textOf(handle ?? ''));
+  create: async (resource) => {
+    const { handle, count, timeout } = resource.properties;
+    const data = await resource.dataOf(textOf(handle ?? ''));
     if (data === undefined)
       throw new Failure(
         'invalid',
@@ -89,20 +89,20 @@ export const waitCondition: ResourceType = {
         failures.map((one) => textOf(one.reason ?? '')).join(';'),
         { worded: true },
       );
-    if (signals.length >= Number(count)) return done({ physicalId: thing.physicalName });
-    if (thing.nowMs - thing.begunMs > Number(timeout) * 1000)
+    if (signals.length >= Number(count)) return done({ physicalId: resource.physicalName });
+    if (resource.nowMs - resource.begunMs > Number(timeout) * 1000)
       throw new Failure(
         'invalid',
         'wait-condition-timeout',
         `${signals.length} of ${textOf(count ?? 1)} received`,
         { worded: true },
       );
-    return waiting({ physicalId: thing.physicalName });
+    return waiting({ physicalId: resource.physicalName });
   },
   update: async () => done(),
   remove: async () => done(),
-  attribute: async (thing) => {
-    const data = await thing.dataOf(textOf(at(thing.properties, 'handle') ?? ''));
+  attribute: async (resource) => {
+    const data = await resource.dataOf(textOf(at(resource.properties, 'handle') ?? ''));
     const all = Object.entries(signalsOf(data ?? {})).map(([id, signal]): [string, Value] => [
       id,
       (isMap(signal) ? at(signal, 'data') : null) ?? null,

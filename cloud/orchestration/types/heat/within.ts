@@ -1,4 +1,4 @@
-/** How a resource that is a stack itself is made, changed and removed: the stack within is asked for, and waited for. */
+/** The actions that all nested stack types share: revise the nested stack, and wait for it. */
 
 import { Failure } from '#common';
 import { resourcesMax } from '../../template/definition.ts';
@@ -13,30 +13,30 @@ import {
   waiting,
 } from '../type.ts';
 
-/** Creates or changes the stack within, and waits for it. `step` tells apart several changes of one action. */
+/** Creates or updates the nested stack, and waits. `step` numbers the changes of one action. */
 export async function settle(
-  thing: Resource,
-  wanted: NestedStack | (() => NestedStack),
+  resource: Resource,
+  spec: NestedStack | (() => NestedStack),
   step = 0,
 ): Promise<Progress> {
-  // True is what one of an earlier release has asked for.
-  const asked = at(thing.progress, 'asked');
-  if (asked !== step && !(asked === true && step === 0)) {
-    await thing.nested.ensure(typeof wanted === 'function' ? wanted() : wanted);
-    return waiting({ physicalId: thing.id, progress: { asked: step } });
+  // Earlier releases stored `true` instead of a step.
+  const requested = at(resource.progress, 'asked');
+  if (requested !== step && !(requested === true && step === 0)) {
+    await resource.nested.ensure(typeof spec === 'function' ? spec() : spec);
+    return waiting({ physicalId: resource.id, progress: { asked: step } });
   }
-  return await settled(thing);
+  return await settled(resource);
 }
 
-/** Pays for the template of a group before it is written. */
+/** Charges for a group's template before it is built. */
 export function spendOnMembers(member: Value, count: number): void {
   if (count > resourcesMax)
     throw limitExceeded(`Maximum resources per stack exceeded (${resourcesMax}).`);
   spendOn(member, Math.max(1, count || 0));
 }
 
-export async function settled(thing: Resource): Promise<Progress> {
-  const state = await thing.nested.state();
+export async function settled(resource: Resource): Promise<Progress> {
+  const state = await resource.nested.state();
   if (state === undefined)
     throw new Failure(
       'missing',
@@ -48,14 +48,14 @@ export async function settled(thing: Resource): Promise<Progress> {
     );
   if (state.failure !== undefined)
     throw new Failure('invalid', 'nested-failed', state.failure, { worded: true });
-  return state.settled ? done({ physicalId: thing.id }) : waiting({ physicalId: thing.id });
+  return state.settled ? done({ physicalId: resource.id }) : waiting({ physicalId: resource.id });
 }
 
-async function remove(thing: Resource): Promise<Progress> {
-  const state = await thing.nested.state();
+async function remove(resource: Resource): Promise<Progress> {
+  const state = await resource.nested.state();
   if (state === undefined) return done();
-  if (at(thing.progress, 'asked') === undefined) {
-    await thing.nested.remove();
+  if (at(resource.progress, 'asked') === undefined) {
+    await resource.nested.remove();
     return waiting({ progress: { asked: true } });
   }
   if (state.failure !== undefined)
@@ -63,20 +63,19 @@ async function remove(thing: Resource): Promise<Progress> {
   return waiting();
 }
 
-async function visit(thing: Resource, action: string): Promise<Progress> {
-  if (at(thing.progress, 'asked') !== undefined) return await settled(thing);
-  await thing.nested.visit(action);
+async function visit(resource: Resource, action: string): Promise<Progress> {
+  if (at(resource.progress, 'asked') !== undefined) return await settled(resource);
+  await resource.nested.visit(action);
   return waiting({ progress: { asked: true } });
 }
 
-/** What all such types have in common. */
-export const stackActs = (settle_: (thing: Resource) => Promise<Progress>) =>
+export const stackActs = (settle_: (resource: Resource) => Promise<Progress>) =>
   ({
     create: settle_,
     update: settle_,
     adopt: settle_,
     remove,
     visit,
-    // Its resources go back, each by itself.
+    // Each resource of the nested stack restores itself.
     restored: { properties: (properties) => properties },
   }) satisfies Partial<ResourceType>;

@@ -47,55 +47,56 @@ export const role = entityType({
   body: (properties) => moved(properties, { domain: 'domain_id' }),
 });
 
-/** Roles that it is to have; those that it has no more are taken back. */
+/** Grants the listed roles, and revokes those that are no longer listed. */
 export async function setRoles(
-  thing: Resource,
+  resource: Resource,
   kind: 'users' | 'groups',
   id: string,
-  properties = thing.properties,
-  before = thing.before,
+  properties = resource.properties,
+  before = resource.before,
 ): Promise<void> {
-  const wanted = await rolePaths(thing, kind, id, properties);
-  for (const path of wanted) await thing.ask({ service: 'identity', method: 'PUT', path });
-  for (const path of await rolePaths(thing, kind, id, before))
-    if (!wanted.includes(path)) await thing.ask({ service: 'identity', method: 'DELETE', path });
+  const desired = await rolePaths(resource, kind, id, properties);
+  for (const path of desired) await resource.ask({ service: 'identity', method: 'PUT', path });
+  for (const path of await rolePaths(resource, kind, id, before))
+    if (!desired.includes(path))
+      await resource.ask({ service: 'identity', method: 'DELETE', path });
 }
 
 /** Fails if a role or project does not exist. */
-export const rolePaths = (thing: Resource, kind: string, id: string, { roles: given }: ValueMap) =>
+export const rolePaths = (resource: Resource, kind: string, id: string, { roles }: ValueMap) =>
   Promise.all(
-    (isList(given) ? given.filter(isMap) : []).map((one) => placeOf(thing, kind, id, one)),
+    (isList(roles) ? roles.filter(isMap) : []).map((one) => rolePath(resource, kind, id, one)),
   );
 
-async function placeOf(
-  thing: Resource,
+async function rolePath(
+  resource: Resource,
   kind: string,
   id: string,
-  given: ValueMap,
+  assignment: ValueMap,
 ): Promise<string> {
-  const { role: named = '', project: within, domain: of = 'default' } = given;
-  const place =
+  const { role: named = '', project: within, domain: of = 'default' } = assignment;
+  const scope =
     within === undefined
       ? `domains/${textOf(of)}`
-      : `projects/${await idOf(thing, 'projects', within)}`;
-  return `/${place}/${kind}/${id}/roles/${await idOf(thing, 'roles', named)}`;
+      : `projects/${await idOf(resource, 'projects', within)}`;
+  return `/${scope}/${kind}/${id}/roles/${await idOf(resource, 'roles', named)}`;
 }
 
-/** By id or name. */
-export async function idOf(thing: Resource, many: string, named: Value): Promise<string> {
+/** Accepts an id or a name. */
+export async function idOf(resource: Resource, many: string, named: Value): Promise<string> {
   const name = encodeURIComponent(textOf(named));
   if (
-    (await thing.ask({ service: 'identity', method: 'GET', path: `/${many}/${name}` })) !==
+    (await resource.ask({ service: 'identity', method: 'GET', path: `/${many}/${name}` })) !==
     undefined
   )
     return name;
-  const answer = await thing.ask({
+  const answer = await resource.ask({
     service: 'identity',
     method: 'GET',
     path: `/${many}?name=${name}`,
   });
-  const found = answer && at(answer, many);
-  const first = isList(found) ? found[0] : undefined;
+  const matches = answer && at(answer, many);
+  const first = isList(matches) ? matches[0] : undefined;
   if (isMap(first)) return textOf(at(first, 'id') ?? '');
   throw new Failure(
     'invalid',
@@ -113,7 +114,7 @@ export const group = entityType({
   properties: { ...described, domain, roles },
   attributes: {},
   body: ({ roles: _, ...rest }) => moved(rest, { domain: 'domain_id' }),
-  after: (thing, id) => setRoles(thing, 'groups', id),
+  after: (resource, id) => setRoles(resource, 'groups', id),
 });
 
 export const user = entityType({
@@ -140,21 +141,21 @@ export const user = entityType({
   },
   body: ({ roles: _, groups: _groups, ...rest }) =>
     moved(rest, { domain: 'domain_id', default_project: 'default_project_id' }),
-  after: async (thing, id) => {
-    await setRoles(thing, 'users', id);
-    await setGroups(thing, id);
+  after: async (resource, id) => {
+    await setRoles(resource, 'users', id);
+    await setGroups(resource, id);
   },
 });
 
-async function setGroups(thing: Resource, id: string): Promise<void> {
+async function setGroups(resource: Resource, id: string): Promise<void> {
   const of = async ({ groups }: ValueMap) =>
-    await Promise.all((isList(groups) ? groups : []).map((one) => idOf(thing, 'groups', one)));
-  const wanted = await of(thing.properties);
-  for (const one of wanted)
-    await thing.ask({ service: 'identity', method: 'PUT', path: `/groups/${one}/users/${id}` });
-  for (const one of await of(thing.before))
-    if (!wanted.includes(one))
-      await thing.ask({
+    await Promise.all((isList(groups) ? groups : []).map((one) => idOf(resource, 'groups', one)));
+  const desired = await of(resource.properties);
+  for (const one of desired)
+    await resource.ask({ service: 'identity', method: 'PUT', path: `/groups/${one}/users/${id}` });
+  for (const one of await of(resource.before))
+    if (!desired.includes(one))
+      await resource.ask({
         service: 'identity',
         method: 'DELETE',
         path: `/groups/${one}/users/${id}`,

@@ -1,4 +1,4 @@
-/** Domains, regions, services and their endpoints, and who plays which role where: for administrators' templates. */
+/** Domains, regions, services, endpoints and role assignments, for administrators' templates. */
 import { at, type ValueMap } from '../../template/value.ts';
 import { entityType } from '../entity.ts';
 import { boolean, inPlace, list, map, needed, oneOf, text } from '../schema.ts';
@@ -16,12 +16,12 @@ export const domain = entityType({
   properties: { description: text(inPlace), enabled, name: text(inPlace) },
   attributes: {},
   body: (properties) => properties,
-  // One that is enabled cannot go.
-  leave: async (thing) => {
-    await thing.ask({
+  // An enabled domain cannot be deleted.
+  leave: async (resource) => {
+    await resource.ask({
       service: 'identity',
       method: 'PATCH',
-      path: `/domains/${thing.physicalId}`,
+      path: `/domains/${resource.physicalId}`,
       body: { domain: { enabled: false } },
     });
   },
@@ -35,7 +35,7 @@ export const region = entityType({
   named: false,
   properties: {
     description: text(inPlace),
-    // Every region is: the service knows no others.
+    // Ignored: the identity service has no disabled regions.
     enabled,
     id: text(),
     parent_region: text(inPlace),
@@ -83,11 +83,11 @@ export const endpoint = entityType({
   }),
 });
 
-/** Roles of somebody who is there already. */
+/** Role assignments for an existing user or group. */
 function assignmentType(name: string, who: 'user' | 'group'): ResourceType {
   const many = `${who}s` as const;
-  const holderOf = (thing: Resource, from: ValueMap) =>
-    idOf(thing, many, at(from, who) ?? at(thing.properties, who) ?? '');
+  const holderOf = (resource: Resource, from: ValueMap) =>
+    idOf(resource, many, at(from, who) ?? at(resource.properties, who) ?? '');
   return {
     name,
     attributes: {},
@@ -96,25 +96,25 @@ function assignmentType(name: string, who: 'user' | 'group'): ResourceType {
       roles: list(map({ role: text(needed), project: text(), domain: text() }), inPlace),
       [who]: text({ ...needed, ...inPlace }),
     },
-    create: async (thing) => {
-      const id = await holderOf(thing, thing.properties);
+    create: async (resource) => {
+      const id = await holderOf(resource, resource.properties);
       // From here on some roles may be granted; before, there is nothing to revoke.
-      await rolePaths(thing, many, id, thing.properties);
-      thing.created(thing.id);
-      await setRoles(thing, many, id, thing.properties, {});
-      return done({ physicalId: thing.id });
+      await rolePaths(resource, many, id, resource.properties);
+      resource.created(resource.id);
+      await setRoles(resource, many, id, resource.properties, {});
+      return done({ physicalId: resource.id });
     },
-    update: async (thing) => {
-      const { properties, before } = thing;
-      const [id, former] = [await holderOf(thing, properties), await holderOf(thing, before)];
-      await setRoles(thing, many, id, properties, id === former ? before : {});
-      if (id !== former) await setRoles(thing, many, former, {}, before);
+    update: async (resource) => {
+      const { properties, before } = resource;
+      const [id, former] = [await holderOf(resource, properties), await holderOf(resource, before)];
+      await setRoles(resource, many, id, properties, id === former ? before : {});
+      if (id !== former) await setRoles(resource, many, former, {}, before);
       return done();
     },
-    remove: async (thing) => {
-      const { physicalId, properties } = thing;
+    remove: async (resource) => {
+      const { physicalId, properties } = resource;
       if (physicalId !== undefined)
-        await setRoles(thing, many, await holderOf(thing, properties), {}, properties);
+        await setRoles(resource, many, await holderOf(resource, properties), {}, properties);
       return done();
     },
   };

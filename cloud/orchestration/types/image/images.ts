@@ -1,4 +1,4 @@
-/** Images that the image service fetches from an address. */
+/** Images that the image service downloads from a URL. */
 import { Failure } from '#common';
 import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { gone, unready } from '../entity.ts';
@@ -19,9 +19,9 @@ const image = { service: 'image' } as const;
 
 const patchType = 'application/openstack-images-v2.1-json-patch';
 
-async function imageOf(thing: Resource): Promise<ValueMap | undefined> {
-  if (thing.physicalId === undefined) return undefined;
-  return await thing.ask({ ...image, method: 'GET', path: `/v2/images/${thing.physicalId}` });
+async function imageOf(resource: Resource): Promise<ValueMap | undefined> {
+  if (resource.physicalId === undefined) return undefined;
+  return await resource.ask({ ...image, method: 'GET', path: `/v2/images/${resource.physicalId}` });
 }
 
 const asIs = [
@@ -29,27 +29,27 @@ const asIs = [
   ...['os_distro', 'os_version', 'owner', 'protected', 'ramdisk_id', 'tags', 'visibility'],
 ];
 
-function bodyOf(thing: Resource, properties: ValueMap): Record<string, Value> {
+function bodyOf(resource: Resource, properties: ValueMap): Record<string, Value> {
   const { name, is_public: isPublic, extra_properties: extra } = properties;
   return {
     ...Object.fromEntries(
       asIs.flatMap((one) => (properties[one] === undefined ? [] : [[one, properties[one]]])),
     ),
-    name: name ?? thing.physicalName,
+    name: name ?? resource.physicalName,
     ...(isPublic === undefined ? {} : { visibility: isPublic === true ? 'public' : 'private' }),
     ...(isMap(extra) ? extra : {}),
   };
 }
 
-async function create(thing: Resource): Promise<Progress> {
-  const { physicalId, properties } = thing;
+async function create(resource: Resource): Promise<Progress> {
+  const { physicalId, properties } = resource;
   if (physicalId === undefined) {
-    const body = bodyOf(thing, properties);
-    const made = await thing.ask({ ...image, method: 'POST', path: '/v2/images', body });
-    return waiting({ physicalId: textOf((made && at(made, 'id')) ?? '') });
+    const body = bodyOf(resource, properties);
+    const created = await resource.ask({ ...image, method: 'POST', path: '/v2/images', body });
+    return waiting({ physicalId: textOf((created && at(created, 'id')) ?? '') });
   }
-  if (at(thing.progress, 'asked') === undefined) {
-    await thing.ask({
+  if (at(resource.progress, 'asked') === undefined) {
+    await resource.ask({
       ...image,
       method: 'POST',
       path: `/v2/images/${physicalId}/import`,
@@ -58,10 +58,10 @@ async function create(thing: Resource): Promise<Progress> {
     });
     return waiting({ progress: { asked: true } });
   }
-  const shown = await imageOf(thing);
+  const shown = await imageOf(resource);
   const status = textOf((shown && at(shown, 'status')) ?? 'gone');
   if (status === 'active') return done();
-  // An import that has failed leaves the image as it was before, with its method named.
+  // A failed import leaves the status unchanged, and records its method.
   const failed = textOf((shown && at(shown, 'os_glance_failed_import')) ?? '');
   if (['gone', 'killed', 'deleted'].includes(status) || failed !== '')
     throw new Failure(
@@ -75,9 +75,12 @@ async function create(thing: Resource): Promise<Progress> {
   return waiting();
 }
 
-/** What differs, one by one, as the service wants changes of images. */
-async function update(thing: Resource): Promise<Progress> {
-  const [before, after] = [bodyOf(thing, thing.before), bodyOf(thing, thing.properties)];
+/** Sends the differences as a JSON Patch, as the image API requires. */
+async function update(resource: Resource): Promise<Progress> {
+  const [before, after] = [
+    bodyOf(resource, resource.before),
+    bodyOf(resource, resource.properties),
+  ];
   const pointer = (name: string) => `/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`;
   const changes = [...new Set([...Object.keys(before), ...Object.keys(after)])].flatMap((name) => {
     const [old = null, value = null] = [before[name], after[name]];
@@ -86,30 +89,30 @@ async function update(thing: Resource): Promise<Progress> {
     return [{ op: before[name] === undefined ? 'add' : 'replace', path: pointer(name), value }];
   });
   if (changes.length > 0)
-    await thing.ask({
+    await resource.ask({
       ...image,
       method: 'PATCH',
-      path: `/v2/images/${thing.physicalId}`,
+      path: `/v2/images/${resource.physicalId}`,
       body: changes,
       contentType: patchType,
     });
   return done();
 }
 
-async function remove(thing: Resource): Promise<Progress> {
-  const shown = await imageOf(thing);
+async function remove(resource: Resource): Promise<Progress> {
+  const shown = await imageOf(resource);
   if (shown === undefined) return done();
-  const place = { ...image, path: `/v2/images/${thing.physicalId}` };
-  // Protection is for an image that was in use, not for the remains of a failed creation.
-  const isRemnant = thing.removal === 'discarded' || shown.status === 'queued';
+  const endpoint = { ...image, path: `/v2/images/${resource.physicalId}` };
+  // Protection does not apply to the remains of a failed creation.
+  const isRemnant = resource.removal === 'discarded' || shown.status === 'queued';
   if (isRemnant && shown.protected === true)
-    await thing.ask({
-      ...place,
+    await resource.ask({
+      ...endpoint,
       method: 'PATCH',
       contentType: patchType,
       body: [{ op: 'replace', path: '/protected', value: false }],
     });
-  await thing.ask({ ...place, method: 'DELETE' });
+  await resource.ask({ ...endpoint, method: 'DELETE' });
   return done();
 }
 
@@ -142,8 +145,8 @@ const imageType = (name: string, properties: Schema): ResourceType => ({
   update,
   holds: { what: () => 'the image' },
   remove,
-  check: async (thing) => {
-    const status = textOf(at((await imageOf(thing)) ?? {}, 'status') ?? 'deleted');
+  check: async (resource) => {
+    const status = textOf(at((await imageOf(resource)) ?? {}, 'status') ?? 'deleted');
     if (status === 'active') return done();
     throw status === 'deactivated' ? unready('image', status) : gone('image');
   },
@@ -158,7 +161,7 @@ export const webImage = imageType('OS::Glance::WebImage', {
   }),
 });
 
-/** The older name of the same. */
+/** The older name of `OS::Glance::WebImage`. */
 export const glanceImage = imageType('OS::Glance::Image', {
   is_public: boolean({ ...inPlace, default: false }),
 });

@@ -1,4 +1,4 @@
-/** Heat's firewall types date from FWaaS v1. A firewall becomes a group that applies one policy in both directions. */
+/** Heat's FWaaS v1 types. A firewall becomes a group with one policy in both directions. */
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { type Entity, entityType, valueSpecs } from '../entity.ts';
 import { boolean, inPlace, list, needed, oneOf, text } from '../schema.ts';
@@ -35,13 +35,17 @@ function firewallType(
   });
 }
 
-async function groupOf(thing: Resource, id = thing.physicalId): Promise<ValueMap> {
-  const answer = await thing.ask({ service: 'network', method: 'GET', path: `${groups}/${id}` });
+async function groupOf(resource: Resource, id = resource.physicalId): Promise<ValueMap> {
+  const answer = await resource.ask({ service: 'network', method: 'GET', path: `${groups}/${id}` });
   return isMap(answer?.firewall_group) ? answer.firewall_group : {};
 }
 
-async function setPorts(thing: Resource, id: string | undefined, ports: string[]): Promise<void> {
-  await thing.ask({
+async function setPorts(
+  resource: Resource,
+  id: string | undefined,
+  ports: string[],
+): Promise<void> {
+  await resource.ask({
     service: 'network',
     method: 'PUT',
     path: `${groups}/${id}`,
@@ -49,19 +53,19 @@ async function setPorts(thing: Resource, id: string | undefined, ports: string[]
   });
 }
 
-/** Unless `value_specs` has `ports`: the interfaces of its `router_ids`, or of all routers of the project. */
-async function attachToRouters(thing: Resource, id: string): Promise<void> {
-  const { value_specs } = thing.properties;
+/** Without `value_specs.ports`, uses the interfaces of `router_ids` or of all project routers. */
+async function attachToRouters(resource: Resource, id: string): Promise<void> {
+  const { value_specs } = resource.properties;
   const specs = isMap(value_specs) ? value_specs : {};
   if (specs.ports !== undefined) return;
   const routers = specs.router_ids === undefined ? undefined : [specs.router_ids].flat();
-  const path = `/v2.0/ports?device_owner=network:router_interface&project_id=${(await groupOf(thing, id)).project_id}`;
-  const { ports = [] } = (await thing.ask({ service: 'network', method: 'GET', path })) ?? {};
+  const path = `/v2.0/ports?device_owner=network:router_interface&project_id=${(await groupOf(resource, id)).project_id}`;
+  const { ports = [] } = (await resource.ask({ service: 'network', method: 'GET', path })) ?? {};
   const chosen = (isList(ports) ? ports : [])
     .filter(isMap)
     .filter((port) => routers?.includes(port.device_id ?? '') ?? true);
   await setPorts(
-    thing,
+    resource,
     id,
     chosen.map((port) => textOf(port.id ?? '')),
   );
@@ -81,10 +85,10 @@ export const firewallTypes: readonly ResourceType[] = [
         enabled: boolean({ ...inPlace, default: true }),
       },
       cleared: Object.fromEntries(selectors.map((name) => [name, null])),
-      body: (given) => ({
-        ...given,
-        ...(given.protocol === 'any' && { protocol: null }),
-        ...(given.ip_version !== undefined && { ip_version: Number(given.ip_version) }),
+      body: (values) => ({
+        ...values,
+        ...(values.protocol === 'any' && { protocol: null }),
+        ...(values.ip_version !== undefined && { ip_version: Number(values.ip_version) }),
       }),
     },
     ['firewall_policy_id'],
@@ -98,7 +102,7 @@ export const firewallTypes: readonly ResourceType[] = [
       firewall_rules: list(text(), inPlace),
     },
     cleared: { firewall_rules: [] },
-    body: (given) => given,
+    body: (values) => values,
   }),
   firewallType(
     {
@@ -115,11 +119,12 @@ export const firewallTypes: readonly ResourceType[] = [
         ...rest,
         ...(id !== undefined && { ingress_firewall_policy_id: id, egress_firewall_policy_id: id }),
       }),
-      attribute: async (thing, name) =>
-        at(await groupOf(thing), name.replace(/^firewall_policy_id$/, 'ingress_$&')) ?? null,
+      attribute: async (resource, name) =>
+        at(await groupOf(resource), name.replace(/^firewall_policy_id$/, 'ingress_$&')) ?? null,
       after: attachToRouters,
-      leave: async (thing) => {
-        if ((await groupOf(thing)).id !== undefined) await setPorts(thing, thing.physicalId, []);
+      leave: async (resource) => {
+        if ((await groupOf(resource)).id !== undefined)
+          await setPorts(resource, resource.physicalId, []);
       },
     },
     ['status'],

@@ -1,39 +1,45 @@
 /**
- * A subnet that is replaced still gives addresses to ports of the stack. Each gets one of its successor first, floating addresses follow, and only then
- * it gives up the old one: whoever is killed in between finds it so and goes on.
+ * Moves the stack's ports off a replaced subnet. Each port first gets an address in the new subnet,
+ * then its floating IPs follow, and only then it releases the old address. A process that resumes
+ * after a crash can therefore continue at any point.
  */
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import type { Resource } from '../type.ts';
 
 const network = { service: 'network' } as const;
 
-export async function leaveSubnet(thing: Resource): Promise<void> {
-  const { physicalId: old, successor } = thing;
+export async function leaveSubnet(resource: Resource): Promise<void> {
+  const { physicalId: old, successor } = resource;
   if (old === undefined || successor === undefined) return;
-  const ports = await listed(thing, 'ports', `fixed_ips=subnet_id=${old}`);
+  const ports = await listed(resource, 'ports', `fixed_ips=subnet_id=${old}`);
   for (const port of ports) {
-    // Ports of others are theirs to move: the service says who is in the way.
-    const isOurs = [port.id, port.device_id].some((id) => thing.isOfStack(textOf(id ?? '')));
+    // Ports outside the stack are not moved. The network service reports them as in use.
+    const isOurs = [port.id, port.device_id].some((id) => resource.isOfStack(textOf(id ?? '')));
     const isServed = textOf(port.device_owner ?? '').startsWith('network:');
-    if (isOurs && !isServed) await movePort(thing, port, old, successor);
+    if (isOurs && !isServed) await movePort(resource, port, old, successor);
   }
 }
 
-async function movePort(thing: Resource, port: ValueMap, old: string, next: string): Promise<void> {
+async function movePort(
+  resource: Resource,
+  port: ValueMap,
+  old: string,
+  next: string,
+): Promise<void> {
   const path = `/v2.0/ports/${textOf(port.id ?? '')}`;
   const put = async (ips: readonly Value[]) => {
-    await thing.ask({ ...network, method: 'PUT', path, body: { port: { fixed_ips: ips } } });
+    await resource.ask({ ...network, method: 'PUT', path, body: { port: { fixed_ips: ips } } });
   };
   const before = addressesOf(port);
   if (!before.some((ip) => ip.subnet_id === next)) await put([...before, { subnet_id: next }]);
-  const answer = await thing.ask({ ...network, method: 'GET', path });
+  const answer = await resource.ask({ ...network, method: 'GET', path });
   const shown = answer && at(answer, 'port');
   const now = isMap(shown) ? addressesOf(shown) : [];
   const fresh = now.find((ip) => ip.subnet_id === next)?.ip_address;
   const former = now.filter((ip) => ip.subnet_id === old).map((ip) => ip.ip_address ?? null);
-  for (const one of await listed(thing, 'floatingips', `port_id=${textOf(port.id ?? '')}`))
+  for (const one of await listed(resource, 'floatingips', `port_id=${textOf(port.id ?? '')}`))
     if (fresh !== undefined && former.includes(one.fixed_ip_address ?? null))
-      await thing.ask({
+      await resource.ask({
         ...network,
         method: 'PUT',
         path: `/v2.0/floatingips/${textOf(one.id ?? '')}`,
@@ -47,8 +53,8 @@ function addressesOf(port: ValueMap): ValueMap[] {
   return isList(ips) ? ips.filter(isMap) : [];
 }
 
-async function listed(thing: Resource, what: string, query: string): Promise<ValueMap[]> {
-  const answer = await thing.ask({ ...network, method: 'GET', path: `/v2.0/${what}?${query}` });
+async function listed(resource: Resource, what: string, query: string): Promise<ValueMap[]> {
+  const answer = await resource.ask({ ...network, method: 'GET', path: `/v2.0/${what}?${query}` });
   const all = answer && at(answer, what);
   return isList(all) ? all.filter(isMap) : [];
 }

@@ -87,7 +87,7 @@ export const subnet = entityType({
       'subnetpool_id',
     );
     const body = renamedKey(named, 'segment', 'segment_id');
-    // Empty text says that there shall be no gateway.
+    // An empty string means no gateway.
     return at(body, 'gateway_ip') === '' ? { ...body, gateway_ip: null } : body;
   },
 });
@@ -162,45 +162,45 @@ export const routerInterface: ResourceType = {
       ? 'At least one of the following properties must be specified: subnet, port.'
       : undefined;
   },
-  create: async (thing) => {
-    const { router: id, port, subnet: within } = thing.properties;
+  create: async (resource) => {
+    const { router: id, port, subnet: within } = resource.properties;
     const kind = port === undefined ? `subnet_id=${within}` : `port_id=${port}`;
     const physicalId = `${id}:${kind}`;
-    if (!(await isPlugged(thing)))
-      await thing.ask({
+    if (!(await isPlugged(resource)))
+      await resource.ask({
         service: 'network',
         method: 'PUT',
         path: `/v2.0/routers/${id}/add_router_interface`,
-        body: sideOf(thing),
+        body: sideOf(resource),
       });
     return done({ physicalId });
   },
-  remove: async (thing) => {
-    if (thing.physicalId === undefined && !(await isPlugged(thing))) return done();
-    const { router: id } = thing.properties;
+  remove: async (resource) => {
+    if (resource.physicalId === undefined && !(await isPlugged(resource))) return done();
+    const { router: id } = resource.properties;
     try {
-      await thing.ask({
+      await resource.ask({
         service: 'network',
         method: 'PUT',
         path: `/v2.0/routers/${id}/remove_router_interface`,
-        body: sideOf(thing),
+        body: sideOf(resource),
       });
       return done();
     } catch (error) {
       if (error instanceof Error && 'kind' in error && error.kind === 'missing') return done();
-      return whileInUse(error, thing);
+      return whileInUse(error, resource);
     }
   },
-  check: async (thing) => {
-    if (!(await isPlugged(thing))) throw gone('router interface');
+  check: async (resource) => {
+    if (!(await isPlugged(resource))) throw gone('router interface');
     return done();
   },
 };
 
-/** A PUT has no key that makes it happen once: so whether it has happened is looked at. */
-async function isPlugged(thing: Resource): Promise<boolean> {
-  const { router: id, port, subnet: within } = thing.properties;
-  const answer = await thing.ask({
+/** A PUT has no idempotency key, so a retry must check whether it has taken effect. */
+async function isPlugged(resource: Resource): Promise<boolean> {
+  const { router: id, port, subnet: within } = resource.properties;
+  const answer = await resource.ask({
     service: 'network',
     method: 'GET',
     path: `/v2.0/ports?device_id=${id}`,

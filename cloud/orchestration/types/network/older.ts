@@ -1,15 +1,15 @@
-/** Older types that templates still have: what they did is done by others today. */
+/** Deprecated network types that older templates still use. */
 import { Failure } from '#common';
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { found, inPlace, needed, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 import { floatingIp } from './ports.ts';
 
-const setGateway = async (thing: Resource, info: ValueMap | null) =>
-  await thing.ask({
+const setGateway = async (resource: Resource, info: ValueMap | null) =>
+  await resource.ask({
     service: 'network',
     method: 'PUT',
-    path: `/v2.0/routers/${thing.properties.router_id}`,
+    path: `/v2.0/routers/${resource.properties.router_id}`,
     body: { router: { external_gateway_info: info } },
   });
 
@@ -21,23 +21,23 @@ export const routerGateway: ResourceType = {
     router_id: found('neutron.router', needed),
   },
   attributes: {},
-  create: async (thing) => {
-    const { network = null, router_id: router } = thing.properties;
-    await setGateway(thing, { network_id: network });
+  create: async (resource) => {
+    const { network = null, router_id: router } = resource.properties;
+    await setGateway(resource, { network_id: network });
     return done({ physicalId: `${router}:${network}` });
   },
-  remove: async (thing) => {
-    if (thing.physicalId === undefined) return done();
-    const answer = await thing.ask({
+  remove: async (resource) => {
+    if (resource.physicalId === undefined) return done();
+    const answer = await resource.ask({
       service: 'network',
       method: 'GET',
-      path: `/v2.0/routers/${thing.properties.router_id}`,
+      path: `/v2.0/routers/${resource.properties.router_id}`,
     });
     const router = answer && at(answer, 'router');
     const gateway = isMap(router) ? at(router, 'external_gateway_info') : undefined;
-    // Its replacement may have set another one.
-    if (isMap(gateway) && gateway.network_id === thing.properties.network)
-      await setGateway(thing, null);
+    // Its replacement may have set another gateway.
+    if (isMap(gateway) && gateway.network_id === resource.properties.network)
+      await setGateway(resource, null);
     return done();
   },
 };
@@ -50,14 +50,14 @@ export const novaFloatingIp: ResourceType = {
     ip: 'Allocated floating IP address.',
     pool: 'Pool from which floating IP is allocated.',
   },
-  attribute: async (thing, name) => {
-    const shown = (await floatingIp.show?.(thing)) ?? {};
+  attribute: async (resource, name) => {
+    const shown = (await floatingIp.show?.(resource)) ?? {};
     return at(shown, name === 'ip' ? 'floating_ip_address' : 'floating_network_id') ?? null;
   },
 };
 
-const lead = async (thing: Resource, ip: string, port: string | null) =>
-  await thing.ask({
+const lead = async (resource: Resource, ip: string, port: string | null) =>
+  await resource.ask({
     service: 'network',
     method: 'PUT',
     path: `/v2.0/floatingips/${ip}`,
@@ -74,22 +74,22 @@ export const novaFloatingIpAssociation: ResourceType = {
   attributes: {},
   create: associate,
   update: associate,
-  remove: async (thing) => {
-    if (thing.physicalId === undefined) return done();
-    const ip = textOf(thing.properties.floating_ip ?? '');
-    const there = await thing.ask({
+  remove: async (resource) => {
+    if (resource.physicalId === undefined) return done();
+    const ip = textOf(resource.properties.floating_ip ?? '');
+    const there = await resource.ask({
       service: 'network',
       method: 'GET',
       path: `/v2.0/floatingips/${ip}`,
     });
-    if (there !== undefined) await lead(thing, ip, null);
+    if (there !== undefined) await lead(resource, ip, null);
     return done();
   },
 };
 
-async function associate(thing: Resource) {
-  const { floating_ip: ip, server_id: server } = thing.properties;
-  const answer = await thing.ask({
+async function associate(resource: Resource) {
+  const { floating_ip: ip, server_id: server } = resource.properties;
+  const answer = await resource.ask({
     service: 'network',
     method: 'GET',
     path: `/v2.0/ports?device_id=${server}`,
@@ -103,6 +103,6 @@ async function associate(thing: Resource) {
       'The server has no port. Attach it to a network first',
       { worded: true },
     );
-  await lead(thing, textOf(ip ?? ''), textOf(first.id ?? ''));
-  return done({ physicalId: thing.physicalName });
+  await lead(resource, textOf(ip ?? ''), textOf(first.id ?? ''));
+  return done({ physicalId: resource.physicalName });
 }

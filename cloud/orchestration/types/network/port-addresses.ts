@@ -1,48 +1,65 @@
-/** An address belongs to one port at a time: a port takes the addresses that it names from the port that it replaces, and a rollback returns them. */
+/**
+ * An address belongs to one port at a time. A replacement takes the addresses that it names from
+ * its predecessor, and a rollback returns them.
+ */
 import { at, isList, isMap, type Value, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Resource } from '../type.ts';
 
 const mapsIn = (value: Value | undefined): ValueMap[] => (isList(value) ? value.filter(isMap) : []);
 
-async function portOf(thing: Resource, id: string | undefined): Promise<ValueMap> {
+async function portOf(resource: Resource, id: string | undefined): Promise<ValueMap> {
   if (id === undefined) return {};
-  const answer = await thing.ask({ service: 'network', method: 'GET', path: `/v2.0/ports/${id}` });
+  const answer = await resource.ask({
+    service: 'network',
+    method: 'GET',
+    path: `/v2.0/ports/${id}`,
+  });
   const port = answer && at(answer, 'port');
   return isMap(port) ? port : {};
 }
 
-async function setAddresses(thing: Resource, id: string | undefined, all: readonly ValueMap[]) {
+async function setAddresses(resource: Resource, id: string | undefined, all: readonly ValueMap[]) {
   const path = `/v2.0/ports/${id}`;
-  await thing.ask({ service: 'network', method: 'PUT', path, body: { port: { fixed_ips: all } } });
+  await resource.ask({
+    service: 'network',
+    method: 'PUT',
+    path,
+    body: { port: { fixed_ips: all } },
+  });
 }
 
 const namedBy = ({ properties }: Resource): Value[] =>
   mapsIn(properties.fixed_ips).flatMap(({ ip_address: address }) => address ?? []);
 
-export async function takeOverAddresses(thing: Resource, wanted = namedBy(thing)): Promise<void> {
-  if (wanted.length === 0) return;
-  for (const { physicalId: id } of thing.predecessors) {
-    const port = await portOf(thing, id);
+export async function takeOverAddresses(
+  resource: Resource,
+  addresses = namedBy(resource),
+): Promise<void> {
+  if (addresses.length === 0) return;
+  for (const { physicalId: id } of resource.predecessors) {
+    const port = await portOf(resource, id);
     const all = mapsIn(port.fixed_ips);
-    const left = all.filter(({ ip_address: address = null }) => !wanted.includes(address));
-    if (port.network_id === thing.properties.network && left.length < all.length)
-      await setAddresses(thing, id, left);
+    const left = all.filter(({ ip_address: address = null }) => !addresses.includes(address));
+    if (port.network_id === resource.properties.network && left.length < all.length)
+      await setAddresses(resource, id, left);
   }
 }
 
-export async function reclaimAddresses(thing: Resource): Promise<Progress> {
-  const { physicalId: id, properties } = thing;
-  const own = mapsIn((await portOf(thing, id)).fixed_ips);
-  const lost = namedBy(thing).filter((one) => !own.some((ip) => ip.ip_address === one));
+export async function reclaimAddresses(resource: Resource): Promise<Progress> {
+  const { physicalId: id, properties } = resource;
+  const own = mapsIn((await portOf(resource, id)).fixed_ips);
+  const lost = namedBy(resource).filter((one) => !own.some((ip) => ip.ip_address === one));
   if (properties.no_fixed_ips === true || (own.length > 0 && lost.length === 0)) return done();
-  // A port that names no address and has none lost it to a replacement that named it.
-  const others = await Promise.all(thing.predecessors.map((one) => portOf(thing, one.physicalId)));
+  // A port that names no address and has none has lost it to a replacement that named it.
+  const others = await Promise.all(
+    resource.predecessors.map((one) => portOf(resource, one.physicalId)),
+  );
   const taken = others
     .filter((port) => port.network_id === properties.network)
     .flatMap((port) => mapsIn(port.fixed_ips).flatMap((ip) => ip.ip_address ?? []));
   const addresses = lost.length > 0 ? lost : taken;
-  await takeOverAddresses(thing, addresses);
+  await takeOverAddresses(resource, addresses);
   if (addresses.length > 0)
-    await setAddresses(thing, id, [...own, ...addresses.map((one) => ({ ip_address: one }))]);
+    await setAddresses(resource, id, [...own, ...addresses.map((one) => ({ ip_address: one }))]);
   return done();
 }

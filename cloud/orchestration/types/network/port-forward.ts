@@ -1,4 +1,4 @@
-/** One port of a floating IP, forwarded to a port of a fixed IP. */
+/** Port forwarding from a floating IP to a fixed IP. */
 import { isList, isMap, textOf } from '../../template/value.ts';
 import { entityType, gone } from '../entity.ts';
 import { found, inPlace, integer, needed, oneOf, text } from '../schema.ts';
@@ -29,27 +29,27 @@ const byId = entityType({
 });
 
 /** A template may name the floating IP by its address. Undefined if no floating IP has it. */
-async function withId(thing: Resource): Promise<Resource | undefined> {
-  const named = textOf(thing.properties.floating_ip ?? '');
-  if (!/^[0-9.]+$/.test(named)) return thing;
+async function withId(resource: Resource): Promise<Resource | undefined> {
+  const named = textOf(resource.properties.floating_ip ?? '');
+  if (!/^[0-9.]+$/.test(named)) return resource;
   const path = `/v2.0/floatingips?floating_ip_address=${named}`;
-  const all = (await thing.ask({ service: 'network', method: 'GET', path }))?.floatingips;
+  const all = (await resource.ask({ service: 'network', method: 'GET', path }))?.floatingips;
   const id = isList(all) ? all.find(isMap)?.id : undefined;
   if (id === undefined) return undefined;
-  const value = { ...thing.properties, floating_ip: id };
-  return Object.create(thing, { properties: { value } }) as Resource;
+  const value = { ...resource.properties, floating_ip: id };
+  return Object.create(resource, { properties: { value } }) as Resource;
 }
 
 const existing =
-  <T>(act: ((thing: Resource) => Promise<T>) | undefined, otherwise: T) =>
-  async (thing: Resource): Promise<T> => {
-    const known = await withId(thing);
+  <T>(act: ((resource: Resource) => Promise<T>) | undefined, otherwise: T) =>
+  async (resource: Resource): Promise<T> => {
+    const known = await withId(resource);
     if (known === undefined) throw gone('floating IP');
     return (await act?.(known)) ?? otherwise;
   };
 
 const finished = { done: true };
-const remove: Act = async (thing) => byId.remove((await withId(thing)) ?? thing);
+const remove: Act = async (resource) => byId.remove((await withId(resource)) ?? resource);
 
 export const portForward: ResourceType = {
   ...byId,

@@ -1,4 +1,4 @@
-/** Ports, security groups and floating addresses. */
+/** Ports, security groups and floating IPs. */
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { entityType, tags, valueSpecs } from '../entity.ts';
 import { boolean, found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
@@ -65,7 +65,7 @@ const portEntity = entityType({
       replacement_policy: _,
       ...rest
     } = properties;
-    // A server may have taken the port: what is empty here says nothing about who has it.
+    // A server may have taken the port, so empty device fields are not sent.
     const { device_id: device, device_owner: owner, ...others } = rest;
     return {
       ...others,
@@ -76,16 +76,16 @@ const portEntity = entityType({
       ...(none === true ? { fixed_ips: [] } : isList(ips) ? { fixed_ips: ips.map(fixedIpOf) } : {}),
     };
   },
-  attribute: async (thing, name) => {
-    const shown = await portOf(thing);
+  attribute: async (resource, name) => {
+    const shown = await portOf(resource);
     if (name === 'network')
-      return await ofNetwork(thing, 'network', at(shown, 'network_id') ?? null);
+      return await ofNetwork(resource, 'network', at(shown, 'network_id') ?? null);
     if (name !== 'subnets') return at(shown, name) ?? null;
     const ips = at(shown, 'fixed_ips');
     const ids = isList(ips)
       ? ips.map((ip) => (isMap(ip) ? (at(ip, 'subnet_id') ?? null) : null))
       : [];
-    return await Promise.all(ids.map((id) => ofNetwork(thing, 'subnet', id)));
+    return await Promise.all(ids.map((id) => ofNetwork(resource, 'subnet', id)));
   },
 });
 
@@ -100,18 +100,18 @@ const fixedIpOf = (ip: Value): Value => {
   };
 };
 
-async function portOf(thing: Resource): Promise<ValueMap> {
-  const answer = await thing.ask({
+async function portOf(resource: Resource): Promise<ValueMap> {
+  const answer = await resource.ask({
     service: 'network',
     method: 'GET',
-    path: `/v2.0/ports/${thing.physicalId}`,
+    path: `/v2.0/ports/${resource.physicalId}`,
   });
   const shown = answer && at(answer, 'port');
   return isMap(shown) ? shown : {};
 }
 
-async function ofNetwork(thing: Resource, entity: string, id: Value): Promise<Value> {
-  const answer = await thing.ask({
+async function ofNetwork(resource: Resource, entity: string, id: Value): Promise<Value> {
+  const answer = await resource.ask({
     service: 'network',
     method: 'GET',
     path: `/v2.0/${entity}s/${id}`,
@@ -134,46 +134,46 @@ const groupRule = map({
   remote_mode: oneOf(['remote_ip_prefix', 'remote_group_id'], { default: 'remote_ip_prefix' }),
 });
 
-/** Rules that somebody else has made, and those that are missing. */
-async function sortedRules(thing: Resource, id: string) {
-  const answer = await thing.ask({
+/** Finds the rules that the template does not declare, and those that are missing. */
+async function sortedRules(resource: Resource, id: string) {
+  const answer = await resource.ask({
     service: 'network',
     method: 'GET',
     path: `/v2.0/security-group-rules?security_group_id=${id}`,
   });
   const there = answer && at(answer, 'security_group_rules');
-  const given = at(thing.properties, 'rules');
-  const rules = isList(given) ? given.filter(isMap) : [];
-  const wanted = rules.map((rule) => ruleOf(rule, id));
+  const declared = at(resource.properties, 'rules');
+  const rules = isList(declared) ? declared.filter(isMap) : [];
+  const desired = rules.map((rule) => ruleOf(rule, id));
   const hasEgress = rules.some((rule) => at(rule, 'direction') === 'egress');
-  const left = new Set(wanted.map(ruleKey));
+  const left = new Set(desired.map(ruleKey));
   const odd: ValueMap[] = [];
   for (const rule of isList(there) ? there.filter(isMap) : []) {
     const key = ruleKey(rule);
     const isDefault =
       !hasEgress &&
       key === ruleKey({ direction: 'egress', ethertype: at(rule, 'ethertype') ?? null });
-    // Rules that are resources by themselves are not the group's to judge.
-    const isOwn = thing.isOfStack(textOf(at(rule, 'id') ?? ''));
+    // Rules that are separate stack resources are not managed by the group.
+    const isOwn = resource.isOfStack(textOf(at(rule, 'id') ?? ''));
     if (!isDefault && !left.delete(key) && !isOwn) odd.push(rule);
   }
   if (!hasEgress)
     for (const rule of ['IPv4', 'IPv6'].map((ethertype) => ({ direction: 'egress', ethertype })))
       left.delete(ruleKey(rule));
-  return { odd, missing: wanted.filter((rule) => left.delete(ruleKey(rule))), there };
+  return { odd, missing: desired.filter((rule) => left.delete(ruleKey(rule))), there };
 }
 
-/** The rules that it has are those of the template, beside the two that let everything out. */
-async function setRules(thing: Resource, id: string): Promise<void> {
-  const { odd, missing } = await sortedRules(thing, id);
+/** Makes the rules match the template, apart from the two default egress rules. */
+async function setRules(resource: Resource, id: string): Promise<void> {
+  const { odd, missing } = await sortedRules(resource, id);
   for (const rule of odd)
-    await thing.ask({
+    await resource.ask({
       service: 'network',
       method: 'DELETE',
       path: `/v2.0/security-group-rules/${at(rule, 'id')}`,
     });
   for (const rule of missing)
-    await thing.ask({
+    await resource.ask({
       service: 'network',
       method: 'POST',
       path: '/v2.0/security-group-rules',
@@ -205,10 +205,12 @@ const ruleFields = [
   'remote_ip_prefix',
 ];
 const ruleKey = (rule: ValueMap): string => {
-  const words = ruleFields.map((field) => String(at(rule, field) ?? '').toLowerCase());
-  // The service writes "everywhere" as nothing.
-  const key = words.map((word) => (word === '0.0.0.0/0' || word === '::/0' ? '' : word)).join(',');
-  // It also stores ICMP in an IPv6 rule under another name than a template may use.
+  const values = ruleFields.map((field) => String(at(rule, field) ?? '').toLowerCase());
+  // The service stores "any address" as null.
+  const key = values
+    .map((value) => (value === '0.0.0.0/0' || value === '::/0' ? '' : value))
+    .join(',');
+  // The service also renames the ICMP protocol in an IPv6 rule.
   return key.replace(/,ipv6,(ipv6-icmp|icmpv6|1|58),/, ',ipv6,icmp,');
 };
 
@@ -225,8 +227,8 @@ export const securityGroup = entityType({
   attributes: {},
   body: ({ rules: _, ...rest }) => rest,
   after: setRules,
-  drift: async (thing) => {
-    const { odd, missing, there } = await sortedRules(thing, thing.physicalId ?? '');
+  drift: async (resource) => {
+    const { odd, missing, there } = await sortedRules(resource, resource.physicalId ?? '');
     return odd.length + missing.length === 0 ? {} : { rules: there ?? [] };
   },
 });
@@ -283,8 +285,8 @@ export const floatingIp = entityType({
   }),
 });
 
-const associate = async (thing: Resource, floatingIpId: Value, portId: Value, address?: Value) =>
-  await thing.ask({
+const associate = async (resource: Resource, floatingIpId: Value, portId: Value, address?: Value) =>
+  await resource.ask({
     service: 'network',
     method: 'PUT',
     path: `/v2.0/floatingips/${floatingIpId}`,
@@ -305,41 +307,41 @@ export const floatingIpAssociation: ResourceType = {
     port_id: found('neutron.port', { ...needed, ...inPlace }),
   },
   attributes: {},
-  create: async (thing) => {
+  create: async (resource) => {
     const {
       floatingip_id: ip = null,
       port_id: to = null,
       fixed_ip_address: address,
-    } = thing.properties;
-    await associate(thing, ip, to, address);
-    return done({ physicalId: thing.id });
+    } = resource.properties;
+    await associate(resource, ip, to, address);
+    return done({ physicalId: resource.id });
   },
-  update: async (thing) => {
+  update: async (resource) => {
     const {
       floatingip_id: ip = null,
       port_id: to = null,
       fixed_ip_address: address,
-    } = thing.properties;
-    const former = at(thing.before, 'floatingip_id') ?? null;
-    if (former !== ip) await leave(thing, former, at(thing.before, 'port_id') ?? null);
-    await associate(thing, ip, to, address);
+    } = resource.properties;
+    const former = at(resource.before, 'floatingip_id') ?? null;
+    if (former !== ip) await leave(resource, former, at(resource.before, 'port_id') ?? null);
+    await associate(resource, ip, to, address);
     return done();
   },
-  remove: async (thing) => {
-    const { floatingip_id: ip = null, port_id: to = null } = thing.properties;
-    await leave(thing, ip, to);
+  remove: async (resource) => {
+    const { floatingip_id: ip = null, port_id: to = null } = resource.properties;
+    await leave(resource, ip, to);
     return done();
   },
-  drift: async (thing) => {
-    const { floatingip_id: ip = null, port_id: to = null } = thing.properties;
-    const now = await leadsTo(thing, ip);
+  drift: async (resource) => {
+    const { floatingip_id: ip = null, port_id: to = null } = resource.properties;
+    const now = await leadsTo(resource, ip);
     return now === to ? {} : { port_id: now };
   },
 };
 
-/** The port that a floating address belongs to. */
-async function leadsTo(thing: Resource, ip: Value): Promise<Value> {
-  const answer = await thing.ask({
+/** The port that a floating IP is associated with. */
+async function leadsTo(resource: Resource, ip: Value): Promise<Value> {
+  const answer = await resource.ask({
     service: 'network',
     method: 'GET',
     path: `/v2.0/floatingips/${ip}`,
@@ -348,7 +350,8 @@ async function leadsTo(thing: Resource, ip: Value): Promise<Value> {
   return (isMap(shown) ? at(shown, 'port_id') : undefined) ?? null;
 }
 
-/** Only where it still leads to this port: somebody may have given it to another one. */
-async function leave(thing: Resource, ip: Value, portId: Value): Promise<void> {
-  if (portId !== null && (await leadsTo(thing, ip)) === portId) await associate(thing, ip, null);
+/** Disassociates only from this port, since the floating IP may have moved to another. */
+async function leave(resource: Resource, ip: Value, portId: Value): Promise<void> {
+  if (portId !== null && (await leadsTo(resource, ip)) === portId)
+    await associate(resource, ip, null);
 }

@@ -1,4 +1,4 @@
-/** Policies for the traffic of ports, and their rules. */
+/** QoS policies and their rules. */
 import { at, textOf, type ValueMap } from '../../template/value.ts';
 import { entityType } from '../entity.ts';
 import { boolean, found, inPlace, integer, needed, oneOf, type Schema, text } from '../schema.ts';
@@ -26,8 +26,8 @@ const ruleType = (name: string, kind: string, properties: Schema): ResourceType 
     entity: `${kind}_rule`,
     named: false,
     attributes: {},
-    path: (given: ValueMap) =>
-      `/v2.0/qos/policies/${textOf(at(given, 'policy') ?? '')}/${kind}_rules`,
+    path: (values: ValueMap) =>
+      `/v2.0/qos/policies/${textOf(at(values, 'policy') ?? '')}/${kind}_rules`,
     properties: { ...properties, policy: found('neutron.qos_policy', needed), tenant_id: text() },
     body: ({ policy: _, ...rule }) => rule,
   });

@@ -1,16 +1,16 @@
-/** Routes of a router beside those that follow from its networks. */
+/** Extra routes of a router. */
 import { at, isEqual, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { found, inPlace, list, map, needed, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
 const change = async (
-  thing: Resource,
+  resource: Resource,
   verb: 'add_extraroutes' | 'remove_extraroutes',
   router: ValueMap[string] | undefined,
   routes: readonly ValueMap[],
 ): Promise<void> => {
   if (routes.length === 0) return;
-  await thing.ask({
+  await resource.ask({
     service: 'network',
     method: 'PUT',
     path: `/v2.0/routers/${textOf(router ?? '')}/${verb}`,
@@ -23,15 +23,15 @@ const routesOf = (properties: ValueMap): ValueMap[] => {
   return isList(routes) ? routes.filter(isMap) : [];
 };
 
-/** A router that has gone has no routes. */
+/** Does nothing if the router has been deleted. */
 async function leave(
-  thing: Resource,
+  resource: Resource,
   router: ValueMap[string] | undefined,
   routes: readonly ValueMap[],
 ): Promise<void> {
   const path = `/v2.0/routers/${textOf(router ?? '')}`;
-  if ((await thing.ask({ service: 'network', method: 'GET', path })) !== undefined)
-    await change(thing, 'remove_extraroutes', router, routes);
+  if ((await resource.ask({ service: 'network', method: 'GET', path })) !== undefined)
+    await change(resource, 'remove_extraroutes', router, routes);
 }
 
 const route = { destination: text(needed), nexthop: text(needed) };
@@ -44,23 +44,23 @@ export const extraRouteSet: ResourceType = {
     routes: list(map(route), { ...inPlace, default: [] }),
   },
   attributes: {},
-  create: async (thing) => {
-    const { router } = thing.properties;
-    await change(thing, 'add_extraroutes', router, routesOf(thing.properties));
+  create: async (resource) => {
+    const { router } = resource.properties;
+    await change(resource, 'add_extraroutes', router, routesOf(resource.properties));
     return done({ physicalId: textOf(router ?? '') });
   },
-  update: async (thing) => {
-    const [before, after] = [routesOf(thing.before), routesOf(thing.properties)];
-    const lacks = (all: readonly ValueMap[]) => (one: ValueMap) =>
+  update: async (resource) => {
+    const [before, after] = [routesOf(resource.before), routesOf(resource.properties)];
+    const notIn = (all: readonly ValueMap[]) => (one: ValueMap) =>
       !all.some((other) => isEqual(one, other));
-    const { router } = thing.properties;
-    await change(thing, 'remove_extraroutes', router, before.filter(lacks(after)));
-    await change(thing, 'add_extraroutes', router, after.filter(lacks(before)));
+    const { router } = resource.properties;
+    await change(resource, 'remove_extraroutes', router, before.filter(notIn(after)));
+    await change(resource, 'add_extraroutes', router, after.filter(notIn(before)));
     return done();
   },
-  remove: async (thing) => {
-    if (thing.physicalId !== undefined)
-      await leave(thing, thing.properties.router, routesOf(thing.properties));
+  remove: async (resource) => {
+    if (resource.physicalId !== undefined)
+      await leave(resource, resource.properties.router, routesOf(resource.properties));
     return done();
   },
 };
@@ -70,16 +70,16 @@ export const extraRoute: ResourceType = {
   link: 'shared',
   properties: { ...route, router_id: found('neutron.router', needed) },
   attributes: {},
-  create: async (thing) => {
-    const { router_id: router, ...one } = thing.properties;
-    await change(thing, 'add_extraroutes', router, [one]);
+  create: async (resource) => {
+    const { router_id: router, ...one } = resource.properties;
+    await change(resource, 'add_extraroutes', router, [one]);
     return done({
       physicalId: `${textOf(router ?? '')}:${textOf(one.destination ?? '')}:${textOf(one.nexthop ?? '')}`,
     });
   },
-  remove: async (thing) => {
-    const { router_id: router, ...one } = thing.properties;
-    if (thing.physicalId !== undefined) await leave(thing, router, [one]);
+  remove: async (resource) => {
+    const { router_id: router, ...one } = resource.properties;
+    if (resource.physicalId !== undefined) await leave(resource, router, [one]);
     return done();
   },
 };

@@ -1,4 +1,4 @@
-/** Networks as operators make them, who else may use one, and several networks on one port. */
+/** Provider networks, address scopes, RBAC policies and trunks. */
 import { at, isEqual, isList, isMap, type ValueMap } from '../../template/value.ts';
 import { entityType, tags } from '../entity.ts';
 import {
@@ -109,7 +109,7 @@ export const trunk = entityType({
     sub_ports: list(subPort, inPlace),
   },
   attributes: { port_id: 'ID or name of a port used as a parent port.' },
-  // Of a trunk that is there, its ports change one by one.
+  // The subports of an existing trunk are changed by separate requests.
   body: ({ port = null, sub_ports: subPorts, ...rest }, { physicalId }) => ({
     ...rest,
     ...(physicalId === undefined
@@ -119,37 +119,37 @@ export const trunk = entityType({
   after: changeSubPorts,
 });
 
-async function changeSubPorts(thing: Resource, id: string): Promise<void> {
-  if (thing.physicalId === undefined) return;
-  const [before, after] = [subPortsOf(thing.before), subPortsOf(thing.properties)];
-  const lacks = (all: readonly ValueMap[]) => (one: ValueMap) =>
+async function changeSubPorts(resource: Resource, id: string): Promise<void> {
+  if (resource.physicalId === undefined) return;
+  const [before, after] = [subPortsOf(resource.before), subPortsOf(resource.properties)];
+  const notIn = (all: readonly ValueMap[]) => (one: ValueMap) =>
     !all.some((other) => isEqual(one, other));
   const put = async (verb: string, ports: readonly ValueMap[]) => {
     if (ports.length > 0)
-      await thing.ask({
+      await resource.ask({
         service: 'network',
         method: 'PUT',
         path: `/v2.0/trunks/${id}/${verb}`,
         body: { sub_ports: ports },
       });
   };
-  const there = await subPortsThere(thing, id);
+  const there = await subPortsThere(resource, id);
   const isThere = ({ port_id: port }: ValueMap) => there.includes(port ?? null);
-  const going = before.filter(lacks(after)).filter(isThere);
+  const removed = before.filter(notIn(after)).filter(isThere);
   await put(
     'remove_subports',
-    going.map(({ port_id: port = null }) => ({ port_id: port })),
+    removed.map(({ port_id: port = null }) => ({ port_id: port })),
   );
-  const left = there.filter((port) => !going.some((one) => one.port_id === port));
+  const left = there.filter((port) => !removed.some((one) => one.port_id === port));
   await put(
     'add_subports',
     after.filter(({ port_id: port }) => !left.includes(port ?? null)),
   );
 }
 
-async function subPortsThere(thing: Resource, id: string) {
+async function subPortsThere(resource: Resource, id: string) {
   const path = `/v2.0/trunks/${id}/get_subports`;
-  const answer = await thing.ask({ service: 'network', method: 'GET', path });
+  const answer = await resource.ask({ service: 'network', method: 'GET', path });
   const all = answer && at(answer, 'sub_ports');
   return (isList(all) ? all.filter(isMap) : []).map((one) => one.port_id ?? null);
 }

@@ -16,8 +16,8 @@ const tapType = (
     properties: { name: text(inPlace), description: text(inPlace), ...properties },
     attributes: {},
     cleared: { description: '' },
-    body: (given) =>
-      Object.fromEntries(Object.entries(given).map(([key, value]) => [fields[key] ?? key, value])),
+    body: (values) =>
+      Object.fromEntries(Object.entries(values).map(([key, value]) => [fields[key] ?? key, value])),
   });
 
 export const tapTypes: readonly ResourceType[] = [

@@ -50,8 +50,8 @@ function vpnType({ name, entity, path, properties, shown = [] }: VpnType): Resou
       fields.map((field) => [field, `The ${field} of the ${entity}.`]),
     ),
     cleared: { description: '' },
-    body: (given) =>
-      Object.fromEntries(Object.entries(given).map(([key, value]) => [fieldOf(key), value])),
+    body: (values) =>
+      Object.fromEntries(Object.entries(values).map(([key, value]) => [fieldOf(key), value])),
   });
 }
 

@@ -1,4 +1,4 @@
-/** Containers of the object store, by Swift's name and by S3's. */
+/** Swift containers and S3 buckets. */
 import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { mapsIn } from '../cfn/ec2.ts';
 import { gone } from '../entity.ts';
@@ -7,9 +7,9 @@ import { type Act, done, type Resource, type ResourceType } from '../type.ts';
 import { adoptContainer, claim, release, sharersOf } from './ownership.ts';
 import { askSwift, type Headers, headersIn, showContainer } from './swift.ts';
 
-const metadata = (prefix: string, given: Value | undefined): Headers =>
+const metadata = (prefix: string, values: Value | undefined): Headers =>
   Object.fromEntries(
-    Object.entries(headersIn(given)).map(([key, value]) => [prefix + key.toLowerCase(), value]),
+    Object.entries(headersIn(values)).map(([key, value]) => [prefix + key.toLowerCase(), value]),
   );
 
 const stated = (headers: Readonly<Record<string, Value | undefined>>): Headers =>
@@ -29,16 +29,16 @@ function headerProblem(headers: Headers): string | undefined {
   return undefined;
 }
 
-const shownOf = (thing: Resource) => showContainer(thing, thing.physicalId ?? '');
+const shownOf = (resource: Resource) => showContainer(resource, resource.physicalId ?? '');
 
 const common = {
   adopt: adoptContainer,
-  check: async (thing) => {
-    if ((await shownOf(thing)) === undefined) throw gone('container');
+  check: async (resource) => {
+    if ((await shownOf(resource)) === undefined) throw gone('container');
     return done();
   },
-  attribute: async (thing, name) => {
-    const shown = await shownOf(thing);
+  attribute: async (resource, name) => {
+    const shown = await shownOf(resource);
     if (shown === undefined) return null;
     const { accountUrl, headers } = shown;
     const values: ValueMap = {
@@ -47,11 +47,11 @@ const common = {
       HeadContainer: headers,
       ObjectCount: Number(headers['x-container-object-count']),
       RootURL: accountUrl,
-      WebsiteURL: `${accountUrl}/${encodeURIComponent(thing.physicalId ?? '')}`,
+      WebsiteURL: `${accountUrl}/${encodeURIComponent(resource.physicalId ?? '')}`,
     };
     return values[name] ?? null;
   },
-  show: async (thing) => (await shownOf(thing))?.headers,
+  show: async (resource) => (await shownOf(resource))?.headers,
 } satisfies Partial<ResourceType>;
 
 const containerHeaders = (properties: ValueMap): Headers => ({
@@ -65,13 +65,13 @@ const containerHeaders = (properties: ValueMap): Headers => ({
 const accountHeaders = (properties: ValueMap): Headers =>
   metadata('x-account-meta-', properties['X-Account-Meta']);
 
-const createContainer: Act = async (thing) => {
-  const { properties, physicalId, physicalName } = thing;
+const createContainer: Act = async (resource) => {
+  const { properties, physicalId, physicalName } = resource;
   const name = physicalId ?? (textOf(properties.name ?? '') || physicalName.replaceAll('/', '-'));
-  const news = await claim(thing, name, containerHeaders(properties));
+  const news = await claim(resource, name, containerHeaders(properties));
   const headers = accountHeaders(properties);
   if (news.done && Object.keys(headers).length > 0)
-    await askSwift(thing, { method: 'POST', headers });
+    await askSwift(resource, { method: 'POST', headers });
   return news;
 };
 
@@ -107,10 +107,10 @@ export const container: ResourceType = {
     headerProblem({ ...containerHeaders(properties), ...accountHeaders(properties) }),
   create: createContainer,
   reclaim: createContainer,
-  remove: (thing) =>
-    release(thing, {
-      // After a failed update two resources can name one container. Both must ask for the purge.
-      purges: [thing, ...sharersOf(thing, thing.physicalId ?? '')].every(
+  remove: (resource) =>
+    release(resource, {
+      // After a failed update two resources can name one container. Both must allow the purge.
+      purges: [resource, ...sharersOf(resource, resource.physicalId ?? '')].every(
         ({ properties }) => properties.PurgeOnDelete === true,
       ),
       remedy: 'Delete its objects, or set PurgeOnDelete or the deletion policy Retain.',
@@ -164,10 +164,14 @@ export const bucket: ResourceType = {
     WebsiteURL: 'The URL of the bucket.',
   },
   refuses: (properties) => headerProblem(bucketHeaders(properties, '')),
-  create: (thing) =>
-    claim(thing, bucketName(thing), bucketHeaders(thing.properties, thing.stack.projectId)),
-  remove: (thing) =>
-    release(thing, {
+  create: (resource) =>
+    claim(
+      resource,
+      bucketName(resource),
+      bucketHeaders(resource.properties, resource.stack.projectId),
+    ),
+  remove: (resource) =>
+    release(resource, {
       purges: false,
       remedy: 'Delete its objects, or set the deletion policy Retain.',
     }),

@@ -1,4 +1,4 @@
-/** Wait conditions by way of the object store. A handle is a temporary URL of an object in a container of its own; each version is a signal. */
+/** Swift signals. A handle is an object's temporary URL, and each version of it is a signal. */
 import { createHmac } from 'node:crypto';
 import { Failure } from '#common';
 import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
@@ -18,7 +18,7 @@ import {
 const object = 'signal';
 const signalsMax = 1_000;
 const signalsBytesMax = 2 ** 20;
-/** As in Heat: in 2038. */
+/** As in Heat, the URL expires in 2038. */
 const expires = 2 ** 31 - 61;
 
 export const swiftSignalHandle: ResourceType = {
@@ -31,31 +31,32 @@ export const swiftSignalHandle: ResourceType = {
   },
   secret: { attribute: (name) => name !== 'token', reference: true },
   adopts: false,
-  create: async (thing) => {
-    const container = `signals-${thing.id}`;
-    const key = thing.secretBytes('temp-url', 32).toString('hex');
-    const news = await claim(thing, container, {
+  create: async (resource) => {
+    const container = `signals-${resource.id}`;
+    const key = resource.secretBytes('temp-url', 32).toString('hex');
+    const news = await claim(resource, container, {
       'x-container-meta-temp-url-key': key,
       'x-versions-enabled': 'true',
     });
     if (!news.done) return news;
-    const shown = await showContainer(thing, container);
+    const shown = await showContainer(resource, container);
     if (shown === undefined) throw gone('container');
-    const signed = `PUT\n${expires}\n/v1/${accountOf(thing)}/${container}/${object}`;
+    const signed = `PUT\n${expires}\n/v1/${accountOf(resource)}/${container}/${object}`;
     const signature = createHmac('sha256', key).update(signed).digest('hex');
     const query = `temp_url_sig=${signature}&temp_url_expires=${expires}`;
     return done({ data: { endpoint: `${shown.accountUrl}/${container}/${object}?${query}` } });
   },
-  remove: async (thing) => {
-    const container = thing.physicalId;
+  remove: async (resource) => {
+    const container = resource.physicalId;
     if (container === undefined) return done();
-    // Signals are the handle's own; anything else that was put there is not.
-    const entries = await listVersions(thing, container, signalsMax);
+    // The container is purged only if it holds nothing but signals.
+    const entries = await listVersions(resource, container, signalsMax);
     const purges = entries.every(({ name }) => name === object);
-    return await release(thing, { purges, remedy: 'Delete the objects that are not signals.' });
+    return await release(resource, { purges, remedy: 'Delete the objects that are not signals.' });
   },
-  check: async (thing) => {
-    if ((await showContainer(thing, thing.physicalId ?? '')) === undefined) throw gone('container');
+  check: async (resource) => {
+    if ((await showContainer(resource, resource.physicalId ?? '')) === undefined)
+      throw gone('container');
     return done();
   },
   reference: ({ data }) => data.endpoint ?? null,
@@ -66,30 +67,30 @@ export const swiftSignalHandle: ResourceType = {
   },
 };
 
-async function containerOf(thing: Resource): Promise<string> {
-  const url = textOf(thing.properties.handle ?? '');
+async function containerOf(resource: Resource): Promise<string> {
+  const url = textOf(resource.properties.handle ?? '');
   const [, container, id = ''] = /\/(signals-([^/]+))\/signal\?/.exec(url) ?? [];
-  if (container !== undefined && (await thing.dataOf(id))?.endpoint === url) return container;
+  if (container !== undefined && (await resource.dataOf(id))?.endpoint === url) return container;
   throw refused('The handle is not the URL of an OS::Heat::SwiftSignalHandle of this stack');
 }
 
 /** The bodies by version id, oldest first. Those in the resource's data are not read again. */
-async function bodiesOf(thing: Resource): Promise<Record<string, string>> {
-  const container = await containerOf(thing);
-  const listed = await listVersions(thing, container, signalsMax + 1);
+async function bodiesOf(resource: Resource): Promise<Record<string, string>> {
+  const container = await containerOf(resource);
+  const listed = await listVersions(resource, container, signalsMax + 1);
   const versions = listed.filter(({ name }) => name === object).reverse();
   const bytes = versions.reduce((sum, one) => sum + Number(one.bytes), 0);
   if (versions.length > signalsMax || bytes > signalsBytesMax)
     throw refused(
       `A signal handle takes at most ${signalsMax} signals and ${signalsBytesMax} bytes in total. Send fewer or smaller signals`,
     );
-  const known = isMap(thing.data.bodies) ? thing.data.bodies : {};
+  const known = isMap(resource.data.bodies) ? resource.data.bodies : {};
   const bodies: Record<string, string> = {};
   for (const version of versions) {
     const query = versionQuery(version);
     const body =
       at(known, query) ??
-      (await askSwift(thing, { method: 'GET', container, object, query }))?.text;
+      (await askSwift(resource, { method: 'GET', container, object, query }))?.text;
     if (body !== undefined) bodies[query] = textOf(body);
   }
   return bodies;
@@ -107,12 +108,12 @@ function parsed(body: string): ValueMap {
   return signal;
 }
 
-/** By id; a later signal replaces an earlier one with the same id. */
+/** A later signal replaces an earlier one with the same id. */
 function signalsIn(bodies: Readonly<Record<string, string>>) {
   const signals = Object.values(bodies).map((body, index) => {
     const { id = index + 1, status = 'SUCCESS', data = null, reason } = parsed(body);
-    const said = textOf(reason ?? `Signal ${textOf(id)} received`);
-    return [textOf(id), { status, data, reason: said }] as const;
+    const text = textOf(reason ?? `Signal ${textOf(id)} received`);
+    return [textOf(id), { status, data, reason: text }] as const;
   });
   return new Map(signals);
 }
@@ -128,28 +129,28 @@ export const swiftSignal: ResourceType = {
   },
   attributes: { data: 'The data of the signals by their ids, as JSON text.' },
   adopts: false,
-  create: async (thing) => {
-    const { count = 1, timeout } = thing.properties;
-    const bodies = await bodiesOf(thing);
+  create: async (resource) => {
+    const { count = 1, timeout } = resource.properties;
+    const bodies = await bodiesOf(resource);
     const signals = [...signalsIn(bodies).values()];
     const reasons = (status: string) =>
       signals.flatMap((one) => (one.status === status ? [one.reason] : [])).join(';');
     const odd = signals.find(({ status }) => status !== 'SUCCESS');
     if (odd?.status === 'FAILURE') throw failed('wait-condition-failed', reasons('FAILURE'));
     if (odd !== undefined) throw refused(`Unknown status: ${textOf(odd.status)}`);
-    const physicalId = thing.physicalName;
+    const physicalId = resource.physicalName;
     if (signals.length >= Number(count)) return done({ physicalId, data: { bodies } });
-    if (thing.nowMs - thing.begunMs > Number(timeout) * 1_000) {
+    if (resource.nowMs - resource.begunMs > Number(timeout) * 1_000) {
       const received = `${signals.length} of ${textOf(count)} received`;
       const why = signals.length === 0 ? received : `${received} - ${reasons('SUCCESS')}`;
       throw failed('wait-condition-timeout', why);
     }
-    const isNews = jsonOf(bodies) !== jsonOf(thing.data.bodies ?? {});
+    const isNews = jsonOf(bodies) !== jsonOf(resource.data.bodies ?? {});
     return waiting({ physicalId, ...(isNews ? { data: { bodies } } : {}) });
   },
   remove: async () => done(),
-  attribute: async (thing) => {
-    const signals = [...signalsIn(await bodiesOf(thing))];
+  attribute: async (resource) => {
+    const signals = [...signalsIn(await bodiesOf(resource))];
     const data = Object.fromEntries(signals.map(([id, signal]) => [id, signal.data]));
     return jsonOf(signals.length === 0 ? null : data);
   },

@@ -31,35 +31,35 @@ export const accountOf = ({ stack }: Resource): string => `AUTH_${stack.projectI
 
 /** Undefined when a GET or DELETE finds nothing. */
 export async function askSwift(
-  thing: Resource,
+  resource: Resource,
   { container, object, query, ...request }: SwiftRequest,
 ): Promise<SwiftAnswer | undefined> {
-  // Such a name would address the account, or an object. Adopted resources can have any.
+  // Such a name would address the account or an object. Adoption data can contain any name.
   if (container === '' || container?.includes('/'))
     throw refused(`"${container}" is not a container name: it is empty or contains a slash`);
-  const names = [accountOf(thing), container, object].filter((name) => name !== undefined);
+  const names = [accountOf(resource), container, object].filter((name) => name !== undefined);
   const path = `/${names.map(encodeURIComponent).join('/')}${query === undefined ? '' : `?${query}`}`;
-  const answer = await thing.ask({ ...request, service: 'object_store', path });
+  const answer = await resource.ask({ ...request, service: 'object_store', path });
   if (answer === undefined) return undefined;
   return {
     status: Number(answer.status),
     headers: headersIn(answer.headers),
     text: textOf(answer.text ?? ''),
-    accountUrl: `${textOf(answer.url ?? '')}/${accountOf(thing)}`,
+    accountUrl: `${textOf(answer.url ?? '')}/${accountOf(resource)}`,
   };
 }
 
-export const showContainer = (thing: Resource, container: string) =>
-  askSwift(thing, { method: 'GET', container, query: 'limit=0' });
+export const showContainer = (resource: Resource, container: string) =>
+  askSwift(resource, { method: 'GET', container, query: 'limit=0' });
 
-/** The first objects with their older versions and delete markers, the newest version of each first. */
+/** Lists the first objects with their versions and delete markers, newest version first. */
 export async function listVersions(
-  thing: Resource,
+  resource: Resource,
   container: string,
   limit: number,
 ): Promise<ValueMap[]> {
   const query = `versions&format=json&limit=${limit}`;
-  const answer = await askSwift(thing, { method: 'GET', container, query });
+  const answer = await askSwift(resource, { method: 'GET', container, query });
   const entries = JSON.parse(answer?.text || '[]') as Value;
   return isList(entries) ? entries.filter(isMap) : [];
 }
@@ -70,14 +70,14 @@ export const versionQuery = ({ version_id: id = 'null' }: ValueMap): string =>
 const purgedAtOnce = 16;
 const purgedPerStep = 256;
 
-/** Deletes the next few objects, and tells how many there were. */
-export async function purgeSome(thing: Resource, container: string, { headers }: SwiftAnswer) {
+/** Deletes the next few objects, and returns their number. */
+export async function purgeSome(resource: Resource, container: string, { headers }: SwiftAnswer) {
   // Otherwise each deletion would move an object out of, or into, the archive container.
   if ('x-versions-location' in headers || 'x-history-location' in headers)
-    await askSwift(thing, { method: 'POST', container, headers: { 'x-versions-location': '' } });
-  const entries = await listVersions(thing, container, purgedPerStep);
+    await askSwift(resource, { method: 'POST', container, headers: { 'x-versions-location': '' } });
+  const entries = await listVersions(resource, container, purgedPerStep);
   const remove = (entry: ValueMap) =>
-    askSwift(thing, {
+    askSwift(resource, {
       method: 'DELETE',
       container,
       object: textOf(entry.name ?? ''),

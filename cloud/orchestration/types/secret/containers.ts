@@ -32,14 +32,14 @@ const containerType = (name: string, type: string, members: Schema): ResourceTyp
       ? 'Duplicate refs are not allowed.'
       : undefined;
   },
-  create: async (thing) => {
-    const { properties } = thing;
+  create: async (resource) => {
+    const { properties } = resource;
     const body = { type, name: properties.name ?? null, secret_refs: membersOf(properties) };
-    const answer = await thing.ask({ service, method: 'POST', path: '/v1/containers', body });
+    const answer = await resource.ask({ service, method: 'POST', path: '/v1/containers', body });
     return done({ physicalId: textOf(answer?.container_ref ?? '') });
   },
-  attribute: async (thing, attribute) => {
-    const value = (await get(thing, 'container'))[attribute] ?? null;
+  attribute: async (resource, attribute) => {
+    const value = (await get(resource, 'container'))[attribute] ?? null;
     if (attribute !== 'secret_refs' || !isList(value)) return value;
     return Object.fromEntries(
       value.filter(isMap).map((one) => [textOf(one.name ?? ''), one.secret_ref ?? null]),

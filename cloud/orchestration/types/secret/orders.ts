@@ -36,25 +36,25 @@ export const order: ResourceType = {
     secret_ref: 'The URL of a symmetric key.',
     status: 'The status of the order.',
   },
-  create: async (thing) => {
-    if (thing.physicalId === undefined) {
-      const { type, ...meta } = thing.properties;
+  create: async (resource) => {
+    if (resource.physicalId === undefined) {
+      const { type, ...meta } = resource.properties;
       const body = { type, meta };
-      const answer = await thing.ask({ service, method: 'POST', path: '/v1/orders', body });
+      const answer = await resource.ask({ service, method: 'POST', path: '/v1/orders', body });
       return waiting({ physicalId: textOf(answer?.order_ref ?? '') });
     }
-    const { status, error_reason: reason = '' } = await get(thing, 'order');
+    const { status, error_reason: reason = '' } = await get(resource, 'order');
     if (status !== 'ERROR') return status === 'ACTIVE' ? done() : waiting();
     const why = `The order failed: ${textOf(reason)}`;
     throw new Failure('invalid', 'resource-in-error', why, { worded: true });
   },
-  attribute: async (thing, name) => {
-    const shown = await get(thing, 'order');
+  attribute: async (resource, name) => {
+    const shown = await get(resource, 'order');
     if (!name.endsWith('_key') || shown.container_ref === undefined) return shown[name] ?? null;
-    const { secret_refs: members } = await get(thing, 'container', shown.container_ref);
+    const { secret_refs: members } = await get(resource, 'container', shown.container_ref);
     const key = (isList(members) ? members.filter(isMap) : []).find((one) => one.name === name);
     if (key === undefined) return null;
     const path = `${pathOf('secrets', key.secret_ref)}/payload`;
-    return (await thing.ask({ service, method: 'GET', path, accept: '*/*' }))?.text ?? null;
+    return (await resource.ask({ service, method: 'GET', path, accept: '*/*' }))?.text ?? null;
   },
 };

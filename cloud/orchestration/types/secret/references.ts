@@ -1,4 +1,4 @@
-/** The key manager names containers and orders by their URLs. Deleting either leaves its secrets. */
+/** Requests for containers and orders, which are named by URL. Deletion leaves their secrets. */
 import { textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { gone } from '../entity.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
@@ -9,24 +9,28 @@ export const pathOf = (collection: string, reference: Value | undefined): string
   `/v1/${collection}/${encodeURIComponent(textOf(reference ?? '').replace(/^.*\//s, ''))}`;
 
 export async function get(
-  thing: Resource,
+  resource: Resource,
   what: 'container' | 'order',
-  reference: Value | undefined = thing.physicalId,
+  reference: Value | undefined = resource.physicalId,
 ): Promise<ValueMap> {
-  const shown = await thing.ask({ service, method: 'GET', path: pathOf(`${what}s`, reference) });
+  const shown = await resource.ask({ service, method: 'GET', path: pathOf(`${what}s`, reference) });
   if (shown === undefined) throw gone(what);
   return shown;
 }
 
 export const actsOf = (what: 'container' | 'order') =>
   ({
-    remove: async (thing) => {
-      if (thing.physicalId !== undefined)
-        await thing.ask({ service, method: 'DELETE', path: pathOf(`${what}s`, thing.physicalId) });
+    remove: async (resource) => {
+      if (resource.physicalId !== undefined)
+        await resource.ask({
+          service,
+          method: 'DELETE',
+          path: pathOf(`${what}s`, resource.physicalId),
+        });
       return done();
     },
-    check: async (thing) => {
-      await get(thing, what);
+    check: async (resource) => {
+      await get(resource, what);
       return done();
     },
   }) satisfies Partial<ResourceType>;

@@ -6,14 +6,14 @@ import { done, type Resource, type ResourceType } from '../type.ts';
 
 const keys = { service: 'key_manager' } as const;
 
-/** The service calls a secret by its address. */
+/** A secret's physical id is its URL. */
 const pathOf = ({ physicalId = '' }: Resource): string =>
   `/v1/secrets/${physicalId.slice(physicalId.lastIndexOf('/') + 1)}`;
 
-const secretOf = async (thing: Resource): Promise<ValueMap | undefined> =>
-  thing.physicalId === undefined
+const secretOf = async (resource: Resource): Promise<ValueMap | undefined> =>
+  resource.physicalId === undefined
     ? undefined
-    : await thing.ask({ ...keys, method: 'GET', path: pathOf(thing) });
+    : await resource.ask({ ...keys, method: 'GET', path: pathOf(resource) });
 
 export const secret: ResourceType = {
   name: 'OS::Barbican::Secret',
@@ -35,31 +35,31 @@ export const secret: ResourceType = {
     decrypted_payload: 'The decrypted secret payload.',
     status: 'The status of the secret.',
   },
-  create: async (thing) => {
-    const { payload, payload_content_type: type, ...rest } = thing.properties;
-    const said =
+  create: async (resource) => {
+    const { payload, payload_content_type: type, ...rest } = resource.properties;
+    const payloadFields =
       payload === undefined ? {} : { payload, payload_content_type: type ?? 'text/plain' };
-    const made = await thing.ask({
+    const created = await resource.ask({
       ...keys,
       method: 'POST',
       path: '/v1/secrets',
-      body: { name: thing.physicalName, ...rest, ...said },
+      body: { name: resource.physicalName, ...rest, ...payloadFields },
     });
-    return done({ physicalId: textOf((made && at(made, 'secret_ref')) ?? '') });
+    return done({ physicalId: textOf((created && at(created, 'secret_ref')) ?? '') });
   },
-  remove: async (thing) => {
-    if (thing.physicalId !== undefined)
-      await thing.ask({ ...keys, method: 'DELETE', path: pathOf(thing) });
+  remove: async (resource) => {
+    if (resource.physicalId !== undefined)
+      await resource.ask({ ...keys, method: 'DELETE', path: pathOf(resource) });
     return done();
   },
-  check: async (thing) => {
-    if ((await secretOf(thing)) === undefined) throw gone('secret');
+  check: async (resource) => {
+    if ((await secretOf(resource)) === undefined) throw gone('secret');
     return done();
   },
-  attribute: async (thing, name) => {
-    if (name === 'status') return at((await secretOf(thing)) ?? {}, 'status') ?? null;
-    const path = `${pathOf(thing)}/payload`;
-    const answer = await thing.ask({ ...keys, method: 'GET', path, accept: 'text/plain' });
+  attribute: async (resource, name) => {
+    if (name === 'status') return at((await secretOf(resource)) ?? {}, 'status') ?? null;
+    const path = `${pathOf(resource)}/payload`;
+    const answer = await resource.ask({ ...keys, method: 'GET', path, accept: 'text/plain' });
     return (answer && at(answer, 'text')) ?? null;
   },
 };

@@ -12,8 +12,8 @@ const specsOf = ({ specs }: ValueMap): Record<string, string> =>
     Object.entries(isMap(specs) ? specs : {}).map(([key, value]) => [key, textOf(value)]),
   );
 
-async function show(thing: Resource): Promise<ValueMap | undefined> {
-  const answer = await thing.ask({ service, method: 'GET', path: pathOf(thing.physicalId) });
+async function show(resource: Resource): Promise<ValueMap | undefined> {
+  const answer = await resource.ask({ service, method: 'GET', path: pathOf(resource.physicalId) });
   return isMap(answer?.qos_specs) ? answer.qos_specs : undefined;
 }
 
@@ -22,75 +22,81 @@ export const qosSpecs: ResourceType = {
   properties: { name: text(), specs: map(undefined, { ...needed, ...inPlace }) },
   attributes: {},
   show,
-  create: async (thing) => {
-    const name = thing.properties.name || thing.physicalName;
-    const body = { qos_specs: { ...specsOf(thing.properties), name } };
-    const answer = await thing.ask({ service, method: 'POST', path: '/qos-specs', body });
+  create: async (resource) => {
+    const name = resource.properties.name || resource.physicalName;
+    const body = { qos_specs: { ...specsOf(resource.properties), name } };
+    const answer = await resource.ask({ service, method: 'POST', path: '/qos-specs', body });
     return done({ physicalId: idOf(answer, 'qos_specs') });
   },
-  update: async (thing) => {
-    const path = pathOf(thing.physicalId);
-    const specs = specsOf(thing.properties);
+  update: async (resource) => {
+    const path = pathOf(resource.physicalId);
+    const specs = specsOf(resource.properties);
     const body = { qos_specs: { consumer: 'back-end', ...specs } };
-    await thing.ask({ service, method: 'PUT', path, body });
-    const keys = Object.keys(specsOf((await show(thing)) ?? {})).filter(
+    await resource.ask({ service, method: 'PUT', path, body });
+    const keys = Object.keys(specsOf((await show(resource)) ?? {})).filter(
       (key) => at(specs, key) === undefined,
     );
     if (keys.length > 0)
-      await thing.ask({ service, method: 'PUT', path: `${path}/delete_keys`, body: { keys } });
+      await resource.ask({ service, method: 'PUT', path: `${path}/delete_keys`, body: { keys } });
     return done();
   },
-  remove: async (thing) => {
-    if (thing.physicalId !== undefined)
-      await thing.ask({
+  remove: async (resource) => {
+    if (resource.physicalId !== undefined)
+      await resource.ask({
         service,
         method: 'DELETE',
-        path: `${pathOf(thing.physicalId)}?force=true`,
+        path: `${pathOf(resource.physicalId)}?force=true`,
       });
     return done();
   },
-  check: async (thing) => {
-    if ((await show(thing)) === undefined) throw gone('QoS spec');
+  check: async (resource) => {
+    if ((await show(resource)) === undefined) throw gone('QoS spec');
     return done();
   },
 };
 
 const idsIn = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
 
-const ask = (thing: Resource, below: string) =>
-  thing.ask({ service, method: 'GET', path: `${pathOf(thing.properties.qos_specs)}/${below}` });
+const getBelow = (resource: Resource, below: string) =>
+  resource.ask({
+    service,
+    method: 'GET',
+    path: `${pathOf(resource.properties.qos_specs)}/${below}`,
+  });
 
-async function associated(thing: Resource): Promise<string[]> {
-  const all = (await ask(thing, 'associations'))?.qos_associations;
+async function associated(resource: Resource): Promise<string[]> {
+  const all = (await getBelow(resource, 'associations'))?.qos_associations;
   return isList(all) ? all.filter(isMap).map(({ id = '' }) => textOf(id)) : [];
 }
 
-async function disassociate(thing: Resource, types: readonly string[]): Promise<void> {
-  const present = await associated(thing);
-  const others = thing.othersWith(thing.physicalId ?? '').filter(({ isGoing }) => !isGoing);
-  const kept = others.flatMap(({ data }) => idsIn(data.types));
-  for (const id of types.filter((one) => present.includes(one) && !kept.includes(one)))
-    await ask(thing, `disassociate?vol_type_id=${id}`);
+async function disassociate(resource: Resource, types: readonly string[]): Promise<void> {
+  const present = await associated(resource);
+  const others = resource.othersWith(resource.physicalId ?? '').filter(({ isGoing }) => !isGoing);
+  const retained = others.flatMap(({ data }) => idsIn(data.types));
+  for (const id of types.filter((one) => present.includes(one) && !retained.includes(one)))
+    await getBelow(resource, `disassociate?vol_type_id=${id}`);
 }
 
-/** A volume type has one QoS spec at most, so a replacement takes its types from the association that it replaces. */
-const associate: Act = async (thing) => {
-  const [wanted, known] = [idsIn(thing.properties.volume_types), idsIn(thing.data.types)];
-  if (thing.physicalId === undefined || wanted.some((id) => !known.includes(id))) {
-    const physicalId = `${textOf(thing.properties.qos_specs ?? '')}:volume_types`;
-    return waiting({ physicalId, data: { types: [...new Set([...known, ...wanted])] } });
+/** A volume type has at most one QoS spec, so a replacement takes its predecessor's types. */
+const associate: Act = async (resource) => {
+  const [desired, known] = [idsIn(resource.properties.volume_types), idsIn(resource.data.types)];
+  if (resource.physicalId === undefined || desired.some((id) => !known.includes(id))) {
+    const physicalId = `${textOf(resource.properties.qos_specs ?? '')}:volume_types`;
+    return waiting({ physicalId, data: { types: [...new Set([...known, ...desired])] } });
   }
-  const present = await associated(thing);
-  for (const id of wanted.filter((one) => !present.includes(one))) {
-    const type = await thing.ask({ service, method: 'GET', path: `/types/${id}` });
+  const present = await associated(resource);
+  for (const id of desired.filter((one) => !present.includes(one))) {
+    const type = await resource.ask({ service, method: 'GET', path: `/types/${id}` });
     const other = isMap(type?.volume_type) ? type.volume_type.qos_specs_id : undefined;
     const path = `${pathOf(other)}/disassociate?vol_type_id=${id}`;
-    if (other && thing.predecessors.length > 0) await thing.ask({ service, method: 'GET', path });
-    if ((await ask(thing, `associate?vol_type_id=${id}`)) === undefined) throw gone('QoS spec');
+    if (other && resource.predecessors.length > 0)
+      await resource.ask({ service, method: 'GET', path });
+    if ((await getBelow(resource, `associate?vol_type_id=${id}`)) === undefined)
+      throw gone('QoS spec');
   }
-  const dropped = known.filter((id) => !wanted.includes(id));
-  await disassociate(thing, dropped);
-  return done({ data: { types: wanted } });
+  const dropped = known.filter((id) => !desired.includes(id));
+  await disassociate(resource, dropped);
+  return done({ data: { types: desired } });
 };
 
 export const qosAssociation: ResourceType = {
@@ -103,9 +109,9 @@ export const qosAssociation: ResourceType = {
   attributes: {},
   create: associate,
   update: associate,
-  remove: async (thing) => {
-    if (thing.physicalId !== undefined)
-      await disassociate(thing, idsIn(thing.data.types ?? thing.properties.volume_types));
+  remove: async (resource) => {
+    if (resource.physicalId !== undefined)
+      await disassociate(resource, idsIn(resource.data.types ?? resource.properties.volume_types));
     return done();
   },
 };

@@ -5,10 +5,10 @@ import type { Resource } from '../type.ts';
 const volumes = { service: 'volume', version: 'volume 3.63', method: 'GET' } as const;
 
 /** Whether such volumes, and no others of the project, have this type. */
-export async function hasOnlyRestorable(thing: Resource, typeId: string): Promise<boolean> {
+export async function hasOnlyRestorable(resource: Resource, typeId: string): Promise<boolean> {
   const isUsed = async (query: string): Promise<boolean> => {
     for (let marker = ''; ; ) {
-      const answer = await thing.ask({ ...volumes, path: `/volumes/detail?${query}${marker}` });
+      const answer = await resource.ask({ ...volumes, path: `/volumes/detail?${query}${marker}` });
       const listed: Value | undefined = answer && at(answer, 'volumes');
       const page = isList(listed) ? listed.filter(isMap) : [];
       if (page.some((one) => one.volume_type_id === typeId)) return true;

@@ -1,27 +1,31 @@
-/** What is kept of a volume in a snapshot of its stack, or when it goes: a backup. */
+/** Backs up a volume, for a stack snapshot or the `Snapshot` deletion policy. */
 import { Failure } from '#common';
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 
 const volumes = { service: 'volume', version: 'volume 3.59' } as const;
 
-export async function backUpVolume(thing: Resource): Promise<Progress> {
-  const { physicalId, physicalName: name, progress } = thing;
+export async function backUpVolume(resource: Resource): Promise<Progress> {
+  const { physicalId, physicalName: name, progress } = resource;
   if (physicalId === undefined) return done();
   const known = at(progress, 'backup');
   if (known === undefined) {
-    const answer = await thing.ask({
+    const answer = await resource.ask({
       ...volumes,
       method: 'POST',
       path: '/backups',
       step: 'backup',
       body: { backup: { volume_id: physicalId, name, force: true } },
     });
-    const made = answer && at(answer, 'backup');
-    const backup = textOf((isMap(made) ? at(made, 'id') : undefined) ?? '');
+    const created = answer && at(answer, 'backup');
+    const backup = textOf((isMap(created) ? at(created, 'id') : undefined) ?? '');
     return waiting({ progress: { backup }, data: { kept: { backup_id: backup } } });
   }
-  const answer = await thing.ask({ ...volumes, method: 'GET', path: `/backups/${textOf(known)}` });
+  const answer = await resource.ask({
+    ...volumes,
+    method: 'GET',
+    path: `/backups/${textOf(known)}`,
+  });
   const backup = answer && at(answer, 'backup');
   const status = textOf((isMap(backup) ? at(backup, 'status') : undefined) ?? 'gone');
   if (status === 'available') return done();
@@ -37,11 +41,11 @@ export async function backUpVolume(thing: Resource): Promise<Progress> {
   return waiting();
 }
 
-/** The present volume stays until the one from the backup is there. */
+/** The current volume stays until the one from the backup exists. */
 export const restoredVolume = {
   replaces: true,
   properties: (
     { image: _, snapshot_id: _snapshot, source_volid: _source, ...rest }: ValueMap,
-    kept: ValueMap,
-  ): ValueMap => ({ ...rest, backup_id: at(kept, 'backup_id') ?? null }),
+    saved: ValueMap,
+  ): ValueMap => ({ ...rest, backup_id: at(saved, 'backup_id') ?? null }),
 } as const;

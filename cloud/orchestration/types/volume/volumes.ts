@@ -1,4 +1,4 @@
-/** Volumes, and their places in servers. */
+/** Volumes and volume attachments. */
 import { Failure } from '#common';
 import {
   at,
@@ -18,21 +18,25 @@ import { backUpVolume, restoredVolume } from './volume-backup.ts';
 const volumes = { service: 'volume', version: 'volume 3.59' } as const;
 
 async function volumeOf(
-  thing: Resource,
-  id: Value = thing.physicalId ?? null,
+  resource: Resource,
+  id: Value = resource.physicalId ?? null,
 ): Promise<ValueMap | undefined> {
   if (id === null) return undefined;
-  const answer = await thing.ask({ ...volumes, method: 'GET', path: `/volumes/${id}` });
+  const answer = await resource.ask({ ...volumes, method: 'GET', path: `/volumes/${id}` });
   const volume = answer && at(answer, 'volume');
   return isMap(volume) ? volume : undefined;
 }
 
-async function until(thing: Resource, wanted: readonly string[], id?: string): Promise<Progress> {
-  const volume = await volumeOf(thing, id ?? thing.physicalId ?? null);
+async function until(
+  resource: Resource,
+  statuses: readonly string[],
+  id?: string,
+): Promise<Progress> {
+  const volume = await volumeOf(resource, id ?? resource.physicalId ?? null);
   const status = textOf((volume && at(volume, 'status')) ?? 'gone');
   const more = id === undefined ? {} : { physicalId: id };
-  if (wanted.includes(status)) return done(more);
-  // These leave the contents as they were.
+  if (statuses.includes(status)) return done(more);
+  // These errors leave the contents intact.
   if (status === 'error_extending' || status === 'error_deleting') throw unready('volume', status);
   if (status === 'gone' || status === 'deleted' || status.startsWith('error'))
     throw new Failure(
@@ -54,9 +58,9 @@ function metadataOf(properties: ValueMap): ValueMap {
   );
 }
 
-async function create(thing: Resource): Promise<Progress> {
-  if (thing.physicalId !== undefined) return await until(thing, settled);
-  const { properties } = thing;
+async function create(resource: Resource): Promise<Progress> {
+  if (resource.physicalId !== undefined) return await until(resource, settled);
+  const { properties } = resource;
   const {
     image,
     imageRef,
@@ -65,7 +69,7 @@ async function create(thing: Resource): Promise<Progress> {
     volume_type: type,
   } = properties;
   const from = image ?? imageRef;
-  const answer = await thing.ask({
+  const answer = await resource.ask({
     ...volumes,
     method: 'POST',
     path: '/volumes',
@@ -76,7 +80,7 @@ async function create(thing: Resource): Promise<Progress> {
             properties[name] === undefined ? [] : [[name, properties[name]]],
           ),
         ),
-        name: at(properties, 'name') ?? thing.physicalName,
+        name: at(properties, 'name') ?? resource.physicalName,
         metadata: metadataOf(properties),
         ...(from === undefined ? {} : { imageRef: from }),
         ...(snapshot === undefined ? {} : { snapshot_id: snapshot }),
@@ -88,8 +92,8 @@ async function create(thing: Resource): Promise<Progress> {
         : { 'OS-SCH-HNT:scheduler_hints': properties.scheduler_hints }),
     },
   });
-  const made = answer && at(answer, 'volume');
-  return waiting({ physicalId: textOf((isMap(made) ? at(made, 'id') : undefined) ?? '') });
+  const created = answer && at(answer, 'volume');
+  return waiting({ physicalId: textOf((isMap(created) ? at(created, 'id') : undefined) ?? '') });
 }
 
 const shrinking = (fromGib: number, toGib: number): string | undefined =>
@@ -97,21 +101,21 @@ const shrinking = (fromGib: number, toGib: number): string | undefined =>
     ? `Shrinking volume is not supported. It has ${fromGib} GiB: set size to at least ${fromGib}, not ${toGib}.`
     : undefined;
 
-/** By the size that it really has. A rollback leaves a volume that has grown as large as it is. */
-async function mustGrow(thing: Resource): Promise<boolean> {
-  const sizeGib = Number((await volumeOf(thing))?.size);
-  const wantedGib = Number(thing.properties.size ?? sizeGib);
-  const why = thing.rollbackSinceMs === undefined ? shrinking(sizeGib, wantedGib) : undefined;
-  if (why === undefined) return wantedGib > sizeGib;
+/** Compares with the actual size. A rollback does not shrink a volume that has grown. */
+async function mustGrow(resource: Resource): Promise<boolean> {
+  const sizeGib = Number((await volumeOf(resource))?.size);
+  const desiredGib = Number(resource.properties.size ?? sizeGib);
+  const why = resource.rollbackSinceMs === undefined ? shrinking(sizeGib, desiredGib) : undefined;
+  if (why === undefined) return desiredGib > sizeGib;
   throw new Failure('invalid', 'not-supported', `NotSupported: ${why}`, { worded: true });
 }
 
-async function update(thing: Resource): Promise<Progress> {
-  const { properties, before, physicalId: id } = thing;
+async function update(resource: Resource): Promise<Progress> {
+  const { properties, before, physicalId: id } = resource;
   const changed = (name: string) =>
     !isEqual(at(properties, name) ?? null, at(before, name) ?? null);
   const act = (body: ValueMap, version = volumes.version) =>
-    thing.ask({
+    resource.ask({
       ...volumes,
       version,
       method: 'POST',
@@ -119,20 +123,20 @@ async function update(thing: Resource): Promise<Progress> {
       body,
       step: Object.keys(body)[0] ?? '',
     });
-  const ready = await until(thing, settled);
+  const ready = await until(resource, settled);
   if (!ready.done) return ready;
-  const grows = changed('size') && (await mustGrow(thing));
+  const grows = changed('size') && (await mustGrow(resource));
   const steps: (readonly [boolean, () => Promise<unknown>])[] = [
     [
       changed('name') || changed('description'),
       () =>
-        thing.ask({
+        resource.ask({
           ...volumes,
           method: 'PUT',
           path: `/volumes/${id}`,
           body: {
             volume: {
-              name: at(properties, 'name') ?? thing.physicalName,
+              name: at(properties, 'name') ?? resource.physicalName,
               description: at(properties, 'description') ?? null,
             },
           },
@@ -141,7 +145,7 @@ async function update(thing: Resource): Promise<Progress> {
     [
       changed('metadata'),
       () =>
-        thing.ask({
+        resource.ask({
           ...volumes,
           method: 'PUT',
           path: `/volumes/${id}/metadata`,
@@ -164,7 +168,7 @@ async function update(thing: Resource): Promise<Progress> {
     ],
     [grows, () => act({ 'os-extend': { new_size: at(properties, 'size') ?? null } })],
   ];
-  const from = Number(at(thing.progress, 'step') ?? 0);
+  const from = Number(at(resource.progress, 'step') ?? 0);
   for (const [index, [applies, change]] of steps.entries()) {
     if (index < from || !applies) continue;
     await change();
@@ -220,28 +224,28 @@ export const volume: ResourceType = {
   // The backup is restored into a new volume, so that the present contents stay restorable.
   replaces: (property, _before, after) => property === 'backup_id' && after.backup_id !== undefined,
   forbids: (before, after) => shrinking(Number(before.size), Number(after.size)),
-  create: async (thing) => {
-    const made = await create(thing);
-    if (made.done && at(thing.properties, 'read_only') === true)
-      await thing.ask({
+  create: async (resource) => {
+    const creation = await create(resource);
+    if (creation.done && at(resource.properties, 'read_only') === true)
+      await resource.ask({
         ...volumes,
         method: 'POST',
-        path: `/volumes/${thing.physicalId}/action`,
+        path: `/volumes/${resource.physicalId}/action`,
         step: 'read-only',
         body: { 'os-update_readonly_flag': { readonly: true } },
       });
-    return made;
+    return creation;
   },
   update,
-  remove: async (thing) => {
-    const shown = await volumeOf(thing);
+  remove: async (resource) => {
+    const shown = await volumeOf(resource);
     if (shown === undefined) return done();
     const status = textOf(at(shown, 'status') ?? '');
-    // Deleted and restorable, by this stack or by its owner.
+    // The stack or the volume's owner has deleted it restorably.
     if (status === 'deleted') return done();
     if (status === 'deleting') return waiting();
     if (status === 'in-use' || status.endsWith('ing')) {
-      if (thing.nowMs - thing.begunMs > 120_000)
+      if (resource.nowMs - resource.begunMs > 120_000)
         throw new Failure(
           'conflict',
           'resource-in-use',
@@ -252,17 +256,17 @@ export const volume: ResourceType = {
         );
       return waiting();
     }
-    const path = `/volumes/${thing.physicalId}${retirementQuery(thing)}`;
-    await thing.ask({ ...volumes, method: 'DELETE', path });
+    const path = `/volumes/${resource.physicalId}${retirementQuery(resource)}`;
+    await resource.ask({ ...volumes, method: 'DELETE', path });
     return waiting();
   },
-  check: (thing) => until(thing, settled),
-  // One that has grown cannot shrink again.
-  drift: async (thing) =>
+  check: (resource) => until(resource, settled),
+  // The size is not compared, because a volume cannot shrink.
+  drift: async (resource) =>
     driftBetween(
       volumeProperties,
-      thing.properties,
-      (await volumeOf(thing)) ?? {},
+      resource.properties,
+      (await volumeOf(resource)) ?? {},
       (properties) => ({
         ...givenOf(properties, ['name', 'description']),
         metadata: metadataOf(properties),
@@ -270,9 +274,9 @@ export const volume: ResourceType = {
     ),
   snapshot: backUpVolume,
   restored: restoredVolume,
-  show: (thing) => volumeOf(thing),
-  attribute: async (thing, name) => {
-    const shown = (await volumeOf(thing)) ?? {};
+  show: (resource) => volumeOf(resource),
+  attribute: async (resource, name) => {
+    const shown = (await volumeOf(resource)) ?? {};
     const other = {
       display_name: 'name',
       display_description: 'description',
@@ -280,24 +284,24 @@ export const volume: ResourceType = {
       attachments_list: 'attachments',
     };
     const value = at(shown, at(other, name)?.toString() ?? name) ?? null;
-    // Numbers are text there, as upstream has them.
+    // As in Heat, these attributes are strings.
     const isText = name === 'metadata' || name === 'attachments' || typeof value === 'number';
     return isText ? JSON.stringify(value) : value;
   },
 };
 
-async function isAttached(thing: Resource, volumeId: Value, serverId: Value): Promise<boolean> {
-  const shown = await volumeOf(thing, volumeId);
+async function isAttached(resource: Resource, volumeId: Value, serverId: Value): Promise<boolean> {
+  const shown = await volumeOf(resource, volumeId);
   const attachments = shown && at(shown, 'attachments');
   return isList(attachments) && attachments.some((one) => isMap(one) && one.server_id === serverId);
 }
 
-async function attach(thing: Resource): Promise<Progress> {
-  const { instance_uuid: server = null, volume_id: id = null, mountpoint } = thing.properties;
-  const shown = await volumeOf(thing, id);
-  if (await isAttached(thing, id, server))
+async function attach(resource: Resource): Promise<Progress> {
+  const { instance_uuid: server = null, volume_id: id = null, mountpoint } = resource.properties;
+  const shown = await volumeOf(resource, id);
+  if (await isAttached(resource, id, server))
     return shown && at(shown, 'status') === 'in-use' ? done({ physicalId: textOf(id) }) : waiting();
-  if (at(thing.progress, 'asked') !== undefined) {
+  if (at(resource.progress, 'asked') !== undefined) {
     if (String(shown && at(shown, 'status')).startsWith('error'))
       throw new Failure(
         'invalid',
@@ -309,7 +313,7 @@ async function attach(thing: Resource): Promise<Progress> {
       );
     return waiting();
   }
-  await thing.ask({
+  await resource.ask({
     service: 'compute',
     method: 'POST',
     path: `/servers/${server}/os-volume_attachments`,
@@ -323,11 +327,11 @@ async function attach(thing: Resource): Promise<Progress> {
   return waiting({ progress: { asked: true } });
 }
 
-async function detach(thing: Resource, from: ValueMap): Promise<boolean> {
+async function detach(resource: Resource, from: ValueMap): Promise<boolean> {
   const { instance_uuid: server = null, volume_id: id = null } = from;
-  if (!(await isAttached(thing, id, server))) return true;
-  if (at(thing.progress, 'left') === undefined)
-    await thing.ask({
+  if (!(await isAttached(resource, id, server))) return true;
+  if (at(resource.progress, 'left') === undefined)
+    await resource.ask({
       service: 'compute',
       method: 'DELETE',
       path: `/servers/${server}/os-volume_attachments/${id}`,
@@ -345,15 +349,17 @@ export const volumeAttachment: ResourceType = {
   },
   attributes: {},
   create: attach,
-  update: async (thing) => {
-    const moves = !isEqual(thing.before, thing.properties) && thing.progress.asked === undefined;
-    if (moves && !(await detach(thing, thing.before))) return waiting({ progress: { left: true } });
-    return await attach(thing);
+  update: async (resource) => {
+    const moves =
+      !isEqual(resource.before, resource.properties) && resource.progress.asked === undefined;
+    if (moves && !(await detach(resource, resource.before)))
+      return waiting({ progress: { left: true } });
+    return await attach(resource);
   },
-  remove: async (thing) =>
-    (await detach(thing, thing.properties)) ? done() : waiting({ progress: { left: true } }),
-  drift: async (thing) => {
-    const { instance_uuid: server = null, volume_id: id = null } = thing.properties;
-    return (await isAttached(thing, id, server)) ? {} : { instance_uuid: null };
+  remove: async (resource) =>
+    (await detach(resource, resource.properties)) ? done() : waiting({ progress: { left: true } }),
+  drift: async (resource) => {
+    const { instance_uuid: server = null, volume_id: id = null } = resource.properties;
+    return (await isAttached(resource, id, server)) ? {} : { instance_uuid: null };
   },
 };

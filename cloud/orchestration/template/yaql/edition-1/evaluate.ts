@@ -1,4 +1,4 @@
-/** YAQL for stacks of edition 1 (see `edition.ts`). Its results must not change, so it is not corrected or extended. */
+/** YAQL for stacks of edition 1 (`edition.ts`). Its results must never change. */
 
 import { includes } from '../../functions/text.ts';
 import { withPlainNumbers } from '../../json.ts';
@@ -30,9 +30,9 @@ class Evaluation {
     if (++this.steps > stepsMax)
       throw limitExceeded(`The expression takes too many steps (limit: ${stepsMax}). Simplify it.`);
     spend(2);
-    const found = this.step(expression, item);
+    const result = this.step(expression, item);
     // Only these can make a value larger than their arguments.
-    return /^(?:list|map|call|binary)$/.test(expression.kind) ? spendOn(found) : found;
+    return /^(?:list|map|call|binary)$/.test(expression.kind) ? spendOn(result) : result;
   }
 
   private step(expression: Expression, item: Value): Value {
@@ -70,18 +70,18 @@ class Evaluation {
     }
   }
 
-  private index({ of, at: wanted }: Expression & { kind: 'index' }, item: Value): Value {
+  private index({ of, at: indexes }: Expression & { kind: 'index' }, item: Value): Value {
     const within = this.of(of, item);
-    const [first] = wanted;
+    const [first] = indexes;
     if (first === undefined)
       throw problem('An index is empty. Put a key or a number in the brackets');
     if (isMap(within)) return at(within, textOf(this.of(first, item))) ?? null;
     if (!isList(within)) throw problem('Only lists and maps can be indexed');
     if (first.kind !== 'value' && !isNumeric(first))
       return within.filter((one) => truth(this.of(first, one)));
-    const found = within.at(numberOf(this.of(first, item)));
-    if (found === undefined) throw problem('The index is out of range');
-    return found;
+    const result = within.at(numberOf(this.of(first, item)));
+    if (result === undefined) throw problem('The index is out of range');
+    return result;
   }
 
   private call({ name, on, given, safe }: Expression & { kind: 'call' }, item: Value): Value {
@@ -92,9 +92,9 @@ class Evaluation {
     const value = (index: number): Value => {
       const one = all[index];
       if (one === undefined) throw problem(`No function "${name}" matches supplied arguments`);
-      const found = known.get(index) ?? this.of(one, item);
-      known.set(index, found);
-      return found;
+      const result = known.get(index) ?? this.of(one, item);
+      known.set(index, result);
+      return result;
     };
     if (safe && value(0) === null) return null;
     const about = (index: number, of: Value): Value => {
@@ -133,7 +133,7 @@ class Evaluation {
   }
 }
 
-/** `$[0]` and `$[-1]` name one; anything else is asked of each. */
+/** `$[0]` and `$[-1]` are indexes. Any other expression is a filter on the items. */
 const isNumeric = (one: Expression): boolean =>
   one.kind === 'unary'
     ? one.operator === '-'
@@ -142,8 +142,8 @@ const isNumeric = (one: Expression): boolean =>
 function member(of: Value, name: string): Value {
   if (isList(of)) return of.map((one) => member(one, name));
   if (isMap(of)) {
-    const found = at(of, name);
-    if (found !== undefined) return found;
+    const result = at(of, name);
+    if (result !== undefined) return result;
     throw problem(`There is no "${name}" in the data of the expression. Check the key`);
   }
   throw problem(`Cannot read the key "${name}": the value must be a map`);
@@ -166,7 +166,7 @@ function arithmetic(operator: string, one: Value, other: Value): Value {
   if (operator === '*') return left * right;
   if (right === 0) throw problem('Division by zero');
   const whole = Number.isInteger(left) && Number.isInteger(right);
-  // As Python has it: integers divide down, and a remainder has the sign of the divisor.
+  // As in Python, integer division rounds down, and a remainder has the divisor's sign.
   if (operator === '/') return whole ? Math.floor(left / right) : left / right;
   return left - right * Math.floor(left / right);
 }

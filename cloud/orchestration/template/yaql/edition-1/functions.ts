@@ -1,4 +1,4 @@
-/** What YAQL expressions of edition 1 may call: `$` stands for each item where an argument is asked again and again. */
+/** The YAQL functions of edition 1. In a per-item argument, `$` is the current item. */
 import { includes, partsOf, spendOnSearch } from '../../functions/text.ts';
 import { spend, spendOn } from '../../meter.ts';
 import { problem } from '../../problem.ts';
@@ -15,10 +15,10 @@ import {
 
 export interface Called {
   readonly name: string;
-  /** What it is called on, then its arguments. */
+  /** Counts the receiver and the arguments. */
   readonly count: number;
   value(index: number): Value;
-  /** An argument, asked about an item. */
+  /** Evaluates an argument with `$` bound to `item`. */
   about(index: number, item: Value): Value;
 }
 
@@ -71,8 +71,8 @@ function whole(value: Value): Value {
 }
 
 function entry(call: Called, index: number): Value {
-  const found = list(call).at(index);
-  if (found !== undefined) return found;
+  const element = list(call).at(index);
+  if (element !== undefined) return element;
   if (call.count > 1) return call.value(1);
   throw problem(`"${call.name}" of an empty list needs a default value`);
 }
@@ -177,11 +177,11 @@ export const yaqlFunctions: Readonly<Record<string, YaqlFunction>> = {
     (call.count > 2 ? call.value(2) : null),
   set: (call) => ({ ...mapOf(call.value(0), call.name), [textOf(call.value(1))]: call.value(2) }),
   delete: (call) => {
-    const gone = new Set(
+    const removed = new Set(
       Array.from({ length: call.count - 1 }, (_, index) => textOf(call.value(index + 1))),
     );
     return Object.fromEntries(
-      Object.entries(mapOf(call.value(0), call.name)).filter(([key]) => !gone.has(key)),
+      Object.entries(mapOf(call.value(0), call.name)).filter(([key]) => !removed.has(key)),
     );
   },
   containsKey: (call) => Object.hasOwn(mapOf(call.value(0), call.name), textOf(call.value(1))),

@@ -36,7 +36,7 @@ const set = typed('set', (item) => (item instanceof ItemSet ? item.items : undef
 const sets = { left: set, right: set };
 const one = optional(int, 1);
 
-/** Replaces the items for which `within` gives items by those, at any depth. */
+/** Recursively replaces each item for which `within` returns items by those items. */
 const flattened = (items: readonly Item[], within: typeof itemsOf): Item[] =>
   items.flatMap((item) => {
     spend(1);
@@ -57,18 +57,18 @@ function entryOf(item: Item): Entry {
 }
 
 function withoutKeys(from: Dict, keys: readonly Item[]): Dict {
-  const gone = new Dict(keys.map((key) => [key, true]));
-  return new Dict(from.entries.filter(([key]) => gone.find(key) === undefined));
+  const removed = new Dict(keys.map((key) => [key, true]));
+  return new Dict(from.entries.filter(([key]) => removed.find(key) === undefined));
 }
 
 interface Span {
   readonly collection: readonly Item[];
   readonly position: number;
-  /** Negative for all that follow. */
+  /** Negative means all remaining items. */
   readonly count: number;
 }
 
-/** Nothing is put in where the span has no item. */
+/** Inserts nothing if the span is empty. */
 function spliced({ collection: items, position, count }: Span, by: readonly Item[]): Iteration {
   const from = Math.max(0, position);
   const to = Math.min(items.length, count < 0 ? items.length : position + count);
@@ -134,8 +134,8 @@ const dicts: readonly Overload[] = [
   ),
   extension('len', { dict }, (a) => BigInt(a.dict.size)),
   method('get', { dict, key: any, default: optional(any, null) }, (a) => {
-    const found = a.dict.find(a.key);
-    return found === undefined ? a.default : found;
+    const value = a.dict.find(a.key);
+    return value === undefined ? a.default : value;
   }),
   method(
     'set',

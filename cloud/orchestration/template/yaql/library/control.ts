@@ -1,4 +1,4 @@
-/** Branching, variables and tests of type. */
+/** YAQL functions for branching, variables and type tests. */
 import { problem } from '../../problem.ts';
 import { Regex } from '../regex.ts';
 import {

@@ -1,4 +1,4 @@
-/** Python's `str.format`: `{}`, `{0}` and `{name}`, with fill, alignment, width, precision and the types `s d f x X o b`. */
+/** Python's `str.format`, with fill, alignment, width, precision and the types `s d f x X o b`. */
 import { problem } from '../../problem.ts';
 import { spendCharacters } from '../budget.ts';
 import { type Item, isNumeric, pythonStringOf } from '../values.ts';
@@ -17,10 +17,10 @@ export function format(
     const isNumbered = /^\d*$/.test(name);
     const item = isNumbered ? positional[name === '' ? next++ : Number(name)] : keywords.get(name);
     if (item === undefined) throw problem(`"format" has no argument for "${all}"`);
-    const found = specification === '' ? pythonStringOf(item) : formatted(item, specification);
-    if (found === undefined) throw problem(`"format" does not support "${all}" for this argument`);
-    spendCharacters(found.length);
-    return found;
+    const result = specification === '' ? pythonStringOf(item) : formatted(item, specification);
+    if (result === undefined) throw problem(`"format" does not support "${all}" for this argument`);
+    spendCharacters(result.length);
+    return result;
   });
 }
 

@@ -1,4 +1,7 @@
-/** YAQL's standard library by name. Left out: dates and `random`, whose results would change between evaluations; endless sequences; `call`. */
+/**
+ * YAQL's standard library. It omits dates and `random`, whose results would change between
+ * evaluations, as well as infinite sequences and `call`.
+ */
 import { collections } from './collections.ts';
 import { control } from './control.ts';
 import { numbers } from './numbers.ts';

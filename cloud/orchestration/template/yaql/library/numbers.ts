@@ -37,7 +37,7 @@ function toInteger(item: Item): bigint {
   throw problem(`${number} cannot be converted to an integer`);
 }
 
-/** To a multiple of 10 ** `places`; a half goes to the even neighbour. */
+/** Rounds to a multiple of 10 ** `places`, with ties to even. */
 function roundInteger(integer: bigint, places: number): bigint {
   if (integer < 0n) return -roundInteger(-integer, places);
   const unit = 10n ** BigInt(Math.min(Math.max(places, 0), 500));
@@ -54,8 +54,8 @@ export function roundFloat(number: number, digits: number): number {
 
 function power(base: bigint | number, exponent: bigint | number, modulus: bigint | null): Item {
   if (typeof base !== 'bigint' || typeof exponent !== 'bigint' || exponent < 0n) {
-    const found = Number(base) ** Number(exponent);
-    if (modulus === null && Number.isFinite(found)) return found;
+    const result = Number(base) ** Number(exponent);
+    if (modulus === null && Number.isFinite(result)) return result;
     throw problem('"pow" has no result for these arguments');
   }
   if (modulus === null) {
@@ -63,12 +63,12 @@ function power(base: bigint | number, exponent: bigint | number, modulus: bigint
     return base ** exponent;
   }
   if (modulus === 0n) throw problem('Division by zero');
-  let found = 1n;
+  let product = 1n;
   for (const bit of exponent.toString(2)) {
     spend(10);
-    found = (found * found * (bit === '1' ? base : 1n)) % modulus;
+    product = (product * product * (bit === '1' ? base : 1n)) % modulus;
   }
-  return (found + modulus) % modulus;
+  return (product + modulus) % modulus;
 }
 
 const both = { left: whole, right: whole };

@@ -40,7 +40,7 @@ const holds = (test: Lambda) => (item: Item) => truth(test(item));
 
 type Key = readonly [selector: Lambda, sign: 1 | -1];
 
-/** Remembers its keys, so that `thenBy` can add one. */
+/** Stores its sort keys, so that `thenBy` can add one. */
 class Ordered extends Iteration {
   override readonly typeName = 'ordered collection';
   readonly keys: readonly Key[];
@@ -66,7 +66,7 @@ function present(item: Item | undefined, name: string): Item {
   throw problem(`"${name}" of an empty collection needs a default or initial value`);
 }
 
-/** Every intermediate result. */
+/** Returns every intermediate result. */
 function folded(items: Items, step: Lambda, seed: Item | undefined): Item[] {
   const all = seed === undefined ? [...items] : [seed, ...items];
   for (let at = 1; at < all.length; at++) all[at] = step(all[at - 1] ?? null, all[at] ?? null);
@@ -98,7 +98,7 @@ function firstFailing(items: Items, test: Lambda): number {
   return at < 0 ? items.length : at;
 }
 
-/** Cuts before each position. */
+/** Splits before each position. */
 const cut = (items: Items, positions: readonly number[]): Items[] =>
   [0, ...positions].map((from, at) => items.slice(from, positions[at]));
 
@@ -121,8 +121,8 @@ const selecting: readonly Overload[] = [
   ),
   query('selectMany', { collection, selector }, (a) =>
     a.collection.flatMap((item) => {
-      const found = a.selector(item);
-      const items = itemsOf(found) ?? [found];
+      const selected = a.selector(item);
+      const items = itemsOf(selected) ?? [selected];
       spend(items.length);
       return items;
     }),
@@ -272,10 +272,10 @@ const combining: readonly Overload[] = [
   query(
     'zipLongest',
     { collections: rest(collection), keywords },
-    ({ collections: all, keywords: given }) => {
-      const odd = [...given.keys()].find((name) => name !== 'default');
+    ({ collections: all, keywords: named }) => {
+      const odd = [...named.keys()].find((name) => name !== 'default');
       if (odd !== undefined) throw problem(`"zipLongest" has no parameter "${odd}"`);
-      return zipped(all, Math.max(...all.map((one) => one.length)), given.get('default') ?? null);
+      return zipped(all, Math.max(...all.map((one) => one.length)), named.get('default') ?? null);
     },
   ),
   query('join', { collection1: collection, collection2: collection, predicate, selector }, (a) =>

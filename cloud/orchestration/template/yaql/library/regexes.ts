@@ -1,4 +1,4 @@
-/** Functions of regular expressions. */
+/** YAQL functions for regular expressions. */
 import { problem } from '../../problem.ts';
 import { spendCharacters } from '../budget.ts';
 import { type Match, Regex } from '../regex.ts';
@@ -43,7 +43,7 @@ function selected({ regexp, string }: Search, match: Match, selector?: Argument)
   return selector.with([...numbered(groups), ...named]);
 }
 
-/** The text between the matches, and for each match what `between` gives. */
+/** The text between the matches, with the result of `between` for each match. */
 function pieces(
   { regexp, string }: Search,
   countMax: number,

@@ -1,4 +1,4 @@
-/** Functions of strings. Positions count code points, as Python's do. */
+/** YAQL string functions. Positions count code points, as in Python. */
 import { partsOf, spendOnSearch } from '../../functions/text.ts';
 import { problem } from '../../problem.ts';
 import { spendCharacters } from '../budget.ts';
