@@ -1,5 +1,5 @@
 /** Derives a server's config from the declared inputs, their values and the signal inputs. */
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../template/value.ts';
 import type { Config } from '../types/type.ts';
 
 export interface DeploymentPlace {
@@ -46,7 +46,7 @@ export function withValues(
  * network identifies the server, so the deployment's id is enough.
  */
 export function answeredAt(inputs: Value, url: string): Value {
-  const all = isList(inputs) ? inputs.filter(isMap) : [];
+  const all = mapsIn(inputs);
   const transport = all.find((one) => at(one, 'name') === 'deploy_signal_transport');
   if (transport === undefined || at(transport, 'value') === noSignal) return all;
   const others = all.filter((one) => !/^deploy_signal_(id|verb)$/.test(textOf(one.name ?? '')));
@@ -61,7 +61,7 @@ export function answeredAt(inputs: Value, url: string): Value {
 export function forAction(config: Config, action: string): Config | undefined {
   if (config.group !== 'component') return config;
   const all = isMap(config.config) ? at(config.config, 'configs') : undefined;
-  const part = (isList(all) ? all.filter(isMap) : []).find((one) => {
+  const part = mapsIn(all).find((one) => {
     const actions = at(one, 'actions');
     return isList(actions) && actions.includes(action);
   });

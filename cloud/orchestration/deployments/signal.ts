@@ -2,7 +2,7 @@
 import type { StackCore, Tx } from '../core.ts';
 import { findConfig, openConfig } from '../stack-resources/configs.ts';
 import type { DeploymentRow } from '../tables.ts';
-import { at, isList, isMap, textOf, type Value } from '../template/value.ts';
+import { at, isMap, mapsIn, textOf, type Value } from '../template/value.ts';
 import { encryptDeployment, openDeployment } from './rows.ts';
 
 const always = ['deploy_stdout', 'deploy_stderr', 'deploy_status_code'];
@@ -23,7 +23,7 @@ export async function signalDeployment(
   const code = textOf(at(body, 'deploy_status_code') ?? 0);
   if (code !== '0')
     why.push(`deploy_status_code : Deployment exited with non-zero status code: ${code}`);
-  for (const output of isList(declared) ? declared.filter(isMap) : []) {
+  for (const output of mapsIn(declared)) {
     const name = textOf(at(output, 'name') ?? '');
     const value = at(body, name);
     if (value === undefined) continue;

@@ -4,9 +4,7 @@
  */
 import { Failure } from '#common';
 import { isMap, type ValueMap } from '../template/value.ts';
-import type { ServiceRequest } from '../types/type.ts';
-
-type SendRequest = (request: ServiceRequest) => Promise<ValueMap | undefined>;
+import type { SendRequest, ServiceRequest } from '../types/type.ts';
 
 const ownerFields = [
   ...['project_id', 'tenant_id', 'owner'],

@@ -1,5 +1,4 @@
 /** Implements `Resource`: service calls, nested stacks and deterministic secrets for types. */
-
 import { createHash, createHmac, hkdfSync } from 'node:crypto';
 import type { StackCore } from '../core.ts';
 import { metadataAddress } from '../deployments/address.ts';
@@ -17,6 +16,7 @@ import type {
   NestedStacks,
   Removal,
   Resource,
+  Service,
   ServiceRequest,
   Sibling,
   Signalling,
@@ -113,6 +113,18 @@ export class LiveResource implements Resource {
     const send = (one: ServiceRequest) => askService(this.around.core, caller, one);
     const adopted = { projectId: this.stack.projectId, physicalId: this.physicalId };
     return await (row.adopted_by === null ? send(request) : askAsAdopted(send, request, adopted));
+  }
+
+  get(service: Service, path: string) {
+    return this.ask({ service, method: 'GET', path });
+  }
+
+  put(service: Service, path: string, body: unknown) {
+    return this.ask({ service, method: 'PUT', path, body });
+  }
+
+  delete(service: Service, path: string) {
+    return this.ask({ service, method: 'DELETE', path });
   }
 
   private async token(): Promise<string> {

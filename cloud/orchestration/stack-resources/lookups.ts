@@ -2,9 +2,7 @@
 import { problem } from '../template/problem.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import type { Lookup, Property, Schema } from '../types/schema.ts';
-import type { Service, ServiceRequest } from '../types/type.ts';
-
-type SendRequest = (request: ServiceRequest) => Promise<ValueMap | undefined>;
+import type { SendRequest, Service } from '../types/type.ts';
 
 interface Endpoint {
   readonly service: Service;

@@ -1,5 +1,4 @@
 /** Checks that the resources exist that parameters with a `custom_constraint` name. */
-
 import { isFailure, messageOf } from '#common';
 import { isLookup, type Lookups, lookupValues } from '../stack-resources/lookups.ts';
 import { isFormat } from '../template/custom-constraints.ts';
@@ -7,10 +6,9 @@ import type { StackDefinition } from '../template/definition.ts';
 import { spend } from '../template/meter.ts';
 import { placed, problem } from '../template/problem.ts';
 import type { Template } from '../template/template.ts';
-import { at, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
-import type { Service, ServiceRequest } from '../types/type.ts';
+import { at, isList, isMap, textOf } from '../template/value.ts';
+import type { SendRequest, Service } from '../types/type.ts';
 
-type SendRequest = (request: ServiceRequest) => Promise<ValueMap | undefined>;
 type Listing = readonly [service: Service, path: string, key: string];
 
 const keystone = ['domain', 'group', 'project', 'region', 'role', 'service', 'user'];

@@ -1,5 +1,5 @@
 /** For template generation: how each kind of resource is listed and converted to properties. */
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../template/value.ts';
 import type { ServiceRequest } from '../types/type.ts';
 
 /** Maps an id to a `get_resource`, to a portable name, or to itself. */
@@ -28,7 +28,6 @@ function withoutEmpty(values: Readonly<Record<string, Value | undefined>>): Valu
   );
 }
 
-const mapsIn = (value: Value | undefined): ValueMap[] => (isList(value) ? value.filter(isMap) : []);
 const onlyIf = (value: Value | undefined, odd: boolean) => (value === odd ? odd : undefined);
 const network = (path: string) => ({ service: 'network', path: `/v2.0/${path}` }) as const;
 const ownerOf = (port: ValueMap) => textOf(port.device_owner ?? '');

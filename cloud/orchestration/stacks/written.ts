@@ -3,7 +3,7 @@ import type { StackCore } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import { askService } from '../stack-resources/requests.ts';
 import { resourcesMax } from '../template/definition.ts';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { attachmentOf, type Refers, type WrittenKind, writtenKinds } from './written-kinds.ts';
 
 /** The format that `stack adopt` accepts. */
@@ -77,7 +77,7 @@ async function listAll(core: StackCore, projectId: string, token: string): Promi
       const path = `${from.path}${query}`;
       const answer = await askService(core, caller, { ...from, method: 'GET', path });
       const all = answer && at(answer, many);
-      for (const { keypair, ...one } of isList(all) ? all.filter(isMap) : []) {
+      for (const { keypair, ...one } of mapsIn(all)) {
         const shown = isMap(keypair) ? keypair : one;
         byId.set(textOf(shown.id ?? shown.name ?? ''), shown);
       }

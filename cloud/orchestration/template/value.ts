@@ -68,6 +68,16 @@ export function at(map: ValueMap, name: string): Value | undefined {
   return Object.hasOwn(map, name) ? map[name] : undefined;
 }
 
+export const mapIn = (value: Value | undefined): ValueMap => (isMap(value) ? value : {});
+
+export const mapsIn = (value: Value | undefined): ValueMap[] =>
+  isList(value) ? value.filter(isMap) : [];
+
+export function mapAt(map: ValueMap | undefined, name: string): ValueMap | undefined {
+  const value = map && at(map, name);
+  return isMap(value) ? value : undefined;
+}
+
 /** Python's `str()`. */
 export function textOf(value: Value): string {
   if (value === null) return 'None';

@@ -1,7 +1,7 @@
 /** In-memory fakes of the services that stacks call, with idempotency keys. */
 import { type MemoryDelegations, memoryDelegations } from '../../api/testing/memory-delegations.ts';
 import type { CallService, LoadHistory, ServiceCall, ServiceReply } from '../core.ts';
-import { at, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { at, isMap, mapsIn, type Value, type ValueMap } from '../template/value.ts';
 
 export interface MemoryServices {
   readonly call: CallService;
@@ -35,7 +35,7 @@ const known: readonly (readonly [path: string, resource: ValueMap])[] = [
 
 function portsOf(server: ValueMap): string[] {
   const networks = at(server, 'networks');
-  return (isList(networks) ? networks.filter(isMap) : []).flatMap(({ port }) =>
+  return mapsIn(networks).flatMap(({ port }) =>
     typeof port === 'string' ? [`/v2.0/ports/${port}`] : [],
   );
 }

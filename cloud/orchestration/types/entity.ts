@@ -1,6 +1,6 @@
 /** Builds resource types whose create, update, delete and show each take one request. */
 import { Failure } from '#common';
-import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isMap, mapAt, type Value, type ValueMap } from '../template/value.ts';
 import { driftBetween } from './drift.ts';
 import { inPlace, list, map, type Schema, text } from './schema.ts';
 import {
@@ -61,8 +61,7 @@ export function entityType(declared: Entity): ResourceType {
       method: 'GET',
       path: `${pathOf(declared, resource)}/${resource.physicalId}`,
     });
-    const shown = answer && at(answer, entity);
-    return isMap(shown) ? shown : undefined;
+    return mapAt(answer, entity);
   };
   return {
     name,
@@ -114,6 +113,12 @@ export const unready = (what: string, status: string): Failure =>
     `The ${what} is ${status}. Check it in its service, then update the stack`,
     { worded: true },
   );
+
+export const refused = (why: string): Failure =>
+  new Failure('invalid', 'stack-validation', why, { worded: true });
+
+export const inError = (why: string): Failure =>
+  new Failure('invalid', 'resource-in-error', why, { worded: true });
 
 export const gone = (what: string): Failure =>
   new Failure(

@@ -63,11 +63,7 @@ export const flavor = entityType({
         body: { extra_specs: specs },
       });
     for (const name of removedKeys(resource, 'extra_specs', specs))
-      await resource.ask({
-        service: 'compute',
-        method: 'DELETE',
-        path: `/flavors/${id}/os-extra_specs/${encodeURIComponent(name)}`,
-      });
+      await resource.delete('compute', `/flavors/${id}/os-extra_specs/${encodeURIComponent(name)}`);
   },
   attribute: async (resource, name) => {
     const answer = await resource.ask({
@@ -228,7 +224,7 @@ const ofType = ({ properties }: Resource) =>
   `/types/${textOf(at(properties, 'volume_type') ?? '')}/encryption`;
 
 const encryption = async (resource: Resource): Promise<ValueMap | undefined> => {
-  const answer = await resource.ask({ service: 'volume', method: 'GET', path: ofType(resource) });
+  const answer = await resource.get('volume', ofType(resource));
   // The response is empty for a type without encryption.
   return answer === undefined || Object.keys(answer).length === 0 ? undefined : answer;
 };
@@ -261,7 +257,7 @@ export const encryptedVolumeType: ResourceType = {
   },
   update: async (resource) => {
     const path = `${ofType(resource)}/provider`;
-    await resource.ask({ service: 'volume', method: 'PUT', path, body: encryptionBody(resource) });
+    await resource.put('volume', path, encryptionBody(resource));
     return done();
   },
   remove: async (resource) => {

@@ -3,7 +3,7 @@
  * limits are recorded first. A limit that the stack no longer sets returns to that value, or else
  * to the default. Limits that it never set are left alone.
  */
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isList, mapIn, textOf, type ValueMap } from '../template/value.ts';
 import { driftBetween } from './drift.ts';
 import { gone } from './entity.ts';
 import { idOf } from './identity/accounts.ts';
@@ -28,13 +28,12 @@ interface QuotaApi {
   readonly limits: readonly string[];
 }
 
-const mapIn = (value: Value | undefined): ValueMap => (isMap(value) ? value : {});
 const limitsOf = ({ project: _, ...limits }: ValueMap): ValueMap => limits;
 const managedIn = ({ managed }: ValueMap): string[] => (isList(managed) ? managed.map(textOf) : []);
 
 async function read(api: QuotaApi, resource: Resource, below: string): Promise<ValueMap> {
   const path = `${api.path}/${below}`;
-  const answer = await resource.ask({ service: api.service, method: 'GET', path });
+  const answer = await resource.get(api.service, path);
   if (answer === undefined) throw gone('project');
   return mapIn(at(answer, api.entity));
 }
@@ -86,7 +85,7 @@ async function restore(
   const hasOwn = Object.keys(own).some((name) => !leaving.includes(name));
   if (!hasOwn && leaving.every((name) => at(former, name) === undefined)) {
     // No limit of its own remains, so the project follows the defaults and their changes again.
-    await resource.ask({ service: api.service, method: 'DELETE', path: `${api.path}/${project}` });
+    await resource.delete(api.service, `${api.path}/${project}`);
     return;
   }
   const floors = await floorsOf(api, resource, project);
@@ -148,7 +147,7 @@ function quotaType(api: QuotaApi): ResourceType {
       const project = resource.physicalId;
       if (project === undefined) return done();
       const path = `/projects/${project}`;
-      if ((await resource.ask({ service: 'identity', method: 'GET', path })) !== undefined)
+      if ((await resource.get('identity', path)) !== undefined)
         await restore(api, resource, project, managedIn(resource.data));
       return done();
     },

@@ -1,5 +1,4 @@
 /** Property schemas of resource types, including whether a change updates or replaces. */
-
 import { type Constraint, constrain } from '../template/constraints.ts';
 import { spend, spendOn } from '../template/meter.ts';
 import { asBoolean, asNumber } from '../template/parameters.ts';
@@ -83,6 +82,7 @@ export const unsupported = (why: string): More => ({
 export const inPlace = { updates: true } as const;
 export const fixed = { immutable: true } as const;
 export const needed = { required: true } as const;
+export const atLeast = (min: number) => ({ constraints: [{ range: { min } }] });
 
 /** Converts properties and applies defaults. `unknown` names those that are not known yet. */
 export function readProperties(

@@ -65,6 +65,9 @@ export interface Resource {
    * service's message. A POST takes effect once for each `step` of an action.
    */
   ask(request: ServiceRequest): Promise<ValueMap | undefined>;
+  get(service: Service, path: string): Promise<ValueMap | undefined>;
+  put(service: Service, path: string, body: unknown): Promise<ValueMap | undefined>;
+  delete(service: Service, path: string): Promise<ValueMap | undefined>;
   /** Reads from the stack's files, or from any URL that `template_url` allows. */
   templateAt(url: string): Promise<string>;
   /** For work that grows with user input. */
@@ -110,6 +113,8 @@ export interface ServiceRequest {
   /** Distinguishes the POSTs of one action. */
   readonly step?: string;
 }
+
+export type SendRequest = (request: ServiceRequest) => Promise<ValueMap | undefined>;
 
 export interface NestedStack {
   readonly template: Value;

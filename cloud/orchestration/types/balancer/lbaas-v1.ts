@@ -1,5 +1,5 @@
 /** LBaaS v1 types, for Heat's classic autoscaling templates. A v1 pool is a whole balancer. */
-import { isEqual, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { isEqual, isList, mapIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { idOf } from '../entity.ts';
 import { found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
 import { type Act, done, type Resource, type ResourceType, type ServiceRequest } from '../type.ts';
@@ -15,7 +15,6 @@ import {
   persistence,
 } from './octavia.ts';
 
-const mapIn = (value: Value | undefined): ValueMap => (isMap(value) ? value : {});
 const listIn = (value: Value | undefined): readonly Value[] => (isList(value) ? value : []);
 const firstId = (value: Value | undefined): string => textOf(mapIn(listIn(value)[0]).id ?? '');
 
@@ -165,11 +164,7 @@ const setServers =
       [] as object[],
     ];
     for (const name of servers) {
-      const shown = await resource.ask({
-        service: 'compute',
-        method: 'GET',
-        path: `/servers/${textOf(name)}`,
-      });
+      const shown = await resource.get('compute', `/servers/${textOf(name)}`);
       const [first] = Object.values(mapIn(mapIn(shown?.server).addresses)).flatMap(listIn);
       members.push({
         name,

@@ -1,6 +1,14 @@
 /** The `AWS::EC2` types for servers, volumes, security groups and addresses, on native types. */
 import { Failure } from '#common';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import {
+  at,
+  isList,
+  isMap,
+  mapsIn,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../../template/value.ts';
 import { server } from '../compute/server.ts';
 import { mime, mimePart, partsOf } from '../heat/mime.ts';
 import { securityGroup } from '../network/ports.ts';
@@ -61,7 +69,7 @@ export function renamed({ of, told, ...declared }: Renamed): ResourceType {
 const tag = list(map({ Key: text(needed), Value: text(needed) }), inPlace);
 
 const metadataOf = ({ Tags: tags }: ValueMap): ValueMap => {
-  const all = isList(tags) ? tags.filter(isMap) : [];
+  const all = mapsIn(tags);
   return Object.fromEntries(
     all.map(({ Key: key = '', Value: value = '' }) => [textOf(key), value]),
   );
@@ -95,9 +103,6 @@ export const blockDeviceMappings = list(
     VirtualName: text(noEquivalent),
   }),
 );
-
-export const mapsIn = (all: Value | undefined): ValueMap[] =>
-  isList(all) ? all.filter(isMap) : [];
 
 const snapshotDisks = (mappings: Value | undefined): ValueMap[] =>
   mapsIn(mappings).map(({ DeviceName: name, Ebs: ebs }) => {
@@ -182,9 +187,7 @@ export const ec2Instance = renamed({
     const shown = (await server.show?.(resource)) ?? {};
     if (name === 'AvailabilityZone') return at(shown, 'OS-EXT-AZ:availability_zone') ?? null;
     const addresses = at(shown, 'addresses');
-    const all = Object.values(isMap(addresses) ? addresses : {}).flatMap((ips) =>
-      isList(ips) ? ips.filter(isMap) : [],
-    );
+    const all = Object.values(isMap(addresses) ? addresses : {}).flatMap(mapsIn);
     const of = (kind: string) => all.find((ip) => ip['OS-EXT-IPS:type'] === kind)?.addr;
     const own = of('fixed') ?? '0.0.0.0';
     return name.startsWith('Public') ? (of('floating') ?? own) : own;
@@ -225,7 +228,7 @@ export const ec2VolumeAttachment = renamed({
 });
 
 const rules = (direction: string, all: Value | undefined): ValueMap[] =>
-  (isList(all) ? all.filter(isMap) : []).map((rule) => {
+  mapsIn(all).map((rule) => {
     const { IpProtocol: protocol, FromPort: from, ToPort: to, CidrIp: prefix } = rule;
     const group = rule.SourceSecurityGroupId ?? rule.SourceSecurityGroupName;
     const isAny = protocol === undefined || textOf(protocol) === '-1';
@@ -277,7 +280,7 @@ async function first(
   what: string,
   query: string,
 ): Promise<ValueMap | undefined> {
-  const answer = await resource.ask({ ...network, method: 'GET', path: `/v2.0/${what}?${query}` });
+  const answer = await resource.get('network', `/v2.0/${what}?${query}`);
   const all = answer && at(answer, what);
   return isList(all) ? all.find(isMap) : undefined;
 }
@@ -292,11 +295,8 @@ async function lead(
     port === undefined && instance !== undefined
       ? (await first(resource, 'ports', `device_id=${textOf(instance)}`))?.id
       : port;
-  await resource.ask({
-    ...network,
-    method: 'PUT',
-    path: `/v2.0/floatingips/${id}`,
-    body: { floatingip: { port_id: own ?? null } },
+  await resource.put('network', `/v2.0/floatingips/${id}`, {
+    floatingip: { port_id: own ?? null },
   });
 }
 
@@ -335,11 +335,7 @@ export const ec2Address: ResourceType = {
   },
   remove: async (resource) => {
     if (resource.physicalId !== undefined)
-      await resource.ask({
-        ...network,
-        method: 'DELETE',
-        path: `/v2.0/floatingips/${resource.physicalId}`,
-      });
+      await resource.delete('network', `/v2.0/floatingips/${resource.physicalId}`);
     return done();
   },
   reference: ({ data }) => at(data, 'address') ?? null,

@@ -1,9 +1,10 @@
 /** CloudFormation's scaling groups and policies, on top of the `OS::Heat` types. */
 import { problem } from '../../template/problem.ts';
-import { isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { autoScalingGroup, scalingPolicy } from '../heat/scaling.ts';
 import { stackActs } from '../heat/within.ts';
 import {
+  atLeast,
   found,
   inPlace,
   integer,
@@ -16,7 +17,7 @@ import {
   unsupported,
 } from '../schema.ts';
 import { type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
-import { ec2Instance, given, mapsIn, noEquivalent } from './ec2.ts';
+import { ec2Instance, given, noEquivalent } from './ec2.ts';
 import { launchedBy, likeServer } from './launch-configuration.ts';
 
 interface Group {
@@ -30,7 +31,6 @@ interface Group {
   readonly refuses?: NonNullable<ResourceType['refuses']>;
 }
 
-const atLeast = (min: number) => ({ constraints: [{ range: { min } }] });
 const size = { ...inPlace, constraints: [{ range: { min: 0, max: 1_000 } }] };
 const duration = 'PT(?:(\\d+)H)?(?:(\\d+)M)?(?:(\\d+)S)?';
 
@@ -61,11 +61,7 @@ function rollingOf(policy: Value | undefined): ValueMap | undefined {
 /** Looked up once for each group: its zone, and the server that its members copy. */
 async function originOf(resource: Resource): Promise<ValueMap> {
   const { AvailabilityZones: listed, InstanceId: server } = resource.properties;
-  const answer = await resource.ask({
-    service: 'compute',
-    method: 'GET',
-    path: '/os-availability-zone',
-  });
+  const answer = await resource.get('compute', '/os-availability-zone');
   const zones = mapsIn(answer?.availabilityZoneInfo).map(({ zoneName }) => zoneName);
   return {
     // Heat ignores the list, so templates may name zones of other clouds.

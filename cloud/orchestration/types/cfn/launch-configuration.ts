@@ -1,16 +1,24 @@
 /** Launch configurations. They exist only in their stack, where groups find them by reference. */
 import { createHash } from 'node:crypto';
 import { problem } from '../../template/problem.ts';
-import { isEqual, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import {
+  isEqual,
+  isMap,
+  jsonOf,
+  mapsIn,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../../template/value.ts';
 import { gone } from '../entity.ts';
 import { found, list, map, needed, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
-import { blockDeviceMappings, given, mapsIn, noEquivalent } from './ec2.ts';
+import { blockDeviceMappings, given, noEquivalent } from './ec2.ts';
 
 /** Returns `AWS::EC2::Instance` properties that copy this server. */
 export async function likeServer(resource: Resource, id: Value): Promise<ValueMap> {
   const path = `/servers/${encodeURIComponent(textOf(id))}`;
-  const server = (await resource.ask({ service: 'compute', method: 'GET', path }))?.server;
+  const server = (await resource.get('compute', path))?.server;
   if (!isMap(server)) throw gone(`server ${textOf(id)}`);
   const { image, flavor, key_name: key, security_groups: groups } = server;
   return given({

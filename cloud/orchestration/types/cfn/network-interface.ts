@@ -1,7 +1,8 @@
 /** EC2's network interface: a port in one subnet. */
+import { mapsIn } from '../../template/value.ts';
 import { boolean, found, inPlace, list, needed, text } from '../schema.ts';
 import { done, type ResourceType } from '../type.ts';
-import { given, mapsIn, noEquivalent } from './ec2.ts';
+import { given, noEquivalent } from './ec2.ts';
 import { actsOf, create, get, put, tagged } from './neutron.ts';
 
 export const networkInterface: ResourceType = {
@@ -28,8 +29,7 @@ export const networkInterface: ResourceType = {
   },
   update: async (resource) => {
     const path = `/v2.0/security-groups?name=default&project_id=${resource.stack.projectId}`;
-    const defaults = async () =>
-      mapsIn((await resource.ask({ service: 'network', method: 'GET', path }))?.security_groups);
+    const defaults = async () => mapsIn((await resource.get('network', path))?.security_groups);
     const groups = resource.properties.GroupSet ?? (await defaults()).map(({ id = '' }) => id);
     await put(resource, 'port', resource.physicalId, { port: { security_groups: groups } });
     return done();

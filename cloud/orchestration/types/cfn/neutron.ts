@@ -1,9 +1,8 @@
 /** Requests to the network service for the types of a VPC. */
-import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { gone, idOf, whileInUse } from '../entity.ts';
 import { list, map, needed, text } from '../schema.ts';
 import { done, type Progress, type Resource, type ResourceType } from '../type.ts';
-import { mapsIn } from './ec2.ts';
 
 export type Entity = 'network' | 'subnet' | 'router' | 'port';
 
@@ -15,13 +14,11 @@ export const tagged = { Tags: list(map({ Key: text(needed), Value: text(needed) 
 
 export async function listed(resource: Resource, entity: Entity, filters: Record<string, string>) {
   const path = `/v2.0/${entity}s?${new URLSearchParams(filters)}`;
-  return mapsIn((await resource.ask({ service, method: 'GET', path }))?.[`${entity}s`]);
+  return mapsIn((await resource.get(service, path))?.[`${entity}s`]);
 }
 
 export async function find(resource: Resource, entity: Entity, id: Value | undefined) {
-  const shown = (await resource.ask({ service, method: 'GET', path: pathOf(entity, id) }))?.[
-    entity
-  ];
+  const shown = (await resource.get(service, pathOf(entity, id)))?.[entity];
   return isMap(shown) ? shown : undefined;
 }
 
@@ -41,7 +38,7 @@ export const put = (
   id: Value | undefined,
   body: ValueMap,
   to = '',
-) => resource.ask({ service, method: 'PUT', path: pathOf(entity, id) + to, body });
+) => resource.put(service, pathOf(entity, id) + to, body);
 
 /** Creates the entity once for each action, under the resource's physical name. */
 export async function post(resource: Resource, entity: Entity, fields: ValueMap): Promise<string> {
@@ -66,7 +63,7 @@ export async function create(
 }
 
 export const remove = (resource: Resource, entity: Entity, id: Value | undefined) =>
-  resource.ask({ service, method: 'DELETE', path: pathOf(entity, id) });
+  resource.delete(service, pathOf(entity, id));
 
 /** Retries for a limited time while the entity is still in use. */
 export async function patiently(

@@ -3,7 +3,7 @@ import {
   at,
   isEqual,
   isList,
-  isMap,
+  mapIn,
   textOf,
   type Value,
   type ValueMap,
@@ -19,7 +19,6 @@ const compute = { service: 'compute', version: '2.41' } as const;
 const pathOf = ({ physicalId = '' }: Resource) =>
   `/os-aggregates/${encodeURIComponent(physicalId)}`;
 const namesIn = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
-const mapIn = (value: Value | undefined): ValueMap => (isMap(value) ? value : {});
 
 async function show(resource: Resource): Promise<ValueMap | undefined> {
   if (resource.physicalId === undefined) return undefined;

@@ -2,7 +2,7 @@
  * Creates a server and waits for it. A server in ERROR is deleted and created again, as a host may
  * have been briefly full or down. Its ports are free only once it is deleted.
  */
-import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { at, mapAt, textOf } from '../../template/value.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 import { compute, failed, isReady, serverOf } from './find-server.ts';
 import { spareVolumes } from './remove-server.ts';
@@ -28,7 +28,7 @@ export async function createServer(resource: Resource): Promise<Progress> {
   if (pauseMs === undefined) throw failed(server ?? {});
   if (!isGone) {
     await spareVolumes(resource, id);
-    await resource.ask({ ...compute, method: 'DELETE', path: `/servers/${id}` });
+    await resource.delete('compute', `/servers/${id}`);
   }
   return waiting({
     progress: { isLost: true, tries: tries + 1, againAtMs: resource.nowMs + pauseMs },
@@ -46,7 +46,6 @@ async function make(resource: Resource, tries: number): Promise<Progress> {
     body,
     ...(tries === 0 ? {} : { step: `again-${tries}` }),
   });
-  const created: ValueMap[string] | undefined = answer && at(answer, 'server');
-  const physicalId = textOf((isMap(created) ? at(created, 'id') : undefined) ?? '');
+  const physicalId = textOf(mapAt(answer, 'server')?.id ?? '');
   return waiting({ physicalId, progress: { isLost: false } });
 }

@@ -1,6 +1,7 @@
 /** Reads a server from the compute service, and interprets its status. */
 import { Failure } from '#common';
-import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isMap, mapAt, textOf, type ValueMap } from '../../template/value.ts';
+import { inError } from '../entity.ts';
 import type { Resource } from '../type.ts';
 
 export const compute = { service: 'compute' } as const;
@@ -16,8 +17,7 @@ export async function serverOf(
     path: `/servers/${id}`,
     version: '2.36',
   });
-  const server = answer && at(answer, 'server');
-  return isMap(server) ? server : undefined;
+  return mapAt(answer, 'server');
 }
 
 export const isDeleted = (server: ValueMap | undefined): boolean =>
@@ -32,7 +32,7 @@ export function failed(server: ValueMap): Failure {
   const faultField = (name: string) =>
     textOf((isMap(fault) ? at(fault, name) : undefined) ?? 'Unknown');
   const why = `Went to status ERROR due to "Message: ${faultField('message')}, Code: ${faultField('code')}"`;
-  return new Failure('invalid', 'resource-in-error', why, { worded: true });
+  return inError(why);
 }
 
 export const gone = () =>

@@ -1,6 +1,6 @@
 /** Key pairs and server groups. */
 import { Failure } from '#common';
-import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isList, isMap, mapAt, textOf, type ValueMap } from '../../template/value.ts';
 import { boolean, list, map, needed, number, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
@@ -55,11 +55,7 @@ export const keyPair: ResourceType = {
   },
   remove: async (resource) => {
     if (resource.physicalId !== undefined)
-      await resource.ask({
-        ...compute,
-        method: 'DELETE',
-        path: `/os-keypairs/${encodeURIComponent(resource.physicalId)}`,
-      });
+      await resource.delete('compute', `/os-keypairs/${encodeURIComponent(resource.physicalId)}`);
     return done();
   },
   check: async (resource) => {
@@ -84,9 +80,8 @@ const missing = (what: string) =>
 
 async function pairOf(resource: Resource): Promise<ValueMap | undefined> {
   const name = encodeURIComponent(resource.physicalId ?? '');
-  const answer = await resource.ask({ ...compute, method: 'GET', path: `/os-keypairs/${name}` });
-  const pair = answer && at(answer, 'keypair');
-  return isMap(pair) ? pair : undefined;
+  const answer = await resource.get('compute', `/os-keypairs/${name}`);
+  return mapAt(answer, 'keypair');
 }
 
 const groupOf = async (resource: Resource): Promise<ValueMap | undefined> => {
@@ -96,8 +91,7 @@ const groupOf = async (resource: Resource): Promise<ValueMap | undefined> => {
     path: `/os-server-groups/${resource.physicalId}`,
     version: '2.64',
   });
-  const group = answer && at(answer, 'server_group');
-  return isMap(group) ? group : undefined;
+  return mapAt(answer, 'server_group');
 };
 
 export const serverGroup: ResourceType = {
@@ -128,16 +122,11 @@ export const serverGroup: ResourceType = {
         },
       },
     });
-    const created = answer && at(answer, 'server_group');
-    return done({ physicalId: textOf((isMap(created) ? at(created, 'id') : undefined) ?? '') });
+    return done({ physicalId: textOf(mapAt(answer, 'server_group')?.id ?? '') });
   },
   remove: async (resource) => {
     if (resource.physicalId !== undefined)
-      await resource.ask({
-        ...compute,
-        method: 'DELETE',
-        path: `/os-server-groups/${resource.physicalId}`,
-      });
+      await resource.delete('compute', `/os-server-groups/${resource.physicalId}`);
     return done();
   },
   check: async (resource) => {

@@ -84,5 +84,5 @@ async function rebuild(resource: Resource): Promise<Progress> {
 async function existing(resource: Resource, id: Value): Promise<Value> {
   if (id === null) return null;
   const path = `/v2/images/${textOf(id)}`;
-  return (await resource.ask({ service: 'image', method: 'GET', path })) === undefined ? null : id;
+  return (await resource.get('image', path)) === undefined ? null : id;
 }

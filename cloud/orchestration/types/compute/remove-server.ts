@@ -1,5 +1,5 @@
 /** Deletes a server and the ports that were created for it. */
-import { at, isList, isMap, textOf } from '../../template/value.ts';
+import { at, mapsIn, textOf } from '../../template/value.ts';
 import { retirementQuery } from '../entity.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 import { compute, isDeleted, serverOf } from './find-server.ts';
@@ -13,7 +13,7 @@ export async function removeServer(resource: Resource): Promise<Progress> {
   if (id !== undefined && (progress.asked === undefined || (isIdle && !isDeleted(server)))) {
     if (resource.removal !== 'requested') await spareVolumes(resource, id);
     const path = `/servers/${id}${retirementQuery(resource)}`;
-    await resource.ask({ ...compute, method: 'DELETE', path });
+    await resource.delete('compute', path);
     server = await serverOf(resource);
   }
   // A server that its owner had soft-deleted is still releasing its ports.
@@ -31,7 +31,7 @@ export async function spareVolumes(
   properties = resource.properties,
 ): Promise<void> {
   const { block_device_mapping: older, block_device_mapping_v2: newer } = properties;
-  const disks = [older, newer].flatMap((all) => (isList(all) ? all.filter(isMap) : []));
+  const disks = [older, newer].flatMap(mapsIn);
   if (!disks.some((disk) => disk.volume_id !== undefined && disk.delete_on_termination === true))
     return;
   const endpoint = {
@@ -40,7 +40,7 @@ export async function spareVolumes(
     path: `/servers/${serverId}/os-volume_attachments`,
   };
   const attached = (await resource.ask({ ...endpoint, method: 'GET' }))?.volumeAttachments;
-  for (const { volumeId = '' } of isList(attached) ? attached.filter(isMap) : [])
+  for (const { volumeId = '' } of mapsIn(attached))
     if (disks.some((disk) => disk.volume_id === volumeId))
       await resource.ask({
         ...endpoint,

@@ -1,6 +1,6 @@
 /** Images a server's root disk, for a stack snapshot or the `Snapshot` deletion policy. */
-import { Failure } from '#common';
 import { at, textOf, type ValueMap } from '../../template/value.ts';
+import { inError } from '../entity.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 
 export async function imageServer(
@@ -24,21 +24,12 @@ export async function imageServer(
     const image = textOf((answer && at(answer, 'image_id')) ?? '');
     return waiting({ progress: { image }, data: { kept: { image_id: image } } });
   }
-  const image = await resource.ask({
-    service: 'image',
-    method: 'GET',
-    path: `/v2/images/${textOf(known)}`,
-  });
+  const image = await resource.get('image', `/v2/images/${textOf(known)}`);
   const status = textOf((image && at(image, 'status')) ?? 'gone');
   if (status === 'active') return done();
   if (['gone', 'killed', 'deleted'].includes(status))
-    throw new Failure(
-      'invalid',
-      'resource-in-error',
+    throw inError(
       `The snapshot image of the server has status ${status}. See \`openstack server event list\` for the cause`,
-      {
-        worded: true,
-      },
     );
   return waiting();
 }

@@ -1,6 +1,15 @@
 /** Maps a server's `networks` to ports, at creation and in updates. */
 import { Failure } from '#common';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import {
+  at,
+  isList,
+  isMap,
+  mapAt,
+  mapsIn,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../../template/value.ts';
 import type { Resource } from '../type.ts';
 
 const compute = { service: 'compute' } as const;
@@ -8,8 +17,7 @@ const network = { service: 'network' } as const;
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
 
 const listIn = (answer: ValueMap | undefined, name: string): ValueMap[] => {
-  const all = answer && at(answer, name);
-  return isList(all) ? all.filter(isMap) : [];
+  return mapsIn(answer && at(answer, name));
 };
 
 /** An entry with a subnet or extra port properties needs a port that the stack creates. */
@@ -77,10 +85,7 @@ async function groupsOf(resource: Resource): Promise<string[]> {
     if (uuid.test(name)) ids.push(name);
     else {
       const path = `/v2.0/security-groups?name=${encodeURIComponent(name)}`;
-      const [group] = listIn(
-        await resource.ask({ ...network, method: 'GET', path }),
-        'security_groups',
-      );
+      const [group] = listIn(await resource.get('network', path), 'security_groups');
       ids.push(textOf(group?.id ?? name));
     }
   }
@@ -88,9 +93,8 @@ async function groupsOf(resource: Resource): Promise<string[]> {
 }
 
 async function networkOfSubnet(resource: Resource, id: Value): Promise<Value> {
-  const answer = await resource.ask({ ...network, method: 'GET', path: `/v2.0/subnets/${id}` });
-  const shown = answer && at(answer, 'subnet');
-  return (isMap(shown) ? at(shown, 'network_id') : undefined) ?? null;
+  const answer = await resource.get('network', `/v2.0/subnets/${id}`);
+  return mapAt(answer, 'subnet')?.network_id ?? null;
 }
 
 export const networksOf = (properties: ValueMap): ValueMap[] => listIn(properties, 'networks');
@@ -120,7 +124,7 @@ const pluggedKey = 'plugged';
  */
 export async function changeNetworks(resource: Resource): Promise<ValueMap | undefined> {
   const path = `/servers/${resource.physicalId}/os-interface`;
-  const answer = await resource.ask({ ...compute, method: 'GET', path });
+  const answer = await resource.get('compute', path);
   const left = listIn(answer, 'interfaceAttachments');
   const specs = networksOf(resource.properties);
   // The most specific entries are matched first.
@@ -138,7 +142,7 @@ export async function changeNetworks(resource: Resource): Promise<ValueMap | und
   const odd = left.find((one) => former.some((was) => fits(one, was)));
   if (odd !== undefined) {
     const port = textOf(odd.port_id ?? '');
-    await resource.ask({ ...compute, method: 'DELETE', path: `${path}/${port}` });
+    await resource.delete('compute', `${path}/${port}`);
     await removeOwnPort(resource, port);
     return {};
   }
@@ -167,10 +171,9 @@ export async function changeNetworks(resource: Resource): Promise<ValueMap | und
 /** Detaching does not delete a port that the compute service did not create. */
 async function removeOwnPort(resource: Resource, id: string): Promise<void> {
   const path = `/v2.0/ports/${id}`;
-  const answer = await resource.ask({ ...network, method: 'GET', path });
+  const answer = await resource.get('network', path);
   const port = answer && at(answer, 'port');
-  if (isMap(port) && isOwnPort(resource, port))
-    await resource.ask({ ...network, method: 'DELETE', path });
+  if (isMap(port) && isOwnPort(resource, port)) await resource.delete('network', path);
 }
 
 /** In the data of a server whose networks have changed: the largest number it has had. */
@@ -190,12 +193,8 @@ export async function removeOwnPorts(resource: Resource): Promise<void> {
   for (const index of indexes) {
     if (count === 0 && !isOwn(now[index] ?? {})) continue;
     const name = encodeURIComponent(portName(resource, index));
-    const answer = await resource.ask({
-      ...network,
-      method: 'GET',
-      path: `/v2.0/ports?name=${name}`,
-    });
+    const answer = await resource.get('network', `/v2.0/ports?name=${name}`);
     for (const { id } of listIn(answer, 'ports'))
-      await resource.ask({ ...network, method: 'DELETE', path: `/v2.0/ports/${textOf(id ?? '')}` });
+      await resource.delete('network', `/v2.0/ports/${textOf(id ?? '')}`);
   }
 }

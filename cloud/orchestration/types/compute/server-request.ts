@@ -1,5 +1,13 @@
 /** Converts a server's properties to a compute API request. */
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import {
+  at,
+  isList,
+  isMap,
+  mapsIn,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../../template/value.ts';
 import { withAgents, withInitData } from '../heat/mime.ts';
 import type { Resource } from '../type.ts';
 import { networkOf } from './server-networks.ts';
@@ -98,8 +106,7 @@ function personality(properties: ValueMap): ValueMap {
 
 function disksOf(properties: ValueMap): ValueMap[] {
   const [older, disks] = ['block_device_mapping', 'block_device_mapping_v2'].map((name) => {
-    const all = at(properties, name);
-    return isList(all) ? all.filter(isMap) : [];
+    return mapsIn(at(properties, name));
   }) as [ValueMap[], ValueMap[]];
   const old = older.map((disk) => ({
     ...disk,

@@ -4,6 +4,8 @@ import {
   isEqual,
   isList,
   isMap,
+  mapAt,
+  mapsIn,
   textOf,
   type Value,
   type ValueMap,
@@ -59,24 +61,14 @@ const changes: readonly (readonly [
     ['name'],
     async (resource) => {
       const name = at(resource.properties, 'name') ?? resource.physicalName;
-      await resource.ask({
-        ...compute,
-        method: 'PUT',
-        path: `/servers/${resource.physicalId}`,
-        body: { server: { name } },
-      });
+      await resource.put('compute', `/servers/${resource.physicalId}`, { server: { name } });
     },
   ],
   [
     ['metadata'],
     async (resource) => {
       const metadata = metadataOf(resource.properties);
-      await resource.ask({
-        ...compute,
-        method: 'PUT',
-        path: `/servers/${resource.physicalId}/metadata`,
-        body: { metadata },
-      });
+      await resource.put('compute', `/servers/${resource.physicalId}/metadata`, { metadata });
     },
   ],
   [['tags'], setTags],
@@ -143,7 +135,7 @@ async function check(resource: Resource): Promise<Progress> {
 
 /** Excludes volumes that existed before the server. */
 function disksOf({ image, block_device_mapping: older, block_device_mapping_v2: newer }: ValueMap) {
-  const disks = [older, newer].flatMap((all) => (isList(all) ? all.filter(isMap) : []));
+  const disks = [older, newer].flatMap(mapsIn);
   const isOwn = (disk: ValueMap) =>
     disk.ephemeral_size !== undefined ||
     (disk.volume_id === undefined && disk.delete_on_termination === true);
@@ -153,16 +145,11 @@ function disksOf({ image, block_device_mapping: older, block_device_mapping_v2: 
 /** As in Heat, lists each address with its port, under both the network's name and its id. */
 async function addresses(resource: Resource, server: ValueMap, onlyIps: boolean): Promise<Value> {
   const shown = at(server, 'addresses');
-  const answer = await resource.ask({
-    ...compute,
-    method: 'GET',
-    path: `/servers/${resource.physicalId}/os-interface`,
-  });
-  const plugged = answer && at(answer, 'interfaceAttachments');
-  const ports = isList(plugged) ? plugged.filter(isMap) : [];
+  const answer = await resource.get('compute', `/servers/${resource.physicalId}/os-interface`);
+  const ports = mapsIn(answer && at(answer, 'interfaceAttachments'));
   const all: Record<string, Value> = {};
   for (const [name, entries] of Object.entries(isMap(shown) ? shown : {})) {
-    const ips = isList(entries) ? entries.filter(isMap) : [];
+    const ips = mapsIn(entries);
     const port = ports.find((one) =>
       ips.some((ip) => ip['OS-EXT-IPS-MAC:mac_addr'] === one.mac_addr),
     );
@@ -272,6 +259,5 @@ async function consoles(resource: Resource): Promise<Value> {
     body: { remote_console: { protocol: 'vnc', type: 'novnc' } },
     step: `console-${resource.nowMs}`,
   });
-  const console = answer && at(answer, 'remote_console');
-  return { novnc: (isMap(console) ? at(console, 'url') : undefined) ?? null };
+  return { novnc: mapAt(answer, 'remote_console')?.url ?? null };
 }

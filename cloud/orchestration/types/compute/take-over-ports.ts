@@ -4,11 +4,9 @@
  */
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
-import { compute, serverOf } from './find-server.ts';
+import { serverOf } from './find-server.ts';
 import { spareVolumes } from './remove-server.ts';
 import { changeNetworks, isOwnPort, networkCount, networksOf } from './server-networks.ts';
-
-const network = { service: 'network' } as const;
 
 /** A server that is retired before its replacement exists must outlast the update. */
 const retiredSecondsMin = 3_600;
@@ -26,7 +24,7 @@ export async function takeOverPorts(resource: Resource): Promise<boolean> {
       );
       if (holder !== undefined) await detach(resource, holder, id);
       else if (spec.port === undefined && predecessors.some((one) => isOwnPort(one, port)))
-        await resource.ask({ ...network, method: 'DELETE', path: `/v2.0/ports/${id}` });
+        await resource.delete('network', `/v2.0/ports/${id}`);
       else continue;
       isFree = false;
     }
@@ -40,7 +38,7 @@ export async function reclaimPorts(resource: Resource): Promise<Progress> {
 }
 
 async function portsInTheWay(resource: Resource, spec: ValueMap): Promise<ValueMap[]> {
-  const get = (path: string) => resource.ask({ ...network, method: 'GET', path: `/v2.0/${path}` });
+  const get = (path: string) => resource.get('network', `/v2.0/${path}`);
   if (spec.port !== undefined) {
     const port = (await get(`ports/${textOf(spec.port)}`))?.port;
     return isMap(port) ? [port] : [];
@@ -70,11 +68,11 @@ async function detach(
   if (server === undefined || server['OS-EXT-STS:task_state'] !== null) return;
   const path = `/servers/${serverId}`;
   if (server.status !== 'ERROR' && server.status !== 'SOFT_DELETED') {
-    await resource.ask({ ...compute, method: 'DELETE', path: `${path}/os-interface/${portId}` });
+    await resource.delete('compute', `${path}/os-interface/${portId}`);
     return;
   }
   // Compute cannot detach from such a server. Retiring it frees its ports and keeps its disks.
   await spareVolumes(resource, serverId, properties);
   const seconds = Math.max(resource.restorableSeconds, retiredSecondsMin);
-  await resource.ask({ ...compute, method: 'DELETE', path: `${path}?retire_for=${seconds}` });
+  await resource.delete('compute', `${path}?retire_for=${seconds}`);
 }

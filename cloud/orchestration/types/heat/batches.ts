@@ -2,7 +2,6 @@
  * Batched creation and rolling updates of groups. Each batch is one template of the nested stack.
  * The batches derive from the group's initial state, so a repeated batch is identical.
  */
-
 import { isFailure } from '#common';
 import { resourcesMax } from '../../template/definition.ts';
 import {
@@ -14,7 +13,7 @@ import {
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
-import { integer, map, number, type Schema } from '../schema.ts';
+import { atLeast, integer, map, number, type Schema } from '../schema.ts';
 import { done, type NestedStack, type Progress, type Resource, waiting } from '../type.ts';
 import { settle, settled } from './within.ts';
 
@@ -41,8 +40,6 @@ export interface Succession {
   /** Whether members beyond the desired size are temporary, and are removed after the update. */
   readonly isByPlace: boolean;
 }
-
-const atLeast = (min: number) => ({ constraints: [{ range: { min } }] });
 
 const batch: Schema = {
   max_batch_size: integer({ default: 1, ...atLeast(1) }),

@@ -1,6 +1,6 @@
 /** `OS::Heat::ResourceChain` and `OS::Heat::Delay`. */
 import { at, isList, textOf } from '../../template/value.ts';
-import { boolean, inPlace, list, map, needed, number, oneOf } from '../schema.ts';
+import { atLeast, boolean, inPlace, list, map, needed, number, oneOf } from '../schema.ts';
 import { done, type Resource, type ResourceType, waiting } from '../type.ts';
 import { groupOf } from './stacks.ts';
 
@@ -46,7 +46,6 @@ export const resourceChain: ResourceType = {
   },
 };
 
-const atLeast = (min: number) => ({ constraints: [{ range: { min } }] });
 const actions = ['CREATE', 'DELETE', 'SUSPEND', 'RESUME'];
 
 /** The jitter is deterministic, so that every pass computes the same delay. */

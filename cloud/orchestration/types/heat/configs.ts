@@ -1,10 +1,9 @@
 /** Software config types: scripts, structured configs, cloud-config and multipart MIME. */
-
 import { stringify } from 'yaml';
 import { Failure } from '#common';
 import type { Job } from '../../jobs/job.ts';
 import { limitExceeded, spendOn } from '../../template/meter.ts';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { at, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { numeralTag } from '../../template/yaml.ts';
 import { anything, boolean, list, map, needed, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
@@ -150,7 +149,7 @@ export const multipartMime = configType(
   { name: 'OS::Heat::MultipartMime', properties: { group, parts: list(part, { default: [] }) } },
   async (resource) => {
     const declared = at(resource.properties, 'parts');
-    const parts = isList(declared) ? declared.filter(isMap) : [];
+    const parts = mapsIn(declared);
     const texts: string[][] = [];
     let length = 0;
     for (const one of parts) {

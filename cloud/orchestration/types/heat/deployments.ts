@@ -1,5 +1,4 @@
 /** Software deployment types. The guest applies a config and signals the result. */
-
 import { Failure } from '#common';
 import { forAction, noSignal } from '../../deployments/inputs.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -9,10 +8,12 @@ import {
   isEqual,
   isList,
   isMap,
+  mapsIn,
   textOf,
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
+import { refused } from '../entity.ts';
 import { inPlace, list, map, needed, oneOf, type Schema, text } from '../schema.ts';
 import {
   type Config,
@@ -61,14 +62,7 @@ async function configFor(resource: Resource, action: string): Promise<Config | u
   const { config: id, name, actions } = resource.properties;
   const stored = id === undefined ? nothing : await resource.configs.find(textOf(id));
   if (stored === undefined)
-    throw new Failure(
-      'invalid',
-      'stack-validation',
-      `Software config ${textOf(id ?? '')} was not found. Correct the config property`,
-      {
-        worded: true,
-      },
-    );
+    throw refused(`Software config ${textOf(id ?? '')} was not found. Correct the config property`);
   if (stored.group !== 'component' && !(isList(actions) && actions.includes(action)))
     return undefined;
   const config = forAction(stored, action);
@@ -116,11 +110,7 @@ async function remove(resource: Resource, filled: Parameters<typeof deploy>[2]):
   // A deleted server will never signal.
   const answers =
     resource.physicalId !== undefined && isList(actions) && actions.includes('DELETE')
-      ? await resource.ask({
-          service: 'compute',
-          method: 'GET',
-          path: `/servers/${textOf(at(resource.properties, 'server') ?? '')}`,
-        })
+      ? await resource.get('compute', `/servers/${textOf(at(resource.properties, 'server') ?? '')}`)
       : undefined;
   const last = answers === undefined ? done() : await deploy(resource, 'DELETE', filled);
   if (last.done) await resource.deployments.remove();
@@ -157,7 +147,7 @@ async function inputsOf(
   find: Configs['find'],
 ): Promise<ReadonlyMap<string, ValueMap>> {
   const inputs = config === undefined ? [] : (await find(textOf(config)))?.inputs;
-  const all = isList(inputs) ? inputs.filter(isMap) : [];
+  const all = mapsIn(inputs);
   return new Map(all.map((input) => [textOf(input.name ?? ''), input]));
 }
 
@@ -236,14 +226,7 @@ function filledIn(value: Value, key: string, values: ValueMap, isStrict: boolean
   if (first !== undefined && others.length === 0 && first[0] === key) {
     const stored = at(values, textOf(first[1]));
     if (stored === undefined && isStrict)
-      throw new Failure(
-        'invalid',
-        'stack-validation',
-        `Input ${textOf(first[1])} has no value. Add it to input_values`,
-        {
-          worded: true,
-        },
-      );
+      throw refused(`Input ${textOf(first[1])} has no value. Add it to input_values`);
     return stored ?? null;
   }
   return Object.fromEntries(

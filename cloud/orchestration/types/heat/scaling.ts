@@ -1,5 +1,4 @@
 /** Scaling groups and policies. Members have numeric names, and the oldest are removed first. */
-
 import { Cron } from 'croner';
 import { requireThread } from '../../template/meter.ts';
 import {
@@ -11,7 +10,7 @@ import {
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
-import { inPlace, integer, map, needed, number, oneOf, text } from '../schema.ts';
+import { atLeast, inPlace, integer, map, needed, number, oneOf, text } from '../schema.ts';
 import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 import { byAge, byPlace, paceFrom, rolling, settleInBatches } from './batches.ts';
 import { settle, stackActs } from './within.ts';
@@ -140,19 +139,17 @@ async function settleScaling(resource: Resource): Promise<Progress> {
   return { ...news, ...(news.done ? { data: membersData({ names: last.members, next }) } : {}) };
 }
 
-const range = (min: number) => ({ constraints: [{ range: { min } }] });
-
 export const autoScalingGroup: ResourceType = {
   name: 'OS::Heat::AutoScalingGroup',
   properties: {
     cooldown: integer(inPlace),
     desired_capacity: integer(inPlace),
     // An extension: how long removed members keep running for their remaining clients.
-    drain_seconds: integer({ ...inPlace, ...range(0) }),
+    drain_seconds: integer({ ...inPlace, ...atLeast(0) }),
     // An extension: the maximum hourly price of all members together.
-    hourly_price_max: number({ ...inPlace, ...range(0) }),
-    max_size: integer({ ...needed, ...inPlace, ...range(0) }),
-    min_size: integer({ ...needed, ...inPlace, ...range(0) }),
+    hourly_price_max: number({ ...inPlace, ...atLeast(0) }),
+    max_size: integer({ ...needed, ...inPlace, ...atLeast(0) }),
+    min_size: integer({ ...needed, ...inPlace, ...atLeast(0) }),
     resource: map(undefined, { ...needed, ...inPlace }),
     rolling_updates: map(rolling, {
       ...inPlace,
@@ -222,7 +219,7 @@ export const scalingPolicy: ResourceType = {
     }),
     auto_scaling_group_id: text(needed),
     cooldown: number(inPlace),
-    min_adjustment_step: integer({ ...inPlace, ...range(0) }),
+    min_adjustment_step: integer({ ...inPlace, ...atLeast(0) }),
     scaling_adjustment: number({ ...needed, ...inPlace }),
     // An extension: a cron schedule on which the policy runs without a signal.
     schedule: map(

@@ -1,15 +1,15 @@
 /** Types without a physical resource: values, random strings, `None` and the test resource. */
-import { Failure } from '#common';
 import { asBoolean, asNumber } from '../../template/parameters.ts';
 import {
   at,
-  isList,
   isMap,
   jsonOf,
+  mapsIn,
   textOf,
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
+import { inError } from '../entity.ts';
 import {
   anything,
   boolean,
@@ -80,11 +80,12 @@ const least = integer({ default: 1, constraints: [{ range: { min: 1, max: 512 } 
 /** Each character group with its minimum count. The rest is drawn from all groups. */
 function groupsOf(properties: ValueMap): (readonly [characters: string, min: number])[] {
   const { sequence, character_classes: named, character_sequences: own } = properties;
-  const maps = (value: Value | undefined) => (isList(value) ? value.filter(isMap) : []);
   if (sequence !== undefined) return [[classes[String(sequence)] ?? letters, 1]];
   return [
-    ...maps(own).map((one) => [textOf(one.sequence ?? ''), Number(one.min)] as const),
-    ...maps(named).map((one) => [classes[String(one.class)] ?? letters, Number(one.min)] as const),
+    ...mapsIn(own).map((one) => [textOf(one.sequence ?? ''), Number(one.min)] as const),
+    ...mapsIn(named).map(
+      (one) => [classes[String(one.class)] ?? letters, Number(one.min)] as const,
+    ),
   ];
 }
 
@@ -180,8 +181,6 @@ async function pretend(resource: Resource, action: 'create' | 'update' | 'delete
   const physicalId = resource.physicalId ?? resource.physicalName;
   if (resource.nowMs - resource.begunMs < wait * 1000) return waiting({ physicalId });
   if (action !== 'delete' && at(resource.properties, 'fail') === true)
-    throw new Failure('invalid', 'resource-in-error', `Test Resource failed ${resource.name}`, {
-      worded: true,
-    });
+    throw inError(`Test Resource failed ${resource.name}`);
   return done({ physicalId });
 }

@@ -1,6 +1,7 @@
 /** Wait conditions. A handle receives signals, and a condition waits until there are enough. */
 import { Failure } from '#common';
 import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { refused } from '../entity.ts';
 import { inPlace, integer, needed, number, text } from '../schema.ts';
 import { done, type ResourceType, waiting } from '../type.ts';
 
@@ -74,12 +75,7 @@ export const waitCondition: ResourceType = {
     const { handle, count, timeout } = resource.properties;
     const data = await resource.dataOf(textOf(handle ?? ''));
     if (data === undefined)
-      throw new Failure(
-        'invalid',
-        'stack-validation',
-        'The handle property must refer to a wait condition handle of this stack',
-        { worded: true },
-      );
+      throw refused('The handle property must refer to a wait condition handle of this stack');
     const signals = Object.values(signalsOf(data)).filter(isMap);
     const failures = signals.filter((signal) => signal.status === 'FAILURE');
     if (failures.length > 0)

@@ -1,7 +1,13 @@
-/** Projects, users, groups and roles, for administrators' templates. */
-import { Failure } from '#common';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { entityType } from '../entity.ts';
+import {
+  at,
+  isList,
+  isMap,
+  mapsIn,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../../template/value.ts';
+import { entityType, refused } from '../entity.ts';
 import { boolean, inPlace, list, map, needed, text } from '../schema.ts';
 import type { Resource } from '../type.ts';
 
@@ -58,15 +64,12 @@ export async function setRoles(
   const desired = await rolePaths(resource, kind, id, properties);
   for (const path of desired) await resource.ask({ service: 'identity', method: 'PUT', path });
   for (const path of await rolePaths(resource, kind, id, before))
-    if (!desired.includes(path))
-      await resource.ask({ service: 'identity', method: 'DELETE', path });
+    if (!desired.includes(path)) await resource.delete('identity', path);
 }
 
 /** Fails if a role or project does not exist. */
 export const rolePaths = (resource: Resource, kind: string, id: string, { roles }: ValueMap) =>
-  Promise.all(
-    (isList(roles) ? roles.filter(isMap) : []).map((one) => rolePath(resource, kind, id, one)),
-  );
+  Promise.all(mapsIn(roles).map((one) => rolePath(resource, kind, id, one)));
 
 async function rolePath(
   resource: Resource,
@@ -85,25 +88,12 @@ async function rolePath(
 /** Accepts an id or a name. */
 export async function idOf(resource: Resource, many: string, named: Value): Promise<string> {
   const name = encodeURIComponent(textOf(named));
-  if (
-    (await resource.ask({ service: 'identity', method: 'GET', path: `/${many}/${name}` })) !==
-    undefined
-  )
-    return name;
-  const answer = await resource.ask({
-    service: 'identity',
-    method: 'GET',
-    path: `/${many}?name=${name}`,
-  });
+  if ((await resource.get('identity', `/${many}/${name}`)) !== undefined) return name;
+  const answer = await resource.get('identity', `/${many}?name=${name}`);
   const matches = answer && at(answer, many);
   const first = isList(matches) ? matches[0] : undefined;
   if (isMap(first)) return textOf(at(first, 'id') ?? '');
-  throw new Failure(
-    'invalid',
-    'stack-validation',
-    `There is no ${many.slice(0, -1)} ${textOf(named)}. Check its name or id`,
-    { worded: true },
-  );
+  throw refused(`There is no ${many.slice(0, -1)} ${textOf(named)}. Check its name or id`);
 }
 
 export const group = entityType({
@@ -154,10 +144,5 @@ async function setGroups(resource: Resource, id: string): Promise<void> {
   for (const one of desired)
     await resource.ask({ service: 'identity', method: 'PUT', path: `/groups/${one}/users/${id}` });
   for (const one of await of(resource.before))
-    if (!desired.includes(one))
-      await resource.ask({
-        service: 'identity',
-        method: 'DELETE',
-        path: `/groups/${one}/users/${id}`,
-      });
+    if (!desired.includes(one)) await resource.delete('identity', `/groups/${one}/users/${id}`);
 }

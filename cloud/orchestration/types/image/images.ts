@@ -1,7 +1,5 @@
-/** Images that the image service downloads from a URL. */
-import { Failure } from '#common';
 import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { gone, unready } from '../entity.ts';
+import { gone, inError, unready } from '../entity.ts';
 import {
   boolean,
   inPlace,
@@ -21,7 +19,7 @@ const patchType = 'application/openstack-images-v2.1-json-patch';
 
 async function imageOf(resource: Resource): Promise<ValueMap | undefined> {
   if (resource.physicalId === undefined) return undefined;
-  return await resource.ask({ ...image, method: 'GET', path: `/v2/images/${resource.physicalId}` });
+  return await resource.get('image', `/v2/images/${resource.physicalId}`);
 }
 
 const asIs = [
@@ -64,14 +62,7 @@ async function create(resource: Resource): Promise<Progress> {
   // A failed import leaves the status unchanged, and records its method.
   const failed = textOf((shown && at(shown, 'os_glance_failed_import')) ?? '');
   if (['gone', 'killed', 'deleted'].includes(status) || failed !== '')
-    throw new Failure(
-      'invalid',
-      'resource-in-error',
-      'The image could not be downloaded. Check its location',
-      {
-        worded: true,
-      },
-    );
+    throw inError('The image could not be downloaded. Check its location');
   return waiting();
 }
 

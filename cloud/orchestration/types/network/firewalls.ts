@@ -36,7 +36,7 @@ function firewallType(
 }
 
 async function groupOf(resource: Resource, id = resource.physicalId): Promise<ValueMap> {
-  const answer = await resource.ask({ service: 'network', method: 'GET', path: `${groups}/${id}` });
+  const answer = await resource.get('network', `${groups}/${id}`);
   return isMap(answer?.firewall_group) ? answer.firewall_group : {};
 }
 
@@ -45,12 +45,7 @@ async function setPorts(
   id: string | undefined,
   ports: string[],
 ): Promise<void> {
-  await resource.ask({
-    service: 'network',
-    method: 'PUT',
-    path: `${groups}/${id}`,
-    body: { firewall_group: { ports } },
-  });
+  await resource.put('network', `${groups}/${id}`, { firewall_group: { ports } });
 }
 
 /** Without `value_specs.ports`, uses the interfaces of `router_ids` or of all project routers. */
@@ -60,7 +55,7 @@ async function attachToRouters(resource: Resource, id: string): Promise<void> {
   if (specs.ports !== undefined) return;
   const routers = specs.router_ids === undefined ? undefined : [specs.router_ids].flat();
   const path = `/v2.0/ports?device_owner=network:router_interface&project_id=${(await groupOf(resource, id)).project_id}`;
-  const { ports = [] } = (await resource.ask({ service: 'network', method: 'GET', path })) ?? {};
+  const { ports = [] } = (await resource.get('network', path)) ?? {};
   const chosen = (isList(ports) ? ports : [])
     .filter(isMap)
     .filter((port) => routers?.includes(port.device_id ?? '') ?? true);

@@ -3,10 +3,8 @@
  * then its floating IPs follow, and only then it releases the old address. A process that resumes
  * after a crash can therefore continue at any point.
  */
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { at, isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import type { Resource } from '../type.ts';
-
-const network = { service: 'network' } as const;
 
 export async function leaveSubnet(resource: Resource): Promise<void> {
   const { physicalId: old, successor } = resource;
@@ -28,33 +26,28 @@ async function movePort(
 ): Promise<void> {
   const path = `/v2.0/ports/${textOf(port.id ?? '')}`;
   const put = async (ips: readonly Value[]) => {
-    await resource.ask({ ...network, method: 'PUT', path, body: { port: { fixed_ips: ips } } });
+    await resource.put('network', path, { port: { fixed_ips: ips } });
   };
   const before = addressesOf(port);
   if (!before.some((ip) => ip.subnet_id === next)) await put([...before, { subnet_id: next }]);
-  const answer = await resource.ask({ ...network, method: 'GET', path });
+  const answer = await resource.get('network', path);
   const shown = answer && at(answer, 'port');
   const now = isMap(shown) ? addressesOf(shown) : [];
   const fresh = now.find((ip) => ip.subnet_id === next)?.ip_address;
   const former = now.filter((ip) => ip.subnet_id === old).map((ip) => ip.ip_address ?? null);
   for (const one of await listed(resource, 'floatingips', `port_id=${textOf(port.id ?? '')}`))
     if (fresh !== undefined && former.includes(one.fixed_ip_address ?? null))
-      await resource.ask({
-        ...network,
-        method: 'PUT',
-        path: `/v2.0/floatingips/${textOf(one.id ?? '')}`,
-        body: { floatingip: { port_id: port.id ?? null, fixed_ip_address: fresh } },
+      await resource.put('network', `/v2.0/floatingips/${textOf(one.id ?? '')}`, {
+        floatingip: { port_id: port.id ?? null, fixed_ip_address: fresh },
       });
   await put(now.filter((ip) => ip.subnet_id !== old));
 }
 
 function addressesOf(port: ValueMap): ValueMap[] {
-  const ips = at(port, 'fixed_ips');
-  return isList(ips) ? ips.filter(isMap) : [];
+  return mapsIn(at(port, 'fixed_ips'));
 }
 
 async function listed(resource: Resource, what: string, query: string): Promise<ValueMap[]> {
-  const answer = await resource.ask({ ...network, method: 'GET', path: `/v2.0/${what}?${query}` });
-  const all = answer && at(answer, what);
-  return isList(all) ? all.filter(isMap) : [];
+  const answer = await resource.get('network', `/v2.0/${what}?${query}`);
+  return mapsIn(answer && at(answer, what));
 }

@@ -167,24 +167,18 @@ export const routerInterface: ResourceType = {
     const kind = port === undefined ? `subnet_id=${within}` : `port_id=${port}`;
     const physicalId = `${id}:${kind}`;
     if (!(await isPlugged(resource)))
-      await resource.ask({
-        service: 'network',
-        method: 'PUT',
-        path: `/v2.0/routers/${id}/add_router_interface`,
-        body: sideOf(resource),
-      });
+      await resource.put('network', `/v2.0/routers/${id}/add_router_interface`, sideOf(resource));
     return done({ physicalId });
   },
   remove: async (resource) => {
     if (resource.physicalId === undefined && !(await isPlugged(resource))) return done();
     const { router: id } = resource.properties;
     try {
-      await resource.ask({
-        service: 'network',
-        method: 'PUT',
-        path: `/v2.0/routers/${id}/remove_router_interface`,
-        body: sideOf(resource),
-      });
+      await resource.put(
+        'network',
+        `/v2.0/routers/${id}/remove_router_interface`,
+        sideOf(resource),
+      );
       return done();
     } catch (error) {
       if (error instanceof Error && 'kind' in error && error.kind === 'missing') return done();
@@ -200,11 +194,7 @@ export const routerInterface: ResourceType = {
 /** A PUT has no idempotency key, so a retry must check whether it has taken effect. */
 async function isPlugged(resource: Resource): Promise<boolean> {
   const { router: id, port, subnet: within } = resource.properties;
-  const answer = await resource.ask({
-    service: 'network',
-    method: 'GET',
-    path: `/v2.0/ports?device_id=${id}`,
-  });
+  const answer = await resource.get('network', `/v2.0/ports?device_id=${id}`);
   const ports = answer && at(answer, 'ports');
   return (
     Array.isArray(ports) &&

@@ -1,16 +1,13 @@
 /** Deprecated network types that older templates still use. */
-import { Failure } from '#common';
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { refused } from '../entity.ts';
 import { found, inPlace, needed, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 import { floatingIp } from './ports.ts';
 
 const setGateway = async (resource: Resource, info: ValueMap | null) =>
-  await resource.ask({
-    service: 'network',
-    method: 'PUT',
-    path: `/v2.0/routers/${resource.properties.router_id}`,
-    body: { router: { external_gateway_info: info } },
+  await resource.put('network', `/v2.0/routers/${resource.properties.router_id}`, {
+    router: { external_gateway_info: info },
   });
 
 export const routerGateway: ResourceType = {
@@ -28,11 +25,7 @@ export const routerGateway: ResourceType = {
   },
   remove: async (resource) => {
     if (resource.physicalId === undefined) return done();
-    const answer = await resource.ask({
-      service: 'network',
-      method: 'GET',
-      path: `/v2.0/routers/${resource.properties.router_id}`,
-    });
+    const answer = await resource.get('network', `/v2.0/routers/${resource.properties.router_id}`);
     const router = answer && at(answer, 'router');
     const gateway = isMap(router) ? at(router, 'external_gateway_info') : undefined;
     // Its replacement may have set another gateway.
@@ -57,12 +50,7 @@ export const novaFloatingIp: ResourceType = {
 };
 
 const lead = async (resource: Resource, ip: string, port: string | null) =>
-  await resource.ask({
-    service: 'network',
-    method: 'PUT',
-    path: `/v2.0/floatingips/${ip}`,
-    body: { floatingip: { port_id: port } },
-  });
+  await resource.put('network', `/v2.0/floatingips/${ip}`, { floatingip: { port_id: port } });
 
 export const novaFloatingIpAssociation: ResourceType = {
   name: 'OS::Nova::FloatingIPAssociation',
@@ -77,11 +65,7 @@ export const novaFloatingIpAssociation: ResourceType = {
   remove: async (resource) => {
     if (resource.physicalId === undefined) return done();
     const ip = textOf(resource.properties.floating_ip ?? '');
-    const there = await resource.ask({
-      service: 'network',
-      method: 'GET',
-      path: `/v2.0/floatingips/${ip}`,
-    });
+    const there = await resource.get('network', `/v2.0/floatingips/${ip}`);
     if (there !== undefined) await lead(resource, ip, null);
     return done();
   },
@@ -89,20 +73,10 @@ export const novaFloatingIpAssociation: ResourceType = {
 
 async function associate(resource: Resource) {
   const { floating_ip: ip, server_id: server } = resource.properties;
-  const answer = await resource.ask({
-    service: 'network',
-    method: 'GET',
-    path: `/v2.0/ports?device_id=${server}`,
-  });
+  const answer = await resource.get('network', `/v2.0/ports?device_id=${server}`);
   const ports = answer && at(answer, 'ports');
   const first = isList(ports) ? ports[0] : undefined;
-  if (!isMap(first))
-    throw new Failure(
-      'invalid',
-      'stack-validation',
-      'The server has no port. Attach it to a network first',
-      { worded: true },
-    );
+  if (!isMap(first)) throw refused('The server has no port. Attach it to a network first');
   await lead(resource, textOf(ip ?? ''), textOf(first.id ?? ''));
   return done({ physicalId: resource.physicalName });
 }

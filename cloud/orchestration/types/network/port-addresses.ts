@@ -2,30 +2,18 @@
  * An address belongs to one port at a time. A replacement takes the addresses that it names from
  * its predecessor, and a rollback returns them.
  */
-import { at, isList, isMap, type Value, type ValueMap } from '../../template/value.ts';
+import { mapAt, mapsIn, type Value, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Resource } from '../type.ts';
-
-const mapsIn = (value: Value | undefined): ValueMap[] => (isList(value) ? value.filter(isMap) : []);
 
 async function portOf(resource: Resource, id: string | undefined): Promise<ValueMap> {
   if (id === undefined) return {};
-  const answer = await resource.ask({
-    service: 'network',
-    method: 'GET',
-    path: `/v2.0/ports/${id}`,
-  });
-  const port = answer && at(answer, 'port');
-  return isMap(port) ? port : {};
+  const answer = await resource.get('network', `/v2.0/ports/${id}`);
+  return mapAt(answer, 'port') ?? {};
 }
 
 async function setAddresses(resource: Resource, id: string | undefined, all: readonly ValueMap[]) {
   const path = `/v2.0/ports/${id}`;
-  await resource.ask({
-    service: 'network',
-    method: 'PUT',
-    path,
-    body: { port: { fixed_ips: all } },
-  });
+  await resource.put('network', path, { port: { fixed_ips: all } });
 }
 
 const namedBy = ({ properties }: Resource): Value[] =>

@@ -33,7 +33,7 @@ async function withId(resource: Resource): Promise<Resource | undefined> {
   const named = textOf(resource.properties.floating_ip ?? '');
   if (!/^[0-9.]+$/.test(named)) return resource;
   const path = `/v2.0/floatingips?floating_ip_address=${named}`;
-  const all = (await resource.ask({ service: 'network', method: 'GET', path }))?.floatingips;
+  const all = (await resource.get('network', path))?.floatingips;
   const id = isList(all) ? all.find(isMap)?.id : undefined;
   if (id === undefined) return undefined;
   const value = { ...resource.properties, floating_ip: id };

@@ -1,5 +1,14 @@
 /** Ports, security groups and floating IPs. */
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import {
+  at,
+  isList,
+  isMap,
+  mapAt,
+  mapsIn,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../../template/value.ts';
 import { entityType, tags, valueSpecs } from '../entity.ts';
 import { boolean, found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
@@ -101,21 +110,12 @@ const fixedIpOf = (ip: Value): Value => {
 };
 
 async function portOf(resource: Resource): Promise<ValueMap> {
-  const answer = await resource.ask({
-    service: 'network',
-    method: 'GET',
-    path: `/v2.0/ports/${resource.physicalId}`,
-  });
-  const shown = answer && at(answer, 'port');
-  return isMap(shown) ? shown : {};
+  const answer = await resource.get('network', `/v2.0/ports/${resource.physicalId}`);
+  return mapAt(answer, 'port') ?? {};
 }
 
 async function ofNetwork(resource: Resource, entity: string, id: Value): Promise<Value> {
-  const answer = await resource.ask({
-    service: 'network',
-    method: 'GET',
-    path: `/v2.0/${entity}s/${id}`,
-  });
+  const answer = await resource.get('network', `/v2.0/${entity}s/${id}`);
   return (answer && at(answer, entity)) ?? null;
 }
 
@@ -136,19 +136,18 @@ const groupRule = map({
 
 /** Finds the rules that the template does not declare, and those that are missing. */
 async function sortedRules(resource: Resource, id: string) {
-  const answer = await resource.ask({
-    service: 'network',
-    method: 'GET',
-    path: `/v2.0/security-group-rules?security_group_id=${id}`,
-  });
+  const answer = await resource.get(
+    'network',
+    `/v2.0/security-group-rules?security_group_id=${id}`,
+  );
   const there = answer && at(answer, 'security_group_rules');
   const declared = at(resource.properties, 'rules');
-  const rules = isList(declared) ? declared.filter(isMap) : [];
+  const rules = mapsIn(declared);
   const desired = rules.map((rule) => ruleOf(rule, id));
   const hasEgress = rules.some((rule) => at(rule, 'direction') === 'egress');
   const left = new Set(desired.map(ruleKey));
   const odd: ValueMap[] = [];
-  for (const rule of isList(there) ? there.filter(isMap) : []) {
+  for (const rule of mapsIn(there)) {
     const key = ruleKey(rule);
     const isDefault =
       !hasEgress &&
@@ -167,11 +166,7 @@ async function sortedRules(resource: Resource, id: string) {
 async function setRules(resource: Resource, id: string): Promise<void> {
   const { odd, missing } = await sortedRules(resource, id);
   for (const rule of odd)
-    await resource.ask({
-      service: 'network',
-      method: 'DELETE',
-      path: `/v2.0/security-group-rules/${at(rule, 'id')}`,
-    });
+    await resource.delete('network', `/v2.0/security-group-rules/${at(rule, 'id')}`);
   for (const rule of missing)
     await resource.ask({
       service: 'network',
@@ -286,15 +281,10 @@ export const floatingIp = entityType({
 });
 
 const associate = async (resource: Resource, floatingIpId: Value, portId: Value, address?: Value) =>
-  await resource.ask({
-    service: 'network',
-    method: 'PUT',
-    path: `/v2.0/floatingips/${floatingIpId}`,
-    body: {
-      floatingip: {
-        port_id: portId,
-        ...(address === undefined ? {} : { fixed_ip_address: address }),
-      },
+  await resource.put('network', `/v2.0/floatingips/${floatingIpId}`, {
+    floatingip: {
+      port_id: portId,
+      ...(address === undefined ? {} : { fixed_ip_address: address }),
     },
   });
 
@@ -341,13 +331,8 @@ export const floatingIpAssociation: ResourceType = {
 
 /** The port that a floating IP is associated with. */
 async function leadsTo(resource: Resource, ip: Value): Promise<Value> {
-  const answer = await resource.ask({
-    service: 'network',
-    method: 'GET',
-    path: `/v2.0/floatingips/${ip}`,
-  });
-  const shown = answer && at(answer, 'floatingip');
-  return (isMap(shown) ? at(shown, 'port_id') : undefined) ?? null;
+  const answer = await resource.get('network', `/v2.0/floatingips/${ip}`);
+  return mapAt(answer, 'floatingip')?.port_id ?? null;
 }
 
 /** Disassociates only from this port, since the floating IP may have moved to another. */

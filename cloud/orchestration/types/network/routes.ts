@@ -1,5 +1,5 @@
 /** Extra routes of a router. */
-import { at, isEqual, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isEqual, mapsIn, textOf, type ValueMap } from '../../template/value.ts';
 import { found, inPlace, list, map, needed, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
@@ -10,17 +10,13 @@ const change = async (
   routes: readonly ValueMap[],
 ): Promise<void> => {
   if (routes.length === 0) return;
-  await resource.ask({
-    service: 'network',
-    method: 'PUT',
-    path: `/v2.0/routers/${textOf(router ?? '')}/${verb}`,
-    body: { router: { routes } },
+  await resource.put('network', `/v2.0/routers/${textOf(router ?? '')}/${verb}`, {
+    router: { routes },
   });
 };
 
 const routesOf = (properties: ValueMap): ValueMap[] => {
-  const routes = at(properties, 'routes');
-  return isList(routes) ? routes.filter(isMap) : [];
+  return mapsIn(at(properties, 'routes'));
 };
 
 /** Does nothing if the router has been deleted. */
@@ -30,7 +26,7 @@ async function leave(
   routes: readonly ValueMap[],
 ): Promise<void> {
   const path = `/v2.0/routers/${textOf(router ?? '')}`;
-  if ((await resource.ask({ service: 'network', method: 'GET', path })) !== undefined)
+  if ((await resource.get('network', path)) !== undefined)
     await change(resource, 'remove_extraroutes', router, routes);
 }
 

@@ -1,5 +1,5 @@
 /** Provider networks, address scopes, RBAC policies and trunks. */
-import { at, isEqual, isList, isMap, type ValueMap } from '../../template/value.ts';
+import { at, isEqual, isList, isMap, mapsIn, type ValueMap } from '../../template/value.ts';
 import { entityType, tags } from '../entity.ts';
 import {
   boolean,
@@ -126,12 +126,7 @@ async function changeSubPorts(resource: Resource, id: string): Promise<void> {
     !all.some((other) => isEqual(one, other));
   const put = async (verb: string, ports: readonly ValueMap[]) => {
     if (ports.length > 0)
-      await resource.ask({
-        service: 'network',
-        method: 'PUT',
-        path: `/v2.0/trunks/${id}/${verb}`,
-        body: { sub_ports: ports },
-      });
+      await resource.put('network', `/v2.0/trunks/${id}/${verb}`, { sub_ports: ports });
   };
   const there = await subPortsThere(resource, id);
   const isThere = ({ port_id: port }: ValueMap) => there.includes(port ?? null);
@@ -149,7 +144,7 @@ async function changeSubPorts(resource: Resource, id: string): Promise<void> {
 
 async function subPortsThere(resource: Resource, id: string) {
   const path = `/v2.0/trunks/${id}/get_subports`;
-  const answer = await resource.ask({ service: 'network', method: 'GET', path });
+  const answer = await resource.get('network', path);
   const all = answer && at(answer, 'sub_ports');
-  return (isList(all) ? all.filter(isMap) : []).map((one) => one.port_id ?? null);
+  return mapsIn(all).map((one) => one.port_id ?? null);
 }

@@ -1,6 +1,5 @@
 /** Swift containers and S3 buckets. */
-import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { mapsIn } from '../cfn/ec2.ts';
+import { isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { gone } from '../entity.ts';
 import { boolean, list, map, needed, oneOf, text } from '../schema.ts';
 import { type Act, done, type Resource, type ResourceType } from '../type.ts';

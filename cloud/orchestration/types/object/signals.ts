@@ -2,18 +2,11 @@
 import { createHmac } from 'node:crypto';
 import { Failure } from '#common';
 import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { gone } from '../entity.ts';
+import { gone, refused } from '../entity.ts';
 import { integer, needed, number, text } from '../schema.ts';
 import { done, type Resource, type ResourceType, waiting } from '../type.ts';
 import { claim, release } from './ownership.ts';
-import {
-  accountOf,
-  askSwift,
-  listVersions,
-  refused,
-  showContainer,
-  versionQuery,
-} from './swift.ts';
+import { accountOf, askSwift, listVersions, showContainer, versionQuery } from './swift.ts';
 
 const object = 'signal';
 const signalsMax = 1_000;

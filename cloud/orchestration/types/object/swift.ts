@@ -1,6 +1,6 @@
 /** Requests to the stack's own account in the object store. */
-import { Failure } from '#common';
-import { isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { refused } from '../entity.ts';
 import type { Resource, ServiceRequest } from '../type.ts';
 
 export type Headers = Readonly<Record<string, string>>;
@@ -18,9 +18,6 @@ export interface SwiftAnswer {
   readonly text: string;
   readonly accountUrl: string;
 }
-
-export const refused = (why: string): Failure =>
-  new Failure('invalid', 'stack-validation', why, { worded: true });
 
 export const headersIn = (value: Value | undefined): Headers =>
   Object.fromEntries(
@@ -61,7 +58,7 @@ export async function listVersions(
   const query = `versions&format=json&limit=${limit}`;
   const answer = await askSwift(resource, { method: 'GET', container, query });
   const entries = JSON.parse(answer?.text || '[]') as Value;
-  return isList(entries) ? entries.filter(isMap) : [];
+  return mapsIn(entries);
 }
 
 export const versionQuery = ({ version_id: id = 'null' }: ValueMap): string =>

@@ -1,12 +1,12 @@
 /** Containers of the key manager: named references to secrets. */
-import { isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { isList, isMap, mapsIn, textOf, type ValueMap } from '../../template/value.ts';
 import { list, map, needed, type Schema, text } from '../schema.ts';
 import { done, type ResourceType } from '../type.ts';
 import { actsOf, get, service } from './references.ts';
 
 /** `private_key_ref` is the member `private_key`. */
 const membersOf = ({ name: _, secrets, ...references }: ValueMap): ValueMap[] => [
-  ...(isList(secrets) ? secrets.filter(isMap) : []).map(({ name = '', ref = '' }) => ({
+  ...mapsIn(secrets).map(({ name = '', ref = '' }) => ({
     name,
     secret_ref: ref,
   })),

@@ -1,6 +1,6 @@
 /** Orders: keys that the key manager generates. */
-import { Failure } from '#common';
-import { isList, isMap, textOf } from '../../template/value.ts';
+import { mapsIn, textOf } from '../../template/value.ts';
+import { inError } from '../entity.ts';
 import { integer, needed, oneOf, text, unsupported } from '../schema.ts';
 import { done, type ResourceType, waiting } from '../type.ts';
 import { actsOf, get, pathOf, service } from './references.ts';
@@ -46,13 +46,13 @@ export const order: ResourceType = {
     const { status, error_reason: reason = '' } = await get(resource, 'order');
     if (status !== 'ERROR') return status === 'ACTIVE' ? done() : waiting();
     const why = `The order failed: ${textOf(reason)}`;
-    throw new Failure('invalid', 'resource-in-error', why, { worded: true });
+    throw inError(why);
   },
   attribute: async (resource, name) => {
     const shown = await get(resource, 'order');
     if (!name.endsWith('_key') || shown.container_ref === undefined) return shown[name] ?? null;
     const { secret_refs: members } = await get(resource, 'container', shown.container_ref);
-    const key = (isList(members) ? members.filter(isMap) : []).find((one) => one.name === name);
+    const key = mapsIn(members).find((one) => one.name === name);
     if (key === undefined) return null;
     const path = `${pathOf('secrets', key.secret_ref)}/payload`;
     return (await resource.ask({ service, method: 'GET', path, accept: '*/*' }))?.text ?? null;

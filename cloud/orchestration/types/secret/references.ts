@@ -13,7 +13,7 @@ export async function get(
   what: 'container' | 'order',
   reference: Value | undefined = resource.physicalId,
 ): Promise<ValueMap> {
-  const shown = await resource.ask({ service, method: 'GET', path: pathOf(`${what}s`, reference) });
+  const shown = await resource.get(service, pathOf(`${what}s`, reference));
   if (shown === undefined) throw gone(what);
   return shown;
 }
@@ -22,11 +22,7 @@ export const actsOf = (what: 'container' | 'order') =>
   ({
     remove: async (resource) => {
       if (resource.physicalId !== undefined)
-        await resource.ask({
-          service,
-          method: 'DELETE',
-          path: pathOf(`${what}s`, resource.physicalId),
-        });
+        await resource.delete(service, pathOf(`${what}s`, resource.physicalId));
       return done();
     },
     check: async (resource) => {

@@ -13,7 +13,7 @@ const pathOf = ({ physicalId = '' }: Resource): string =>
 const secretOf = async (resource: Resource): Promise<ValueMap | undefined> =>
   resource.physicalId === undefined
     ? undefined
-    : await resource.ask({ ...keys, method: 'GET', path: pathOf(resource) });
+    : await resource.get('key_manager', pathOf(resource));
 
 export const secret: ResourceType = {
   name: 'OS::Barbican::Secret',
@@ -48,8 +48,7 @@ export const secret: ResourceType = {
     return done({ physicalId: textOf((created && at(created, 'secret_ref')) ?? '') });
   },
   remove: async (resource) => {
-    if (resource.physicalId !== undefined)
-      await resource.ask({ ...keys, method: 'DELETE', path: pathOf(resource) });
+    if (resource.physicalId !== undefined) await resource.delete('key_manager', pathOf(resource));
     return done();
   },
   check: async (resource) => {

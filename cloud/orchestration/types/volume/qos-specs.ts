@@ -13,7 +13,7 @@ const specsOf = ({ specs }: ValueMap): Record<string, string> =>
   );
 
 async function show(resource: Resource): Promise<ValueMap | undefined> {
-  const answer = await resource.ask({ service, method: 'GET', path: pathOf(resource.physicalId) });
+  const answer = await resource.get(service, pathOf(resource.physicalId));
   return isMap(answer?.qos_specs) ? answer.qos_specs : undefined;
 }
 
@@ -32,21 +32,16 @@ export const qosSpecs: ResourceType = {
     const path = pathOf(resource.physicalId);
     const specs = specsOf(resource.properties);
     const body = { qos_specs: { consumer: 'back-end', ...specs } };
-    await resource.ask({ service, method: 'PUT', path, body });
+    await resource.put(service, path, body);
     const keys = Object.keys(specsOf((await show(resource)) ?? {})).filter(
       (key) => at(specs, key) === undefined,
     );
-    if (keys.length > 0)
-      await resource.ask({ service, method: 'PUT', path: `${path}/delete_keys`, body: { keys } });
+    if (keys.length > 0) await resource.put(service, `${path}/delete_keys`, { keys });
     return done();
   },
   remove: async (resource) => {
     if (resource.physicalId !== undefined)
-      await resource.ask({
-        service,
-        method: 'DELETE',
-        path: `${pathOf(resource.physicalId)}?force=true`,
-      });
+      await resource.delete(service, `${pathOf(resource.physicalId)}?force=true`);
     return done();
   },
   check: async (resource) => {
@@ -58,11 +53,7 @@ export const qosSpecs: ResourceType = {
 const idsIn = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
 
 const getBelow = (resource: Resource, below: string) =>
-  resource.ask({
-    service,
-    method: 'GET',
-    path: `${pathOf(resource.properties.qos_specs)}/${below}`,
-  });
+  resource.get(service, `${pathOf(resource.properties.qos_specs)}/${below}`);
 
 async function associated(resource: Resource): Promise<string[]> {
   const all = (await getBelow(resource, 'associations'))?.qos_associations;
@@ -86,11 +77,10 @@ const associate: Act = async (resource) => {
   }
   const present = await associated(resource);
   for (const id of desired.filter((one) => !present.includes(one))) {
-    const type = await resource.ask({ service, method: 'GET', path: `/types/${id}` });
+    const type = await resource.get(service, `/types/${id}`);
     const other = isMap(type?.volume_type) ? type.volume_type.qos_specs_id : undefined;
     const path = `${pathOf(other)}/disassociate?vol_type_id=${id}`;
-    if (other && resource.predecessors.length > 0)
-      await resource.ask({ service, method: 'GET', path });
+    if (other && resource.predecessors.length > 0) await resource.get(service, path);
     if ((await getBelow(resource, `associate?vol_type_id=${id}`)) === undefined)
       throw gone('QoS spec');
   }

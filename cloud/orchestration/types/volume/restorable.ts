@@ -1,5 +1,5 @@
 /** Deleted volumes that can still be restored keep their volume type in use. */
-import { at, isList, isMap, type Value } from '../../template/value.ts';
+import { at, mapsIn, type Value } from '../../template/value.ts';
 import type { Resource } from '../type.ts';
 
 const volumes = { service: 'volume', version: 'volume 3.63', method: 'GET' } as const;
@@ -10,7 +10,7 @@ export async function hasOnlyRestorable(resource: Resource, typeId: string): Pro
     for (let marker = ''; ; ) {
       const answer = await resource.ask({ ...volumes, path: `/volumes/detail?${query}${marker}` });
       const listed: Value | undefined = answer && at(answer, 'volumes');
-      const page = isList(listed) ? listed.filter(isMap) : [];
+      const page = mapsIn(listed);
       if (page.some((one) => one.volume_type_id === typeId)) return true;
       if (answer?.volumes_links === undefined) return false;
       marker = `&marker=${page.at(-1)?.id}`;

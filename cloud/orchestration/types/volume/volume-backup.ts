@@ -1,6 +1,6 @@
 /** Backs up a volume, for a stack snapshot or the `Snapshot` deletion policy. */
-import { Failure } from '#common';
-import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { at, mapAt, textOf, type ValueMap } from '../../template/value.ts';
+import { inError } from '../entity.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 
 const volumes = { service: 'volume', version: 'volume 3.59' } as const;
@@ -17,8 +17,7 @@ export async function backUpVolume(resource: Resource): Promise<Progress> {
       step: 'backup',
       body: { backup: { volume_id: physicalId, name, force: true } },
     });
-    const created = answer && at(answer, 'backup');
-    const backup = textOf((isMap(created) ? at(created, 'id') : undefined) ?? '');
+    const backup = textOf(mapAt(answer, 'backup')?.id ?? '');
     return waiting({ progress: { backup }, data: { kept: { backup_id: backup } } });
   }
   const answer = await resource.ask({
@@ -26,17 +25,11 @@ export async function backUpVolume(resource: Resource): Promise<Progress> {
     method: 'GET',
     path: `/backups/${textOf(known)}`,
   });
-  const backup = answer && at(answer, 'backup');
-  const status = textOf((isMap(backup) ? at(backup, 'status') : undefined) ?? 'gone');
+  const status = textOf(mapAt(answer, 'backup')?.status ?? 'gone');
   if (status === 'available') return done();
   if (status === 'gone' || status.startsWith('error'))
-    throw new Failure(
-      'invalid',
-      'resource-in-error',
+    throw inError(
       `The backup of the volume is ${status}. See its fail_reason in \`openstack volume backup show\``,
-      {
-        worded: true,
-      },
     );
   return waiting();
 }

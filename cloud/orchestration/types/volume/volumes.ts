@@ -5,12 +5,13 @@ import {
   isEqual,
   isList,
   isMap,
+  mapAt,
   textOf,
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
 import { driftBetween, givenOf } from '../drift.ts';
-import { retirementQuery, unready } from '../entity.ts';
+import { inError, retirementQuery, unready } from '../entity.ts';
 import { boolean, found, inPlace, integer, map, needed, text } from '../schema.ts';
 import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 import { backUpVolume, restoredVolume } from './volume-backup.ts';
@@ -23,8 +24,7 @@ async function volumeOf(
 ): Promise<ValueMap | undefined> {
   if (id === null) return undefined;
   const answer = await resource.ask({ ...volumes, method: 'GET', path: `/volumes/${id}` });
-  const volume = answer && at(answer, 'volume');
-  return isMap(volume) ? volume : undefined;
+  return mapAt(answer, 'volume');
 }
 
 async function until(
@@ -39,12 +39,7 @@ async function until(
   // These errors leave the contents intact.
   if (status === 'error_extending' || status === 'error_deleting') throw unready('volume', status);
   if (status === 'gone' || status === 'deleted' || status.startsWith('error'))
-    throw new Failure(
-      'invalid',
-      'resource-in-error',
-      `The volume is ${status}. See \`openstack volume message list\` for the cause`,
-      { worded: true },
-    );
+    throw inError(`The volume is ${status}. See \`openstack volume message list\` for the cause`);
   return waiting(more);
 }
 
@@ -92,8 +87,7 @@ async function create(resource: Resource): Promise<Progress> {
         : { 'OS-SCH-HNT:scheduler_hints': properties.scheduler_hints }),
     },
   });
-  const created = answer && at(answer, 'volume');
-  return waiting({ physicalId: textOf((isMap(created) ? at(created, 'id') : undefined) ?? '') });
+  return waiting({ physicalId: textOf(mapAt(answer, 'volume')?.id ?? '') });
 }
 
 const shrinking = (fromGib: number, toGib: number): string | undefined =>
@@ -303,13 +297,8 @@ async function attach(resource: Resource): Promise<Progress> {
     return shown && at(shown, 'status') === 'in-use' ? done({ physicalId: textOf(id) }) : waiting();
   if (at(resource.progress, 'asked') !== undefined) {
     if (String(shown && at(shown, 'status')).startsWith('error'))
-      throw new Failure(
-        'invalid',
-        'resource-in-error',
+      throw inError(
         'The volume could not be attached. See `openstack server event list` for the cause',
-        {
-          worded: true,
-        },
       );
     return waiting();
   }
@@ -331,11 +320,7 @@ async function detach(resource: Resource, from: ValueMap): Promise<boolean> {
   const { instance_uuid: server = null, volume_id: id = null } = from;
   if (!(await isAttached(resource, id, server))) return true;
   if (at(resource.progress, 'left') === undefined)
-    await resource.ask({
-      service: 'compute',
-      method: 'DELETE',
-      path: `/servers/${server}/os-volume_attachments/${id}`,
-    });
+    await resource.delete('compute', `/servers/${server}/os-volume_attachments/${id}`);
   return false;
 }
 
