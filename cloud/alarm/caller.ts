@@ -25,5 +25,4 @@ export function askerOf(request: Pick<Request, 'caller'>): Asker {
   return { userId, projectId, token };
 }
 
-/** Administrators may access the alarms of all projects. */
 export const isAdmin = (request: Pick<Request, 'may'>): boolean => request.may('context_is_admin');

@@ -15,10 +15,7 @@ export type Tx = Transaction<AlarmTables>;
 /** Reads the measures that a project may see. */
 export interface Readings {
   readonly methods: ReadonlySet<string>;
-  /**
-   * Returns one value for each period, oldest first. Fails with `missing` for an unknown metric,
-   * and with `invalid` for a query that cannot be run.
-   */
+  /** Oldest first. Fails with `missing` for an unknown metric, `invalid` for a bad query. */
   read(projectId: string, question: Question): Promise<readonly Value[]>;
   /** Fails with `invalid` if the query is not valid for that resource type. */
   checkSearch(search: { readonly resourceType: string; readonly query: unknown }): Promise<void>;

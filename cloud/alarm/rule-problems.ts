@@ -1,6 +1,4 @@
-/**
- * Finds rules that can never be evaluated: new ones are refused, and `doctor` lists stored ones.
- */
+/** Finds rules that can never be evaluated, for validation and for `pileus doctor`. */
 import { type DoubtfulDocument, isFailure } from '#common';
 import type { AlarmCore } from './core.ts';
 import { conditionProblem } from './rules/events.ts';

@@ -71,7 +71,6 @@ const booleans: Readonly<Record<string, boolean>> = {
   no: false,
 };
 
-/** Reads a boolean query parameter; false if it is absent. */
 export function isAsked(request: Pick<Request, 'query'>, name: string): boolean {
   const value = request.query.get(name);
   if (value === null) return false;

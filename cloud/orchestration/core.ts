@@ -88,7 +88,6 @@ export interface CoreOptions extends ServiceParts {
   readonly hourlyPrice: HourlyPrice;
   readonly loadHistory: LoadHistory;
   readonly settings: OrchestrationSettings;
-  /** The worker threads that parse and evaluate templates. */
   readonly pool: TaskPool;
   readonly region: string;
   /** This service's endpoint, for signal URLs. */

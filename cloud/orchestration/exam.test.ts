@@ -1,6 +1,4 @@
-/**
- * Crashes stack operations at every step: nothing may be duplicated, leaked or left in progress.
- */
+/** Crashes stack operations at every step; nothing may be duplicated, leaked or stuck. */
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '#cloud/operations';
 import { examineWorkflow } from '../operations/testing/examine.ts';

@@ -20,7 +20,6 @@ export interface Orchestration {
   readonly service: MountableService;
   readonly operators: StackOperators;
   readonly doubtfulStacks: DoubtfulSource;
-  /** Runs scheduled scaling policies. */
   readonly schedules: BackgroundWork;
   /** Handles a guest's signal at the metadata address. Returns whether it was for a stack. */
   takeSignal(signal: GuestSignal): Promise<boolean>;

@@ -1,7 +1,4 @@
-/**
- * The rights and the visibility of alarm actions. An action's URL is often a credential, and a
- * `trust+` action is sent with its author's token.
- */
+/** The rights and visibility of actions. URLs may be credentials; `trust+` uses a token. */
 import { askerOf, isAdmin, type Request } from '../caller.ts';
 import type { AlarmCore } from '../core.ts';
 import type { AlarmRow } from '../tables.ts';
@@ -15,10 +12,7 @@ const trustActions = (alarm: Actions): readonly string[] =>
     .flatMap((kind) => JSON.parse(alarm[kind]) as readonly string[])
     .filter((action) => action.startsWith('trust+'));
 
-/**
- * Clients send the whole alarm back to change one field, so an unchanged action must not gain the
- * roles of the user who sends it.
- */
+/** Clients send back the whole alarm, so an unchanged action must not gain the editor's roles. */
 export async function delegationFor(
   { delegations }: AlarmCore,
   request: Request,
@@ -49,7 +43,6 @@ function masked(action: string): string {
   return `${protocol}//${host}/******`;
 }
 
-/** Masks the actions of an alarm or a history entry, for readers. */
 export function withMaskedActions<T extends Readonly<Record<string, unknown>>>(view: T): T {
   const lists = kinds.flatMap((kind) => {
     const actions = view[kind];

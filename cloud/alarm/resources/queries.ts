@@ -1,7 +1,4 @@
-/**
- * Filtering, sorting and paging of alarms and their history. A filter is either
- * `q.field=…&q.op=eq&q.value=…` or a JSON expression.
- */
+/** Filters (`q.field=…` or JSON), sorting and paging for alarms and their history. */
 import { type RawBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
 import {
@@ -18,7 +15,6 @@ import { invalid, notImplemented } from '../failures.ts';
 type Condition = RawBuilder<boolean>;
 type Kind = 'text' | 'flag' | 'time';
 
-/** Maps each API field to its column and type. */
 export type Fields = Readonly<Record<string, readonly [column: string, kind: Kind]>>;
 
 export interface Asked {
@@ -157,7 +153,6 @@ function parsed(text: string, what: string): unknown {
   }
 }
 
-/** Each object in an expression must have exactly one key. */
 function only(expression: unknown, what: string): [string, unknown] {
   const entries =
     typeof expression === 'object' && expression !== null ? Object.entries(expression) : [];

@@ -13,14 +13,12 @@ const compare: Readonly<Record<Operator, (value: number, limit: number) => boole
   gt: (value, limit) => value > limit,
 };
 
-/** The result of evaluating one threshold rule. */
 export interface Sight {
   readonly state: AlarmState;
   /** Whether all periods agree. If they do not, `state` is that of the newest period. */
   readonly isClear: boolean;
   readonly values: readonly number[];
   readonly outside: number;
-  /** The reason for `insufficient data`. */
   readonly lack?: string;
 }
 

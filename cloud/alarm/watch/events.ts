@@ -44,10 +44,7 @@ interface Hit {
   readonly event: CloudEvent;
 }
 
-/**
- * Matches a batch of events, then records the hits. Matching runs outside any transaction, because
- * its time grows with the number of alarms.
- */
+/** Matches events outside any transaction, which can take long, and then records the hits. */
 class EventPass {
   private readonly core: AlarmCore;
   private cursor: string;

@@ -107,7 +107,6 @@ export function asRequestLimit(error: unknown): unknown {
 
 class JobMeter implements Meter {
   readonly isStored: boolean;
-  /** The error that ended the job. */
   stop: unknown;
   values = 0;
   bytes = 0;

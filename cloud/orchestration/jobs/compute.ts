@@ -47,10 +47,7 @@ class Account {
   }
 }
 
-/**
- * Attributes of nested stacks are evaluated many calls below a handler, so the budget is kept in
- * the async context instead of being passed.
- */
+/** The budget is in the async context, since nested attributes are evaluated many calls deep. */
 const scopes = new AsyncLocalStorage<{ account?: Account }>();
 
 /** All jobs of `work` share one budget. A job outside such a scope gets its own. */

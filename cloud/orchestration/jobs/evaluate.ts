@@ -90,10 +90,7 @@ function evaluated({ inputs, value, path, answers }: Evaluation): Evaluated {
 /** The cost of a lookup, which may need a request to a service. */
 const questionValues = 40;
 
-/**
- * Evaluates each resource lookup in the active branches. Errors are ignored here, because the full
- * evaluation reports them with their path.
- */
+/** Evaluates the lookups in active branches. The full evaluation reports any errors. */
 function evaluateLookups(root: Value, inputs: Inputs, evaluate: (value: Value) => Value): void {
   const language = languageNamed(inputs.language);
   const attempt = (value: Value): Value => {

@@ -32,9 +32,7 @@ export interface Level {
   readonly stack: StackIdentity;
   readonly definition: StackDefinition;
   readonly content: Content;
-  /** Already evaluated properties, by resource. */
   readonly known?: ReadonlyMap<string, Foreseen> | undefined;
-  /** The parent resource of a nested stack. */
   readonly parent?: string;
 }
 

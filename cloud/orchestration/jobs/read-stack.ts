@@ -71,7 +71,6 @@ export async function learnTypes(
   learn(all, await compute(owner, interfacesJob, { files, names }, 'stored'));
 }
 
-/** Adds the template's line number to the error. */
 export async function withLine(
   owner: Owner,
   { template: { source, edition } }: StackDefinition,

@@ -133,7 +133,6 @@ function typeIn(
   return resolved;
 }
 
-/** Describes the template resources and their parameters, recursively. */
 function nestedIn(around: Content, isShown: boolean, depth = 0): NestedView[] {
   const { template: text, environment, files } = around;
   if (depth > nestedMax) return [];

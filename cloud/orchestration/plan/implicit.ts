@@ -65,7 +65,6 @@ const networkOf = (properties: Value): Value | undefined =>
 const networksOf = (networks: Value | undefined): (Value | undefined)[] =>
   isList(networks) ? networks.map(networkOf) : [];
 
-/** The resource and all its direct and indirect dependents. */
 function dependents(users: ReadonlyMap<string, readonly string[]>, name: string): Set<string> {
   const reached = new Set([name]);
   for (const one of reached) {

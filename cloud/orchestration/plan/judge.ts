@@ -11,11 +11,9 @@ export interface Wanted {
   /** The type after the resource registry is applied. */
   readonly standsFor: string;
   readonly properties: ValueMap;
-  /** Properties whose values are not known yet. */
   readonly unknown?: ReadonlySet<string>;
   /** For a nested stack: a hash of the files and the environment. */
   readonly surroundings: string;
-  /** Finds the software configs that properties name. */
   readonly find: Configs['find'];
   /** In a rollback, an update in place is reverted in place, regardless of update policies. */
   readonly isUndoing?: boolean;

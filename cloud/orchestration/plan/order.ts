@@ -35,7 +35,6 @@ export function currentOf<T extends Standing>(nodes: readonly T[]): ReadonlyMap<
   return known as ReadonlyMap<string, T>;
 }
 
-/** Maps each resource to its direct dependents. */
 export function usersOf(definitions: Definitions): Map<string, string[]> {
   const users = new Map([...definitions.keys()].map((name) => [name, [] as string[]]));
   for (const [name, { requires }] of definitions)
@@ -89,7 +88,6 @@ export function removable<T extends Standing>(obsolete: readonly T[], revision: 
   return (free.length > 0 ? free : obsolete).filter(waits);
 }
 
-/** The resources that none of the others requires. */
 export function unused<T extends Standing>(all: readonly T[]): T[] {
   const used = new Set(all.flatMap((one) => one.requires.filter((name) => name !== one.name)));
   return all.filter((one) => !used.has(one.name));

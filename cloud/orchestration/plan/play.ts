@@ -33,7 +33,6 @@ export interface Played {
   readonly group: ValueMap;
   readonly policies: readonly PlayedPolicy[];
   readonly watched: readonly Watched[];
-  /** The initial number of members. */
   readonly count: number;
   readonly memberPrice: number | undefined;
   readonly fromUs: number;
@@ -135,6 +134,5 @@ function timesOf({ name, schedule }: PlayedPolicy, fromUs: number, toUs: number)
   return moments;
 }
 
-/** The actual member-hours. */
 export const hoursOf = ({ rule, load }: Watched): number =>
   (load.reduce((sum, { count }) => sum + count, 0) * Number(at(rule, 'granularity'))) / 3_600;

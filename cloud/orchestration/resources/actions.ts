@@ -43,7 +43,6 @@ async function visit(core: StackCore, request: Request, action: string): Promise
   });
 }
 
-/** Cancels the change in progress, with or without a rollback. */
 async function cancel(core: StackCore, request: Request, goesBack: boolean): Promise<void> {
   const stack = await liveStackOf(core, request);
   const { id, action, wanted } = stack;

@@ -63,7 +63,6 @@ export function eventRoutes(core: StackCore): Route<StackCaller>[] {
   ];
 }
 
-/** The stack and its nested stacks, down to `depth`. */
 async function family(core: StackCore, root: StackRow, depth: number): Promise<StackRow[]> {
   const all = [root];
   let level = [root.id];

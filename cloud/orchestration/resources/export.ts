@@ -52,7 +52,6 @@ async function exported(view: StackView): Promise<Readonly<Record<string, unknow
   };
 }
 
-/** Includes the resources of nested stacks recursively. */
 async function resourcesOf({ core, stack, content, things }: StackView) {
   const around = { core, stack, content, siblings: things };
   const all: Record<string, unknown> = {};

@@ -77,10 +77,7 @@ export class Screen {
     return await this.shown((await this.isOpaque()) ? blanked(value) : value);
   }
 
-  /**
-   * Masks a template or parameters. A root stack's are left intact for members, because clients
-   * send them back.
-   */
+  /** Masks a template or parameters. Members get a root stack's intact, to send them back. */
   async input(value: Value): Promise<Value> {
     if (this.stack.parent_id === null) return await this.shown(value);
     if (this.isReader) return await this.stored(value);

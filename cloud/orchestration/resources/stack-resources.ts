@@ -138,14 +138,12 @@ function resourceIn({ things }: StackView, request: Request): ResourceRecord {
   return resource;
 }
 
-/** Resources that still wait for their dependencies. */
 function notBegun({ stack, definition, things }: StackView): readonly ResourceDefinition[] {
   if (stack.action === 'DELETE') return [];
   const current = currentOf(things);
   return [...definition.resources.values()].filter(({ name }) => !current.has(name));
 }
 
-/** Maps each resource to its dependents, including the `waiting` ones. */
 function usersIn({ things }: StackView, waiting: readonly ResourceDefinition[]) {
   const all = [...things.filter((one) => one.isCurrent), ...waiting];
   const users = usersOf(
@@ -154,7 +152,6 @@ function usersIn({ things }: StackView, waiting: readonly ResourceDefinition[]) 
   return (name: string): readonly string[] => users.get(name) ?? [];
 }
 
-/** Includes the resources of nested stacks, down to `depth`. */
 async function listed(
   viewer: Viewer,
   view: StackView,

@@ -63,10 +63,7 @@ export async function scaleBy(
   });
 }
 
-/**
- * Applies a scheduled policy once for each time, across all processes. Returns false while the
- * group is being changed.
- */
+/** Runs once per scheduled time, across processes. False while the group is being changed. */
 export async function scaleOnTime(
   core: StackCore,
   { view, thing: resource }: Signalled,
@@ -120,7 +117,6 @@ async function isBeingChanged(tx: Tx, around: StackRow, group: ResourceRecord): 
 interface Scaling {
   readonly policy: ResourceRecord;
   readonly group: ResourceRecord;
-  /** The hourly price of a member. */
   readonly priced: number | undefined;
   /** Scheduled scaling ignores the cooldown. */
   readonly isScheduled: boolean;
@@ -128,7 +124,6 @@ interface Scaling {
 
 interface Scaled {
   readonly said: string;
-  /** Stored in the policy's data. */
   readonly data: ValueMap;
 }
 
@@ -226,7 +221,6 @@ async function reviseGroup(
   });
 }
 
-/** Deletes the members whose drain time has ended. */
 export async function dismiss(
   core: StackCore,
   { view, thing: resource }: Signalled,

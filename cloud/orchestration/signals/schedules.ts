@@ -87,7 +87,6 @@ async function dismissAll(core: StackCore): Promise<void> {
   }
 }
 
-/** Does nothing if the resource has been deleted meanwhile. */
 async function withResource<T>(
   core: StackCore,
   stackId: string,

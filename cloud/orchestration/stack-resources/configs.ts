@@ -62,7 +62,6 @@ export const configRow = (
   created_at_us: core.nowUs(),
 });
 
-/** The representation for clients and guests. */
 export function configView(core: Pick<StackCore, 'sealer'>, row: ConfigRow) {
   const { config, inputs, outputs, options } = openConfig(core, row);
   return { ...configSummary(row), config, inputs, outputs, options };

@@ -39,7 +39,6 @@ export interface Surroundings {
 
 export interface Evaluation {
   token(): Promise<string>;
-  /** The same evaluation in a nested stack. */
   within(nested: StackView): StackValues;
 }
 
@@ -55,7 +54,6 @@ export class LiveResource implements Resource {
   readonly progress: ValueMap;
   readonly begunMs: number;
   readonly nowMs: number;
-  /** The id that was passed to `created`. */
   createdId: string | undefined;
   private readonly record: ResourceRecord;
   private readonly around: Surroundings;

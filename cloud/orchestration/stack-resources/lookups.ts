@@ -177,7 +177,6 @@ export function* namesIn(schema: Schema, properties: ValueMap): Generator<[Looku
   }
 }
 
-/** Returns the properties with names resolved to ids. */
 export async function withIds(
   lookups: Lookups,
   schema: Schema,

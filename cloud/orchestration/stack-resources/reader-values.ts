@@ -1,7 +1,4 @@
-/**
- * A stack's values for a reader. Secrets are masked before any function receives them, so that no
- * output can reveal a part of one.
- */
+/** A stack's values for a reader. Secrets are masked before any function can split them. */
 import type { StackView } from '../stacks/view.ts';
 import { blanked, mask } from '../template/mask.ts';
 import type { ResourceType } from '../types/type.ts';

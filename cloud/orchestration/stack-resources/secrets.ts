@@ -13,7 +13,6 @@ import { resourceTypes } from '../types/all.ts';
 import { openResource } from './state.ts';
 
 export interface Secrets extends Masking {
-  /** The names of hidden parameters. */
   readonly names: ReadonlySet<string>;
   /** The stack may have stored a secret in a form that masking does not recognize. */
   readonly isOpaque: boolean;
@@ -50,10 +49,7 @@ async function withAncestors(core: StackCore, stack: StackRow): Promise<StackRow
   return [stack, ...(parent === undefined ? [] : await withAncestors(core, parent))];
 }
 
-/**
- * Until an update completes, resources hold values of earlier revisions. This many are read, in
- * addition to the last complete one.
- */
+/** How many unfinished revisions are read, since resources may still hold their values. */
 const revisionsMax = 8;
 
 async function hiddenOfRevisions(core: StackCore, stack: StackRow): Promise<Hidden[]> {

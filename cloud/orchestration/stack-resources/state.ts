@@ -12,9 +12,7 @@ export interface ResourceState {
   readonly wanted: ValueMap;
   /** Until an update completes: the author of `applied`. The row has the author of `wanted`. */
   readonly appliedBy?: string | undefined;
-  /** Data that the resource type stores. */
   readonly data: ValueMap;
-  /** The state of the action in progress. */
   readonly progress: ValueMap;
   readonly metadata: Value;
   /** Values that the type saved for a rollback, with their revision. */
@@ -24,7 +22,6 @@ export interface ResourceState {
 export interface ResourceRecord extends Standing {
   readonly row: ResourceRow;
   readonly state: ResourceState;
-  /** Whether the state has changed since it was read. */
   readonly hasNewState: boolean;
 }
 

@@ -14,7 +14,6 @@ interface Unreadable {
   readonly path: string | undefined;
 }
 
-/** Keyed by file name. */
 export type Interfaces = ReadonlyMap<string, TemplateInterface | Unreadable>;
 
 /** Jobs parse the templates, and cache here the interfaces that `typeOf` needs. */

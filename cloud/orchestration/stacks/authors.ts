@@ -1,7 +1,4 @@
-/**
- * Determines a revision's author. A caller becomes the author with all roles only by sending the
- * whole content.
- */
+/** Determines a revision's author. Only a full update gets all of its caller's roles. */
 import type { StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import {

@@ -22,7 +22,6 @@ export interface TemplateReader {
 export interface TemplateStore {
   /** Undefined for a URL that is not allowed. */
   read(url: string, reader: TemplateReader, bytesMax: number): Promise<Uint8Array | undefined>;
-  /** Reads every object in one of the project's containers. */
   readAll(
     container: string,
     reader: TemplateReader,

@@ -41,7 +41,6 @@ export const wantedFor = async (core: StackCore, request: Request): Promise<Want
 export const projectOf = (request: Request): string =>
   callerOf(request).projectId ?? parameter(request, 'project_id');
 
-/** Finds a live stack by name or id. */
 export async function lookUp(core: StackCore, request: Request, named: string): Promise<StackRow> {
   const rows = await core.db
     .selectFrom('stack')

@@ -9,7 +9,6 @@ export interface DataLoss {
   /** The resource's path through nested stacks, such as `web/0/disk`. */
   readonly resource: string;
   readonly physicalId: string | null;
-  /** Such as "the contents of the volume". */
   readonly what: string;
   /** False if it depends on values that are known only during the update. */
   readonly isCertain: boolean;

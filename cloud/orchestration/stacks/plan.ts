@@ -111,7 +111,6 @@ const deletionOf = (
   losses,
 });
 
-/** Dependencies come first. */
 function inOrder({ resources }: StackDefinition): ResourceDefinition[] {
   const ordered = new Map<string, ResourceDefinition>();
   const visit = (resource: ResourceDefinition | undefined): void => {

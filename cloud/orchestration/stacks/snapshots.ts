@@ -70,7 +70,6 @@ export async function beginSnapshot(
   return row;
 }
 
-/** Ends the snapshot in progress, if there is one. */
 export async function endSnapshot(
   tx: Tx,
   stackId: string,
@@ -85,7 +84,6 @@ export async function endSnapshot(
     .execute();
 }
 
-/** Records the images and backups of these resources in their snapshot. */
 export async function writeKept(
   core: StackCore,
   tx: Tx,

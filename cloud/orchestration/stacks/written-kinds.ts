@@ -8,7 +8,6 @@ export type Refers = (id: Value | undefined) => Value;
 export interface WrittenKind {
   readonly type: string;
   readonly from: Pick<ServiceRequest, 'service' | 'path' | 'version'>;
-  /** The key of the collection in a list response. */
   readonly many: string;
   /** Defaults to the `id` field. */
   idOf?(shown: ValueMap): string;

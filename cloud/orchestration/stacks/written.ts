@@ -6,7 +6,6 @@ import { resourcesMax } from '../template/definition.ts';
 import { at, isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { attachmentOf, type Refers, type WrittenKind, writtenKinds } from './written-kinds.ts';
 
-/** The format that `stack adopt` accepts. */
 export interface Written {
   readonly template: ValueMap;
   readonly environment: ValueMap;
@@ -121,7 +120,6 @@ function joined(lists: Lists): Lists {
   );
 }
 
-/** The physical ids of the resources in the project's stacks. */
 async function inStacks(core: StackCore, projectId: string): Promise<ReadonlySet<string | null>> {
   const rows = await core.db
     .selectFrom('stack_resource')
@@ -133,7 +131,6 @@ async function inStacks(core: StackCore, projectId: string): Promise<ReadonlySet
   return new Set(rows.map((row) => row.physical_id));
 }
 
-/** Derives a unique resource name from the name that the user gave. */
 function nameFor({ type }: WrittenKind, { name }: ValueMap, names: Set<string>): string {
   const kind = type.slice(type.lastIndexOf(':') + 1).toLowerCase();
   const sanitized = textOf(name ?? '').replace(/[^\p{L}\p{N}_-]+/gu, '_');

@@ -12,7 +12,6 @@ export const cfnFormats: Readonly<Record<string, string>> = {
   HeatTemplateFormatVersion: '2012-12-12',
 };
 
-/** The functions that a CloudFormation template may use. */
 export const cfnFunctions: readonly string[] = [
   ...['Fn::And', 'Fn::Base64', 'Fn::Equals', 'Fn::FindInMap', 'Fn::GetAZs', 'Fn::GetAtt', 'Fn::If'],
   ...['Fn::Join', 'Fn::MemberListToMap', 'Fn::Not', 'Fn::Or', 'Fn::Replace'],
@@ -136,7 +135,6 @@ class Translator {
     this.mappings = mappings;
   }
 
-  /** Translates a resource or an output. */
   entry(input: Value): Value {
     if (!isMap(input)) return input;
     return Object.fromEntries(

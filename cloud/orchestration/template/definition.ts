@@ -18,7 +18,6 @@ export type DeletionPolicy = 'Delete' | 'Retain' | 'Snapshot';
 
 export interface ResourceDefinition {
   readonly name: string;
-  /** As written in the template. */
   readonly type: string;
   /** The type after the resource registry is applied. */
   readonly standsFor: string;
@@ -29,7 +28,6 @@ export interface ResourceDefinition {
   readonly description: string;
   /** The id of an existing resource that the stack only reads. */
   readonly externalId: Value;
-  /** The names of the resources that it depends on. */
   readonly requires: ReadonlySet<string>;
 }
 
@@ -396,7 +394,6 @@ class Definer {
   }
 }
 
-/** Fails with the members of a dependency cycle. */
 function refuseCircles(all: ReadonlyMap<string, Pick<ResourceDefinition, 'requires'>>): void {
   const done = new Set<string>();
   const onTheWay: string[] = [];

@@ -132,9 +132,7 @@ const defaultRegistry: ValueMap = {
   'OS::Ceilometer::Gnocchi*': 'OS::Aodh::Gnocchi*',
 };
 
-/**
- * Resolves a type through the registry to a type or a template file. The longest `*` match wins.
- */
+/** Maps a type to another type or a template file. The longest `*` match wins. */
 export function typeFor(
   registry: ValueMap,
   type: string,
@@ -159,7 +157,6 @@ export function typeFor(
   );
 }
 
-/** The entries of `resources` whose name or pattern matches. */
 function entriesFor(
   registry: ValueMap,
   resource: string,

@@ -51,5 +51,4 @@ export function repeatsKey(text: string, depth: number): boolean {
   return false;
 }
 
-/** Converts each `Numeral` to a plain number. */
 export const withPlainNumbers = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;

@@ -32,7 +32,6 @@ export interface Call {
   readonly scope: Scope;
   readonly language: Language;
   readonly path: Path;
-  /** Evaluates a value, including nested calls. */
   resolve(value: Value, ...within: Path): Value;
 }
 
@@ -40,7 +39,6 @@ export type TemplateFunction = (call: Call) => Value | typeof absent;
 
 export interface Language {
   readonly functions: ReadonlyMap<string, TemplateFunction>;
-  /** The functions that conditions may use. */
   readonly conditions: ReadonlyMap<string, TemplateFunction>;
 }
 

@@ -15,7 +15,6 @@ export interface EnvironmentFile {
   readonly strategies: ValueMap;
 }
 
-/** The declared type of a parameter, in the template or a nested one. */
 type TypeOf = (parameter: string) => ParameterType | undefined;
 
 export function mergeFiles(files: readonly EnvironmentFile[], typeOf: TypeOf): Environment {

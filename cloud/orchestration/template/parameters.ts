@@ -106,13 +106,11 @@ function readParameter(name: string, declaration: Value, edition: Edition): Para
 export const isTrue = (value: Value | undefined): boolean =>
   /^(?:true|yes|on|1|y|t)$/i.test(textOf(value ?? false));
 
-/** Supplied values and the environment's defaults, by name. */
 export interface Given {
   readonly parameters: ValueMap;
   readonly defaults: ValueMap;
 }
 
-/** Returns every parameter's value, converted to its type. */
 export function resolveParameters(
   declared: ReadonlyMap<string, Parameter>,
   inputs: Given,

@@ -47,7 +47,6 @@ export const isLimit = (error: unknown): boolean =>
 
 export const pathText = (path: Path): string => path.join('.');
 
-/** Adds the template path to an error that has none yet. */
 export function placed(error: unknown, path: Path): unknown {
   if (!(error instanceof Failure) || error.kind !== 'invalid' || error.facts.path !== undefined)
     return error;
@@ -69,7 +68,6 @@ export function unlinedPlaceOf(error: unknown): Path | undefined {
     : undefined;
 }
 
-/** Adds the line number of the error's path. */
 export function lined(error: unknown, lineOf: (path: Path) => number | undefined): unknown {
   const location = unlinedPlaceOf(error);
   const line = location && lineOf(location);
@@ -79,7 +77,6 @@ export function lined(error: unknown, lineOf: (path: Path) => number | undefined
   return new Failure('invalid', error.code, text, { facts, worded: true, cause: error });
 }
 
-/** Prefixes the message with the file's name. */
 export const inFile = (error: Failure, file: string): Failure =>
   reworded(error, `${file}: ${error.facts.why ?? error.message}`);
 

@@ -45,7 +45,6 @@ export function integerOf(whole: bigint): number | Numeral {
   return Number.isSafeInteger(Number(whole)) ? Number(whole) : new Numeral(String(whole));
 }
 
-/** Parses a decimal literal. */
 export function numberFrom(text: string): number | Numeral {
   const number = Number(text);
   if (/[.eE]/.test(text)) return floatOf(number);

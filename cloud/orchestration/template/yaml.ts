@@ -34,7 +34,6 @@ export interface ParsedText {
 }
 
 export interface Reading {
-  /** The document's name in error messages. */
   readonly what?: string;
   readonly edition?: Edition;
 }

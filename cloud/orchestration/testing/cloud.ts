@@ -34,7 +34,6 @@ import { type MemoryServices, memoryServices } from './memory-services.ts';
 const project = 'p'.repeat(32);
 const other = 'q'.repeat(32);
 
-/** Maps each token to its project and roles. */
 const people: Readonly<Record<string, readonly [projectId: string, roles: readonly string[]]>> = {
   member: [project, ['member', 'reader']],
   reader: [project, ['reader']],

@@ -6,7 +6,6 @@ import { at, isMap, mapsIn, type Value, type ValueMap } from '../template/value.
 export interface MemoryServices {
   readonly call: CallService;
   readonly delegations: MemoryDelegations;
-  /** The existing resources, by path. */
   readonly things: Map<string, ValueMap>;
   /** Requests that changed something, in order. */
   readonly changes: readonly string[];
@@ -20,7 +19,6 @@ export interface MemoryServices {
   readonly retired: string[];
   /** The maximum number of resources under each path. */
   readonly quotas: Map<string, number>;
-  /** Refuses the next creation under this path. */
   refuse(path: string, status: number, message: string): void;
 }
 

@@ -10,7 +10,6 @@ import type { MemoryServices } from './memory-services.ts';
 
 const id = '00000000-0000-4000-8000-000000000001';
 
-/** Returns the operation's id. */
 export async function prepareStack(
   state: State,
   operations: Operations,

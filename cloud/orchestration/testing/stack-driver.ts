@@ -22,7 +22,6 @@ export const of = (type: string, properties: Json = {}, more: Json = {}) => ({
 });
 export const hot = (resources: Json) => ({ heat_template_version: '2021-04-16', resources });
 
-/** Adds a resource that fails after all others are complete. */
 export const failing = (resources: Json): Json => ({
   ...resources,
   bad: of('Heat::TestResource', { fail: true }, { depends_on: Object.keys(resources) }),
@@ -52,7 +51,6 @@ export class StackDriver {
     return await this.status();
   }
 
-  /** An update that fails at its very end, and is rolled back. */
   rollBack(resources: Json, more: Json = {}): Promise<string> {
     return this.update(failing(resources), { disable_rollback: false, ...more });
   }
@@ -71,7 +69,6 @@ export class StackDriver {
     return this.call(method, this.path + below, body);
   }
 
-  /** The planned changes of all kinds, in one list. */
   async plan(resources: Json, more: Json = {}): Promise<Parsed[]> {
     const answer = await this.ask('PUT', '/preview', { template: hot(resources), ...more });
     return Object.values(answer.resource_changes).flat();

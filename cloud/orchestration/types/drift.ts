@@ -2,10 +2,7 @@
 import { at, isEqual, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { Schema } from './schema.ts';
 
-/**
- * Returns the actual values of drifted properties that can be updated in place. `toBody` converts
- * properties to the service's fields.
- */
+/** The actual values of drifted, updatable properties. `toBody` converts to API fields. */
 export function driftBetween(
   schema: Schema,
   properties: ValueMap,

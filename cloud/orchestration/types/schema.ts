@@ -40,12 +40,10 @@ export interface Property {
   readonly default?: Value;
   /** Heat's `update_allowed`. Without it, a change replaces the resource. */
   readonly updates?: true;
-  /** An update that changes it is refused. */
   readonly immutable?: true;
   readonly constraints?: readonly Constraint[];
   /** The value is the name or id of a resource in another service. */
   readonly finds?: Lookup;
-  /** The schema of a list's items. */
   readonly item?: Property;
   /** The schema of a map. Without it, any keys are allowed. */
   readonly fields?: Schema;

@@ -39,9 +39,7 @@ export interface Resource {
   readonly undo: ValueMap | undefined;
   /** The physical id of its replacement. */
   readonly successor: string | undefined;
-  /** Whether a resource of the stack has this physical id. */
   isOfStack(physicalId: string): boolean;
-  /** The other resources of the stack that have this physical id. */
   othersWith(physicalId: string): readonly Sibling[];
   /** Names of other services' resources have been resolved to ids. */
   readonly properties: ValueMap;
@@ -102,7 +100,6 @@ export interface ServiceRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly path: string;
   readonly body?: unknown;
-  /** The microversion, where it matters. */
   readonly version?: string;
   /** For a request body that is not plain JSON. */
   readonly contentType?: string;
@@ -137,7 +134,6 @@ export interface NestedState {
 
 /** A resource's nested stack, which has the resource's id. */
 export interface NestedStacks {
-  /** Creates or updates it. */
   ensure(stack: NestedStack): Promise<void>;
   remove(): Promise<void>;
   /**
@@ -158,7 +154,6 @@ export interface NestedStacks {
   visit(action: string): Promise<void>;
 }
 
-/** A software config. */
 export interface Config {
   readonly name: string;
   readonly group: string;
@@ -312,7 +307,6 @@ export interface ResourceType {
   readonly anyAttribute?: true;
   /** Accepts any properties without validation. */
   readonly anyProperty?: true;
-  /** The resource as its service shows it. */
   show?(resource: Resource): Promise<ValueMap | undefined>;
   /** Its signals carry a guest's result for its deployment. */
   readonly isDeployment?: true;

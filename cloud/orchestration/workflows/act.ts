@@ -118,7 +118,6 @@ export function typeOfRecord(
     : typeOf({ type: row.type, standsFor: row.stands_for }, files);
 }
 
-/** Builds the `Resource` for the action in progress. */
 export async function liveOf(
   view: StackView,
   record: ResourceRecord,

@@ -41,7 +41,6 @@ export async function choose(
   return choices.find((one) => one.judged.refusal !== undefined) ?? own;
 }
 
-/** In order of preference. */
 function candidates({ stack, things }: StackView, current: ResourceRecord): ResourceRecord[] {
   const replaced = things
     .filter(({ name, isCurrent }) => name === current.name && !isCurrent)

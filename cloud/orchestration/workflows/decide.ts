@@ -253,7 +253,6 @@ function adopted(
   );
 }
 
-/** Resolves the `update_policy`, for types that have one. */
 async function policyOf(
   values: StackValues,
   { policies }: ResourceType,

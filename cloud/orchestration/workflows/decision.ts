@@ -4,7 +4,6 @@ import type { ResourceRecord } from '../stack-resources/state.ts';
 import type { StackRow } from '../tables.ts';
 
 export interface Decision {
-  /** New and changed resources. */
   readonly things: readonly ResourceRecord[];
   /** Rows to delete without touching their physical resources. */
   readonly dropped: readonly ResourceRecord[];
@@ -12,7 +11,6 @@ export interface Decision {
   readonly cleanups: readonly StackRow[];
   /** The revision can no longer be rolled back. */
   readonly commits: boolean;
-  /** All resources match the revision. */
   readonly settled: boolean;
   /** For a settled revision: whether a later cleanup has work. Undefined means unchanged. */
   readonly hasLeftovers?: boolean;

@@ -19,7 +19,6 @@ export function hookOf({ state }: ResourceRecord): string | undefined {
 
 export const isPast = ({ state }: ResourceRecord): boolean => at(state.progress, pastKey) === true;
 
-/** The action and status that the API shows. */
 export function shownOf(resource: ResourceRecord): Pick<ResourceRecord, 'action' | 'status'> {
   const { action, status, state } = resource;
   const former = hookOf(resource) === undefined ? undefined : at(state.progress, formerKey);

@@ -6,10 +6,7 @@ import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import type { StackView } from '../stacks/view.ts';
 import { ended, failed, liveOf, lookupsFor, run } from './act.ts';
 
-/**
- * Returns the resource as CHECK_FAILED if it is missing, in error or drifted, and otherwise
- * undefined. Fails if its state cannot be read.
- */
+/** Returns the resource as CHECK_FAILED if it is missing, in error or drifted; else undefined. */
 export async function inspected(
   view: StackView,
   resource: ResourceRecord,

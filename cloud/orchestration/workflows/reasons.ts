@@ -1,7 +1,4 @@
-/**
- * Masks secrets in failure reasons. Services and guests may quote a secret, and reasons are stored
- * unencrypted and outlive the revision.
- */
+/** Masks secrets in failure reasons, which are stored unencrypted and outlive the revision. */
 
 import { secretsOf } from '../stack-resources/secrets.ts';
 import { type ResourceRecord, withChange } from '../stack-resources/state.ts';

@@ -61,7 +61,6 @@ export function parseYaql(text: string, edition: Edition = newestEdition): Expre
   return new Parser(tokensOf(text, edition)).whole();
 }
 
-/** The expression and all its subexpressions. */
 export function partsOf(expression: Expression): Expression[] {
   const parts = [expression];
   for (const part of parts)

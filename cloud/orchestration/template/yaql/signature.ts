@@ -62,7 +62,6 @@ export const typed = <T>(type: string, test: (item: Item) => T | undefined): Par
 export const any = typed('any', (item) => item);
 export const flag = typed('any', truth);
 export const whole = typed('integer', (item) => (typeof item === 'bigint' ? item : undefined));
-/** For counts and positions. */
 export const int = typed('integer', (item) =>
   typeof item === 'bigint' ? Number(item) : undefined,
 );
@@ -145,7 +144,6 @@ export const func = declarer('function');
 export const method = declarer('method');
 export const extension = declarer('both');
 
-/** A method that returns an iterator. */
 export const query = <P extends Parameters>(
   name: string,
   parameters: P,

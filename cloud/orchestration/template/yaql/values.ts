@@ -22,7 +22,6 @@ export class Iteration extends Opaque {
   }
 }
 
-/** The keys, values or items of a dict. */
 export class View extends Iteration {
   override readonly typeName = 'dict view';
 }

@@ -51,7 +51,6 @@ const requiredText = text({ ...needed, ...inPlace });
 
 interface Declared {
   readonly name: string;
-  /** The alarm type in Aodh's API. */
   readonly type: string;
   readonly properties: Schema;
   /** Builds the rule from the type's own properties. By default they are the rule. */

@@ -75,7 +75,6 @@ const metadataOf = ({ Tags: tags }: ValueMap): ValueMap => {
   );
 };
 
-/** Drops undefined values. */
 export const given = (values: Readonly<Record<string, Value | undefined>>): ValueMap =>
   Object.fromEntries(
     Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),

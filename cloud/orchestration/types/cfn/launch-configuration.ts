@@ -15,7 +15,6 @@ import { found, list, map, needed, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 import { blockDeviceMappings, given, noEquivalent } from './ec2.ts';
 
-/** Returns `AWS::EC2::Instance` properties that copy this server. */
 export async function likeServer(resource: Resource, id: Value): Promise<ValueMap> {
   const path = `/servers/${encodeURIComponent(textOf(id))}`;
   const server = (await resource.get('compute', path))?.server;
@@ -61,7 +60,6 @@ export const launchConfiguration: ResourceType = {
       : `${physicalId}@${createHash('sha256').update(jsonOf(metadata)).digest('hex').slice(0, 8)}`,
 };
 
-/** The server properties and metadata of the launch configuration with this reference. */
 export function launchedBy(resource: Resource, reference: string) {
   const configuration = resource
     .othersWith(reference.replace(/@[0-9a-f]{8}$/, ''))

@@ -1,7 +1,4 @@
-/**
- * The VPC types. A VPC is a network with a main router, and a route table is another router. A
- * router's description names its VPC.
- */
+/** VPC types. A VPC is a network with a main router; a route table's router names its VPC. */
 import { BlockList, isIPv4 } from 'node:net';
 import { problem } from '../../template/problem.ts';
 import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';

@@ -9,7 +9,6 @@ import { spareVolumes } from './remove-server.ts';
 import { serverRequest } from './server-request.ts';
 import { takeOverPorts } from './take-over-ports.ts';
 
-/** The delay before each retry. */
 const pausesMs = [1_000, 4_000, 16_000, 64_000];
 
 export async function createServer(resource: Resource): Promise<Progress> {

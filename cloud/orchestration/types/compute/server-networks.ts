@@ -24,7 +24,6 @@ const listIn = (answer: ValueMap | undefined, name: string): ValueMap[] => {
 const isOwn = ({ port, subnet, port_extra_properties: extra }: ValueMap): boolean =>
   port === undefined && (subnet !== undefined || extra !== undefined);
 
-/** Converts an entry to the compute API's format. */
 export async function networkOf(
   resource: Resource,
   spec: ValueMap,

@@ -40,7 +40,6 @@ const act = async (resource: Resource, body: ValueMap, more: Partial<ServiceRequ
     ...more,
   });
 
-/** Waits until the server has one of these statuses. */
 async function until(
   resource: Resource,
   statuses: readonly string[],

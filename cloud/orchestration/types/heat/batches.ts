@@ -35,7 +35,6 @@ export interface Stage {
 export interface Succession {
   /** Sorts the members that are updated or removed next to the front. */
   order(stage: Stage, size: number): readonly string[];
-  /** The name of the next new member. */
   next(members: readonly string[], size: number): string;
   /** Whether members beyond the desired size are temporary, and are removed after the update. */
   readonly isByPlace: boolean;
@@ -51,7 +50,6 @@ export const rolling: Schema = {
   min_in_service: integer({ default: 0, ...atLeast(0) }),
 };
 
-/** The schema of a group's `update_policy`. */
 export const groupPolicies: Schema = { batch_create: map(batch), rolling_update: map(rolling) };
 
 /** Reads the batch policy for this change; undefined if all members change at once. */
@@ -171,9 +169,7 @@ async function settleBatch(resource: Resource, spec: NestedStack, step: number):
   }
 }
 
-/**
- * With ordering by age, existing members change in batches, then missing ones are added at once.
- */
+/** By age, existing members change in batches, and missing ones are then added at once. */
 function wholeOf(first: Stage, size: number, pace: Pace, by: Succession): Stage[] {
   if (by.isByPlace) return stagesOf(first, size, pace, by);
   const stages = stagesOf(first, Math.min(size, first.members.length), pace, by);

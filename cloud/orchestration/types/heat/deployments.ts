@@ -195,10 +195,7 @@ export const structuredDeployment = deploymentType(
   },
 );
 
-/**
- * A value is repeated at each use. The result is stored, and sent to the guest at each poll, so it
- * is charged several times.
- */
+/** The result is stored, and sent to the guest at each poll, so it is charged several times. */
 export const fillJob: Job<
   { readonly config: Value; readonly key: string; readonly values: ValueMap; isStrict: boolean },
   Value

@@ -20,7 +20,6 @@ export function mimePart(config: string, subtype: Value, filename?: Value): stri
   ].join('\n');
 }
 
-/** Splits a multipart message, so that its parts can join another. */
 export function partsWithin(message: string): string[] {
   const boundary = /boundary="?([^"\s;]+)"?/.exec(message)?.[1];
   if (boundary === undefined) return [message];
@@ -52,14 +51,11 @@ ${JSON.stringify(data)}
 END
 `;
 
-/** Adds the URL at which agents poll for deployments. */
 export const withAgents = (text: string): string => withInitData(text, collectConfig);
 
-/** Adds the data that `cfn-init` and agents read. */
 export const withInitData = (text: string, data: ValueMap): string =>
   mime([mimePart(forTools(data), 'cloud-boothook'), ...partsOf(text)]);
 
-/** Converts user data to MIME parts. */
 export function partsOf(text: string): string[] {
   if (/^content-type: *multipart\//i.test(text)) return partsWithin(text);
   return text === '' ? [] : [mimePart(text, 'plain')];

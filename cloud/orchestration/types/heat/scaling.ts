@@ -19,7 +19,6 @@ const membersMax = 1_000;
 
 export interface Members {
   readonly names: readonly string[];
-  /** The name of the next new member. */
   readonly next: number;
 }
 
@@ -46,7 +45,6 @@ export const leavingData = ({ names, untilMs }: Leaving): ValueMap => ({
 
 export const membersData = ({ names, next }: Members): ValueMap => ({ members: names, next });
 
-/** Clamps to the group's size limits. */
 export function sizeWithin(desired: number, properties: ValueMap): number {
   const [min, max] = [Number(at(properties, 'min_size')), Number(at(properties, 'max_size'))];
   return Math.max(min, Math.min(max, desired, membersMax));
@@ -247,7 +245,6 @@ export const scalingPolicy: ResourceType = {
 };
 
 export interface Schedule {
-  /** The latest scheduled time up to `nowMs`. */
   last(nowMs: number): number | undefined;
 }
 

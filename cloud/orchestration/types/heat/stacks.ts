@@ -115,7 +115,6 @@ export function interfaceOf(source: string): TemplateInterface {
 /** The output that `get_resource` returns in place of the nested stack's ID. */
 const idOutput = 'OS::stack_id';
 
-/** The type of a template resource. */
 export function templateType(
   name: string,
   source: string,
@@ -162,7 +161,6 @@ const schemaOf = ({ parameters }: Template): Schema =>
   );
 
 export interface Group extends Pick<ResourceType, 'name' | 'attributes' | 'properties'> {
-  /** The members as a template's `resources` section. */
   members(properties: ValueMap): ValueMap;
   /** Maps an attribute of the group to the members' attribute. */
   attributeOf(name: string): string;

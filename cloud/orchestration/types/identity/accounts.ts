@@ -85,7 +85,6 @@ async function rolePath(
   return `/${scope}/${kind}/${id}/roles/${await idOf(resource, 'roles', named)}`;
 }
 
-/** Accepts an id or a name. */
 export async function idOf(resource: Resource, many: string, named: Value): Promise<string> {
   const name = encodeURIComponent(textOf(named));
   if ((await resource.get('identity', `/${many}/${name}`)) !== undefined) return name;

@@ -83,7 +83,6 @@ export const endpoint = entityType({
   }),
 });
 
-/** Role assignments for an existing user or group. */
 function assignmentType(name: string, who: 'user' | 'group'): ResourceType {
   const many = `${who}s` as const;
   const holderOf = (resource: Resource, from: ValueMap) =>

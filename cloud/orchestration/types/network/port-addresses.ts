@@ -1,7 +1,4 @@
-/**
- * An address belongs to one port at a time. A replacement takes the addresses that it names from
- * its predecessor, and a rollback returns them.
- */
+/** Moves a port's fixed IPs to the replacement that names them, and back in a rollback. */
 import { mapAt, mapsIn, type Value, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Resource } from '../type.ts';
 

@@ -329,7 +329,6 @@ export const floatingIpAssociation: ResourceType = {
   },
 };
 
-/** The port that a floating IP is associated with. */
 async function leadsTo(resource: Resource, ip: Value): Promise<Value> {
   const answer = await resource.get('network', `/v2.0/floatingips/${ip}`);
   return mapAt(answer, 'floatingip')?.port_id ?? null;

@@ -19,7 +19,6 @@ const routesOf = (properties: ValueMap): ValueMap[] => {
   return mapsIn(at(properties, 'routes'));
 };
 
-/** Does nothing if the router has been deleted. */
 async function leave(
   resource: Resource,
   router: ValueMap[string] | undefined,

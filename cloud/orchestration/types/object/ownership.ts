@@ -22,7 +22,6 @@ import {
 const markPrefix = 'x-container-meta-pileus-stack-';
 const markOf = ({ stack }: Resource): string => `${markPrefix}${stack.id}`;
 
-/** The stack's other resources for the same container. */
 export const sharersOf = (resource: Resource, container: string) =>
   resource.othersWith(container).filter(({ type }) => /^(OS::Swift|AWS::S3)::/.test(type));
 
@@ -37,7 +36,6 @@ const overwritten = (resource: Resource, container: string): Headers =>
     ...[resource, ...sharersOf(resource, container)].map(({ data }) => headersIn(data.overwritten)),
   );
 
-/** Creates the container or uses the existing one, and gives it these headers. */
 export async function claim(
   resource: Resource,
   container: string,

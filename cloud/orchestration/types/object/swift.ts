@@ -26,7 +26,6 @@ export const headersIn = (value: Value | undefined): Headers =>
 
 export const accountOf = ({ stack }: Resource): string => `AUTH_${stack.projectId}`;
 
-/** Undefined when a GET or DELETE finds nothing. */
 export async function askSwift(
   resource: Resource,
   { container, object, query, ...request }: SwiftRequest,
@@ -67,7 +66,6 @@ export const versionQuery = ({ version_id: id = 'null' }: ValueMap): string =>
 const purgedAtOnce = 16;
 const purgedPerStep = 256;
 
-/** Deletes the next few objects, and returns their number. */
 export async function purgeSome(resource: Resource, container: string, { headers }: SwiftAnswer) {
   // Otherwise each deletion would move an object out of, or into, the archive container.
   if ('x-versions-location' in headers || 'x-history-location' in headers)

@@ -1,7 +1,4 @@
-/**
- * YAQL's standard library. It omits dates and `random`, whose results would change between
- * evaluations, as well as infinite sequences and `call`.
- */
+/** YAQL's library, except dates and `random` (not repeatable), infinite sequences and `call`. */
 import { collections } from './collections.ts';
 import { control } from './control.ts';
 import { numbers } from './numbers.ts';

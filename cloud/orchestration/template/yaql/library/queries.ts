@@ -66,7 +66,6 @@ function present(item: Item | undefined, name: string): Item {
   throw problem(`"${name}" of an empty collection needs a default or initial value`);
 }
 
-/** Returns every intermediate result. */
 function folded(items: Items, step: Lambda, seed: Item | undefined): Item[] {
   const all = seed === undefined ? [...items] : [seed, ...items];
   for (let at = 1; at < all.length; at++) all[at] = step(all[at - 1] ?? null, all[at] ?? null);
@@ -98,7 +97,6 @@ function firstFailing(items: Items, test: Lambda): number {
   return at < 0 ? items.length : at;
 }
 
-/** Splits before each position. */
 const cut = (items: Items, positions: readonly number[]): Items[] =>
   [0, ...positions].map((from, at) => items.slice(from, positions[at]));
 
