@@ -109,7 +109,7 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
 
 /** Adds a server's deployments. Only callers who may see secrets get the signal URLs. */
 async function metadataFor(core: StackCore, request: Request): Promise<Value> {
-  const { view, thing: resource } = await resourceOf(core, request);
+  const { view, resource } = await resourceOf(core, request);
   const { metadata } = resource.state;
   const shown = await new Screen(core, request, view.stack).stored(metadata);
   if (!isSetUp(resource) || resource.row.physical_id === null || !isMap(shown)) return shown;
@@ -123,9 +123,9 @@ async function metadataFor(core: StackCore, request: Request): Promise<Value> {
 async function resourceOf(
   core: StackCore,
   request: Request,
-): Promise<{ readonly view: StackView; readonly thing: ResourceRecord }> {
+): Promise<{ readonly view: StackView; readonly resource: ResourceRecord }> {
   const view = await viewFor(core, request);
-  return { view, thing: resourceIn(view, request) };
+  return { view, resource: resourceIn(view, request) };
 }
 
 function resourceIn({ things }: StackView, request: Request): ResourceRecord {
@@ -234,7 +234,7 @@ async function detailed(request: Request, view: StackView, resource: ResourceRec
 }
 
 async function signal(core: StackCore, request: Request<Readonly<Record<string, unknown>> | null>) {
-  const { view, thing: resource } = await resourceOf(core, request);
+  const { view, resource } = await resourceOf(core, request);
   const allowed = callerOf(request).signals;
   if (allowed !== undefined && allowed.resourceId !== resource.id)
     throw stackFailure('forbidden-action', { action: 'resource:signal' });
@@ -262,7 +262,7 @@ async function mark(core: StackCore, request: Request<Readonly<Record<string, un
     throw badRequest(
       `Unrecognized value "${unhealthy}" for "mark_unhealthy", acceptable values are: true, false`,
     );
-  const { thing: resource } = await resourceOf(core, request);
+  const { resource } = await resourceOf(core, request);
   const isBroken = flag === 'true';
   const marked = { action: 'CHECK', status: isBroken ? 'FAILED' : 'COMPLETE' } as const;
   const reason = String(why).slice(0, 255) || 'state changed by resource mark unhealthy';

@@ -91,9 +91,9 @@ export async function writeKept(
 ): Promise<void> {
   const saved = records.flatMap((resource) => {
     const kept = resource.action === 'SNAPSHOT' ? at(resource.state.data, keptKey) : undefined;
-    return isMap(kept) ? [{ thing: resource, kept }] : [];
+    return isMap(kept) ? [{ resource, kept }] : [];
   });
-  for (const { thing: resource, kept } of saved) {
+  for (const { resource, kept } of saved) {
     const { stack_id: stackId, type, physical_id: physicalId } = resource.row;
     const outer = at(resource.state.progress, snapshotKey);
     const [id, path] = isMap(outer)

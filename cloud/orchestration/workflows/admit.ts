@@ -24,10 +24,10 @@ export async function admitted(view: StackView, decision: Decision, tx: Tx): Pro
   );
   const added = begun.filter(({ name }) => !current.has(name));
   const grown = begun
-    .map((resource) => ({ thing: resource, ...growthOf(current.get(resource.name), resource) }))
+    .map((resource) => ({ resource, ...growthOf(current.get(resource.name), resource) }))
     .filter(({ bytes }) => bytes > smallBytesMax);
   const tooMany = await countRefusal(view, added.length, tx);
-  const record = tooMany === undefined ? grown[0]?.thing : added[0];
+  const record = tooMany === undefined ? grown[0]?.resource : added[0];
   const refusal = tooMany ?? (await sizeRefusal(view, grown, tx));
   if (refusal === undefined || record === undefined) return decision;
   const former = current.get(record.name);
