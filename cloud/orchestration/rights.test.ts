@@ -69,7 +69,7 @@ async function changed(stack: StackDriver, ...request: Parameters<StackDriver['a
   expect(await stack.status()).toMatch(/_COMPLETE$/);
 }
 
-describe("a member's stack gains no roles from an administrator", () => {
+describe("an administrator's roles, for a member's stack", () => {
   const touches: Readonly<Record<string, (stack: StackDriver) => Promise<unknown>>> = {
     'a check': (stack) => stack.act('check'),
     'suspending and resuming': async (stack) => [
@@ -84,7 +84,7 @@ describe("a member's stack gains no roles from an administrator", () => {
   };
   const environment = { resource_registry: { 'My::Net': 'OS::Neutron::Net' } };
 
-  test.each(Object.entries(touches))('by %s', async (_, touch) => {
+  test.each(Object.entries(touches))('are not gained through %s', async (_, touch) => {
     const by = newStack();
     await by('member').create(scaling(), { environment });
     expect((await tokensOf(() => touch(by('admin')))).filter((one) => one !== 'member')).toEqual(
@@ -93,14 +93,14 @@ describe("a member's stack gains no roles from an administrator", () => {
     expect(await scalesBy(by('member'))).toEqual(['member']);
   });
 
-  test('by an update that is rolled back', async () => {
+  test('are not gained through an update that is rolled back', async () => {
     const by = newStack();
     await by('member').create(scaling());
     expect(await by('admin').rollBack(scaling('other'))).toBe('ROLLBACK_COMPLETE');
     expect(await scalesBy(by('member'))).toEqual(['member']);
   });
 
-  test('by an update that fails before it reaches the group, or in it', async () => {
+  test('are not gained through an update that fails before it reaches the group, or in it', async () => {
     const bad = of('Heat::TestResource', { fail: true });
     const group = of('Heat::AutoScalingGroup', { min_size: 1, max_size: 9, resource: bad });
     for (const more of [{ bad, group: { ...group, depends_on: 'bad' } }, { group }]) {
@@ -111,7 +111,7 @@ describe("a member's stack gains no roles from an administrator", () => {
     }
   });
 
-  test('by a rolling update, whose first batches keep former definitions', async () => {
+  test('are not gained through a rolling update, whose first batches keep former definitions', async () => {
     const group = (name: string) => ({
       group: of(
         'Heat::ResourceGroup',
@@ -124,7 +124,7 @@ describe("a member's stack gains no roles from an administrator", () => {
     expect(await tokensOf(() => by('admin').update(group('new')))).toEqual(['member', 'admin']);
   });
 
-  test('by deleting it, or by an update that removes its resources', async () => {
+  test('are not gained through a deletion, or an update that removes resources', async () => {
     const by = newStack();
     await by('member').create({ one: net('one'), ...scaling() });
     expect(await tokensOf(() => by('admin').update({}))).toEqual(['member']);
@@ -132,7 +132,7 @@ describe("a member's stack gains no roles from an administrator", () => {
     expect(await tokensOf(() => by('admin').remove())).toEqual(['member']);
   });
 
-  test('after the member has left, and the administrator can still delete it', async () => {
+  test('are not gained after the author has left, and the stack can still be deleted', async () => {
     const by = newStack();
     await by('member').create(scaling());
     cloud.services.delegations.ended.add('member');

@@ -47,7 +47,7 @@ async function refusalOf(method: string, path: string, body?: object): Promise<s
   return answer.body.error.message;
 }
 
-describe('a request is refused', () => {
+describe('request validation', () => {
   const resource = (text: string) => `${head}resources: {a: {type: OS::Heat::Value, ${text}}}`;
   const value = (text: string) => resource(`properties: {value: ${text}}`);
   const parameter = (text: string) => `${head}parameters: {p: {${text}}}`;
@@ -102,7 +102,7 @@ describe('a request is refused', () => {
     [cfn('Parameters: {p: {Type: Numbr, Default: 1}}'), 'Invalid type (Numbr)'],
     [cfn('Outputs: {o: {Value: {"Fn::Join": [",", [a], [b]]}}}'), 'it takes 2, not 3'],
     ['AWSTemplateFormatVersion: 2020-09-09', 'template version is invalid'],
-  ])('for the template %j', async (template, message) => {
+  ])('refuses the invalid template %j', async (template, message) => {
     expect(await refusalOf('POST', '/stacks', { stack_name: 's', template })).toContain(message);
   });
 
@@ -129,7 +129,7 @@ describe('a request is refused', () => {
       'resource_registry: {a: {restricted_actions: replace}}',
       'belong under resource_registry.resources',
     ],
-  ])('for the environment %j, with its file', async (text, message) => {
+  ])('refuses the invalid environment %j, and names its file', async (text, message) => {
     const body = { template: head, files: { 'site.yaml': text }, environment_files: ['site.yaml'] };
     const refusal = await refusalOf('POST', '/stacks', { stack_name: 's', ...body });
     expect([refusal.split(': ')[0], refusal]).toEqual([
@@ -155,13 +155,13 @@ describe('a request is refused', () => {
       },
       'in.yaml: The template section is invalid: output (line 2)',
     ],
-  ])('for the fields %j', async (body, message) => {
+  ])('refuses the invalid fields %j', async (body, message) => {
     expect(
       await refusalOf('POST', '/stacks', { stack_name: 's', template: head, ...body }),
     ).toContain(message);
   });
 
-  test('for a parameter or filter that does not exist', async () => {
+  test('refuses a parameter or filter that does not exist', async () => {
     const template = parameter('type: string, default: a');
     const path = await create('tagged', { template, tags: 'a,b', name: 'a field of the client' });
     for (const body of [{ parameters: { pp: 1 } }, { clear_parameters: ['pp'] }])
