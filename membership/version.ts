@@ -1,6 +1,8 @@
-/** This program's version, and which others it works with. */
+/** This program's version, and the releases that may run beside it (decision 101). */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { type Static, Type } from 'typebox';
+import { Failure } from '#common';
 
 export const version = (
   JSON.parse(fs.readFileSync(join(import.meta.dirname, '../package.json'), 'utf8')) as {
@@ -8,7 +10,7 @@ export const version = (
   }
 ).version;
 
-/** What this program can do and an older one in the same cluster may not: some work must wait until all can. */
+/** Release 0.3 disables a feature for the whole cluster while a peer omits its name here. */
 export const abilities: readonly string[] = [
   'container-shards',
   'version-heads',
@@ -17,10 +19,59 @@ export const abilities: readonly string[] = [
   'repair',
 ];
 
-/** A cluster is upgraded machine by machine, one step at a time: same major version, minor versions at most one apart. */
+/** How a process identifies its program in a handshake. Early releases omit some fields. */
+export const ProgramIdentity = Type.Object({
+  version: Type.Optional(Type.String({ maxLength: 63 })),
+  abilities: Type.Optional(Type.Array(Type.String({ maxLength: 63 }), { maxItems: 100 })),
+});
+export type ProgramIdentity = Static<typeof ProgramIdentity>;
+
+/** Releases 0.1 to 0.3, and builds before 0.4.0, all report this version. */
+const unnumbered = '0.1.0';
+
+/** The last release that reports `unnumbered`, and the first that has members. */
+export const lastUnnumberedRelease = '0.3.0';
+
+/** The release that a process runs. Releases 0.1 and 0.2 cannot be told apart, and count as 0.2. */
+export function releaseOf({
+  version: reported = unnumbered,
+  abilities: features = [],
+}: {
+  readonly version?: string;
+  readonly abilities?: readonly string[];
+}): string {
+  if (reported !== unnumbered) return reported;
+  if (features.includes('repair')) return '0.4.0';
+  return features.includes('volume-journal') ? lastUnnumberedRelease : '0.2.0';
+}
+
+export const release = releaseOf({ version, abilities });
+
+/** A rolling upgrade spans one release: the same major version, and minor versions one apart. */
 export function worksWith(one: string, other: string): boolean {
   const [major, minor] = one.split('.').map(Number);
   const [otherMajor, otherMinor] = other.split('.').map(Number);
   if (minor === undefined || otherMinor === undefined) return false;
   return major === otherMajor && Math.abs(minor - otherMinor) <= 1;
+}
+
+/** For a bare version, as in a join request or a package. Handshakes check the release later. */
+export const acceptsVersion = (other: string): boolean =>
+  other === version || worksWith(release, other === unnumbered ? lastUnnumberedRelease : other);
+
+/**
+ * The version to report to a controller. Controllers up to 0.3 compare it with `unnumbered`, so
+ * 0.3 must see that, and older ones a version that they refuse.
+ */
+export function versionFor(controllerRelease: string): string {
+  if (!worksWith(release, controllerRelease)) return release;
+  return controllerRelease === lastUnnumberedRelease ? unnumbered : version;
+}
+
+/** The refusal of a machine whose release cannot run beside this one; undefined if it can. */
+export function releaseMismatch(machine: string, theirs: string): Failure | undefined {
+  if (worksWith(release, theirs)) return undefined;
+  const named = theirs === '0.2.0' ? '0.2 or earlier' : theirs;
+  const message = `${machine} runs release ${named}, which cannot run beside ${release}: a rolling upgrade spans one release. Stop all machines, install the newer release on each, and start them again`;
+  return new Failure('denied', 'other-version', message);
 }

@@ -15,5 +15,11 @@ export type { RingEpochs } from './server/session.ts';
 export * from './settings.ts';
 export * from './slices.ts';
 export * from './survey.ts';
-export { nodeServerName, type SharedSecret, type Tls, type TlsIdentity } from './tls.ts';
+export {
+  isProtocolRefused,
+  nodeServerName,
+  type SharedSecret,
+  type Tls,
+  type TlsIdentity,
+} from './tls.ts';
 export * from './versions.ts';

@@ -27,6 +27,12 @@ export const nodeServerName = 'node.pileus.internal';
 export const alpnFramed = 'pileus-wire/1';
 export const alpnGrpc = 'h2';
 
+/** Whether a TLS handshake failed because the server offers none of the client's ALPN protocols. */
+export const isProtocolRefused = (error: unknown): boolean =>
+  error instanceof Error &&
+  'code' in error &&
+  error.code === 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
+
 /** The suites of TLS 1.3, cheapest first. The certificates and the key exchange have 128 bits of security too. */
 const ciphers = 'TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256';
 

@@ -23,7 +23,8 @@ export function watchHosts(parts: HostStatusParts): () => Promise<Partial<Contro
   const forecasts = cachedForecasts(parts);
   return async () => {
     const hosts = await parts.members.list();
-    if (hosts.length === 0) return {};
+    const refusals = parts.sessions.refusals();
+    if (hosts.length === 0) return refusals.length === 0 ? {} : { outages: refusals };
     const memberHosts = (await parts.memberHosts?.list()) ?? [];
     const known = await forecasts();
     const machines: MachineReport[] = [];
@@ -46,7 +47,8 @@ export function watchHosts(parts: HostStatusParts): () => Promise<Partial<Contro
         ({ name }) =>
           `compute host ${name} is not connected to the controller. If this lasts, see its log`,
       );
-    return { machines, notes, outages: [...disconnected, ...waitingLines(parts.compute)] };
+    const outages = [...refusals, ...disconnected, ...waitingLines(parts.compute)];
+    return { machines, notes, outages };
   };
 }
 

@@ -4,11 +4,12 @@ import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Networks } from '#cloud/network';
-import { Failure, joinStreams, messageOf, systemClock } from '#common';
+import { Failure, isFailure, joinStreams, messageOf, systemClock } from '#common';
 import type { Compute, ComputeHost } from '#compute-hooks';
 import { Asking } from '#wire';
 import type { MembershipContext } from '../context.ts';
 import { PeerWork } from '../nodes/peer-work.ts';
+import { lastUnnumberedRelease, ProgramIdentity, releaseMismatch, releaseOf } from '../version.ts';
 import type { MemberHost, MemberHosts } from './members/member-hosts.ts';
 import { alpn, type HostConnection, type KnownHost, metadataPath } from './protocols.ts';
 import { hostTag } from './registry.ts';
@@ -23,7 +24,10 @@ export interface SessionParts {
   readonly space: ComputeHost['space'];
 }
 
-const Hello = Type.Object({ nbdSocketPath: Type.String({ minLength: 1, maxLength: 107 }) });
+const Hello = Type.Object({
+  ...ProgramIdentity.properties,
+  nbdSocketPath: Type.String({ minLength: 1, maxLength: 107 }),
+});
 
 const membersWaitMs = 3_000;
 
@@ -39,6 +43,8 @@ export class HostSessions {
   readonly work: PeerWork;
   private readonly parts: SessionParts;
   private readonly joined = new Map<string, Session>();
+  /** Why each host of an incompatible release was refused. */
+  private readonly refused = new Map<string, string>();
   private readonly hostOf = new WeakMap<Duplex, string>();
   private readonly metadata: HttpServer;
 
@@ -117,6 +123,16 @@ export class HostSessions {
         'bad-hello',
         'A compute host sent a malformed response. Check that it runs a compatible version',
       );
+    const mismatch = own
+      ? undefined
+      : releaseMismatch(`Compute host ${name}`, await hostRelease(hello, asking));
+    if (mismatch !== undefined) {
+      // Its connections for disks and networks are still served, so its guests keep running.
+      if (!this.refused.has(name)) context.log.error({ host: name }, mismatch.message);
+      this.refused.set(name, mismatch.message);
+      return asking.close();
+    }
+    this.refused.delete(name);
     const leaveNetwork = networks.hosts.join({
       hostname: name,
       asking,
@@ -187,7 +203,12 @@ export class HostSessions {
       await systemClock.sleep(50);
   }
 
+  refusals(): readonly string[] {
+    return [...this.refused.values()];
+  }
+
   dismiss(name: string): void {
+    this.refused.delete(name);
     this.joined.get(name)?.leave();
   }
 
@@ -197,5 +218,17 @@ export class HostSessions {
 
   close(): void {
     for (const { leave } of this.joined.values()) leave();
+  }
+}
+
+/** Hosts up to release 0.3 report no version. Of those, only 0.3 serves `failing-work`. */
+async function hostRelease(hello: ProgramIdentity, asking: Asking): Promise<string> {
+  if (hello.version !== undefined) return releaseOf(hello);
+  try {
+    await asking.call('failing-work', {});
+    return lastUnnumberedRelease;
+  } catch (error) {
+    if (isFailure(error) && error.code === 'no-such-call') return releaseOf(hello);
+    throw error;
   }
 }

@@ -7,7 +7,7 @@ export function shareRepair({ mesh, membership }: MemberCore, replicator: Replic
   replicator.shareWith(() =>
     membership.map.nodes.flatMap(({ name, devices }) => {
       const peer = mesh.others.get(name);
-      // A silent member may run a replicator; one of an earlier release does not.
+      // A silent member may run a replicator; one of release 0.3 does not.
       if (peer === undefined || peer.last?.abilities.includes('repair') === false) return [];
       return [{ name, devices, service: mesh.of<RepairService>(name, 'repair') }];
     }),

@@ -11,22 +11,50 @@ import { Links } from './links.ts';
 const devices = [{ id: 0, region: 1, zone: 1, ip: '10.0.0.1', port: 1, device: 'd1', weight: 1 }];
 const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 1, overload: 0, devices }));
 
-test('an API node that does not say what it can is older than all that was added since', async () => {
-  const map = { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] };
-  const links = new Links({ map } as unknown as Membership, silentLogger);
-  const parts = { clock: systemClock, log: silentLogger };
-  const connect = async (name: string, more: object) => {
+/** The handshakes of the releases, which all report one version. */
+const early = { version: '0.1.0', abilities: ['container-shards'] };
+const previous = { version: '0.1.0', abilities: abilities.filter((name) => name !== 'repair') };
+
+function controller() {
+  const map = { clusterId: 'some-cluster', epoch: 1, ring, nodes: [{ name: 'disks' }] };
+  const change = async () => void map.epoch++;
+  const links = new Links({ map, change } as unknown as Membership, silentLogger);
+  const connect = async (name: string, role: string, program: object) => {
     const [ours, theirs] = duplexPair();
-    const hello = async () => ({ name, role: 'front', version, ...more });
-    serveCalls(theirs, { hello, map: async () => ({ epoch: 1 }) }, parts);
+    const hello = async () => ({ name, role, ...program });
+    const parts = { clock: systemClock, log: silentLogger };
+    serveCalls(theirs, { hello, map: async () => ({ epoch: map.epoch }) }, parts);
     const getPeerCertificate = () => ({ subject: { CN: name }, raw: Buffer.alloc(0) });
     await links.welcome(Object.assign(ours, { getPeerCertificate }) as unknown as TLSSocket);
   };
-  await connect('old', {});
-  await connect('new', { abilities });
-  expect(links.apiNodesWithout('container-shards')).toEqual(['old']);
-  await connect('old', { abilities });
-  expect(links.apiNodesWithout('container-shards')).toEqual([]);
+  return { map, links, connect };
+}
+
+test('a storage node two releases behind is refused with instructions until it is upgraded', async () => {
+  const { links, connect } = controller();
+  await connect('disks', 'storage', early);
+  expect(links.find('disks')).toBeUndefined();
+  expect(links.whyRefused('disks')).toMatch(/^Node disks runs release 0.2 .* Stop all machines/);
+  expect(links.problems()).toEqual([links.whyRefused('disks')]);
+  await connect('disks', 'storage', { version, abilities });
+  expect(links.find('disks')).toBeDefined();
+  expect(links.problems()).toEqual([]);
+  links.close();
+});
+
+test('a refused API node makes the controller raise the map epoch once', async () => {
+  const { map, links, connect } = controller();
+  await connect('api-2', 'front', early);
+  await connect('api-2', 'front', early);
+  expect([links.find('api-2'), map.epoch]).toEqual([undefined, 2]);
+  links.close();
+});
+
+test('a node of the previous release is accepted, and gets no repair work', async () => {
+  const { links, connect } = controller();
+  await connect('disks', 'storage', previous);
+  expect(links.find('disks')).toBeDefined();
+  expect(links.hasAbility('disks', 'repair')).toBe(false);
   links.close();
 });
 
@@ -39,34 +67,11 @@ test('a node that knows a newer map than the controller is a problem, and what t
     ['ahead', 9],
   ] as const) {
     const [ours, theirs] = duplexPair();
-    const hello = async () => ({ name, role: 'front', version });
+    const hello = async () => ({ name, role: 'front', version, abilities });
     serveCalls(theirs, { hello, map: async () => ({ epoch }) }, parts);
     const getPeerCertificate = () => ({ subject: { CN: name }, raw: Buffer.alloc(0) });
     await links.welcome(Object.assign(ours, { getPeerCertificate }) as unknown as TLSSocket);
   }
   expect(links.problems()).toEqual([expect.stringContaining('ahead uses a newer ring (9)')]);
-  links.close();
-});
-
-test('epochs wait for every storage node, and then keep earlier releases out', async () => {
-  const map = { clusterId: 'some-cluster', epoch: 1, ring, nodes: [{ name: 'disks' }] };
-  const links = new Links({ map } as unknown as Membership, silentLogger);
-  const connect = async (more: object) => {
-    const [ours, theirs] = duplexPair();
-    const hello = async () => ({ name: 'disks', role: 'storage', version, ...more });
-    serveCalls(
-      theirs,
-      { hello, map: async () => ({ epoch: 1 }) },
-      { clock: systemClock, log: silentLogger },
-    );
-    const getPeerCertificate = () => ({ subject: { CN: 'disks' }, raw: Buffer.alloc(0) });
-    await links.welcome(Object.assign(ours, { getPeerCertificate }) as unknown as TLSSocket);
-    return links.nodesWithout('container-epochs');
-  };
-  expect(links.nodesWithout('container-epochs')).toBeUndefined();
-  expect(await connect({})).toEqual(['disks']);
-  expect(await connect({ abilities })).toEqual([]);
-  links.needsEpochs = () => true;
-  await expect(connect({})).rejects.toThrow('disks: its release cannot store the row epochs');
   links.close();
 });

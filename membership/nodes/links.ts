@@ -12,7 +12,7 @@ import { Failure, type Logger, messageOf, systemClock } from '#common';
 import { Asking, lastingFingerprint } from '#wire';
 import { type ClusterMap, encodeMap } from '../cluster-map.ts';
 import type { Membership, Told } from '../membership.ts';
-import { abilities, version, worksWith } from '../version.ts';
+import { abilities, ProgramIdentity, releaseMismatch, releaseOf, version } from '../version.ts';
 import { PeerWork } from './peer-work.ts';
 
 export const nodeAlpn = {
@@ -24,10 +24,11 @@ export const nodeAlpn = {
 const Hello = Type.Object({
   name: Type.String({ minLength: 1, maxLength: 63 }),
   role: Type.Union([Type.Literal('storage'), Type.Literal('front')]),
+  ...ProgramIdentity.properties,
   version: Type.String({ maxLength: 63 }),
-  /** Older programs have none to speak of. */
-  abilities: Type.Optional(Type.Array(Type.String({ maxLength: 63 }), { maxItems: 100 })),
 });
+
+type NamedNode = Pick<Static<typeof Hello>, 'name' | 'role'>;
 
 const MapTaken = Type.Object({ epoch: Type.Integer() });
 
@@ -49,14 +50,13 @@ export class Links implements Told {
   private readonly membership: Membership;
   private readonly log: Logger;
   private readonly links = new Map<string, Link>();
-  /** Why one that came was sent away. */
+  /** Why each node of an incompatible release was refused. */
   private readonly refused = new Map<string, string>();
   /** Who goes by a newer map than there is here, and by which. */
   private readonly ahead = new Map<string, number>();
-  /** The abilities that each node last reported. One of an earlier release still counts while it is unreachable. */
+  /** The abilities that each node last reported. They still count while it is unreachable. */
   private readonly reported = new Map<string, readonly string[]>();
-  /** Whether devices may hold row epochs, which a storage node of an earlier release would drop. */
-  needsEpochs: () => boolean = () => false;
+  private closing = new AbortController();
 
   constructor(membership: Membership, log: Logger) {
     this.membership = membership;
@@ -69,7 +69,7 @@ export class Links implements Told {
     // The node tries the next member.
     if (this.membership.isMember && this.membership.isFollower) return void socket.destroy();
     const asking = new Asking(socket, { clock: systemClock });
-    const hello = await asking.call('hello', { abilities });
+    const hello = await asking.call('hello', { version, abilities });
     if (!Value.Check(Hello, hello)) {
       const message =
         'A node sent an invalid handshake. Check that all nodes run compatible releases';
@@ -77,7 +77,11 @@ export class Links implements Told {
     }
     const { name } = hello;
     this.check(hello, socket);
-    this.checkEpochs(hello);
+    const mismatch = releaseMismatch(`Node ${name}`, releaseOf(hello));
+    if (mismatch !== undefined) {
+      asking.close();
+      return await this.refuse(hello, mismatch);
+    }
     this.refused.delete(name);
     this.links.get(name)?.asking.close();
     const sinceUs = systemClock.nowUs();
@@ -123,25 +127,6 @@ export class Links implements Told {
     throw new Failure('unreachable', 'node-unreachable', message);
   }
 
-  /** API nodes whose release does not support a feature. */
-  apiNodesWithout(ability: string): readonly string[] {
-    return [...this.links].flatMap(([name, { role, abilities }]) =>
-      role === 'front' && !abilities.includes(ability) ? [name] : [],
-    );
-  }
-
-  /** The same for storage nodes too; members are not asked. Undefined if there are none so far, but a storage node has not connected yet. */
-  nodesWithout(ability: string): readonly string[] | undefined {
-    const older = [...this.reported].flatMap(([name, has]) =>
-      has.includes(ability) ? [] : [name],
-    );
-    const { nodes, members = [] } = this.membership.map;
-    const isKnown = nodes.every(
-      ({ name }) => this.reported.has(name) || members.some((one) => one.name === name),
-    );
-    return older.length > 0 || isKnown ? older : undefined;
-  }
-
   /** Whether the map still has the node of this verified certificate. Those of `prepare` are known by name. */
   isNode({ raw, subject }: PeerCertificate): boolean {
     const { nodes, members = [] } = this.membership.map;
@@ -156,22 +141,28 @@ export class Links implements Told {
     return this.refused.get(name);
   }
 
-  /** A map is on disk here before anybody is told of it: one that others know and we do not was lost here. */
+  /** Refused nodes, and nodes with a newer map. A map is stored here first, so it was lost here. */
   problems(): readonly string[] {
     const { epoch } = this.membership.map;
-    return [...this.ahead].map(
+    const ahead = [...this.ahead].map(
       ([name, theirs]) =>
         `${name} uses a newer ring (${theirs}) than this machine (${epoch}): stop the cloud here, copy ring/map.json from the data folder of ${name}, and start it`,
     );
+    return [...this.refused.values(), ...ahead];
   }
 
   dismiss(name: string): void {
     this.reported.delete(name);
+    this.refused.delete(name);
     this.links.get(name)?.asking.close();
   }
 
   close(): void {
     this.reported.clear();
+    this.refused.clear();
+    // A member that leads again reuses this object.
+    this.closing.abort();
+    this.closing = new AbortController();
     for (const { asking } of this.links.values()) asking.close();
   }
 
@@ -193,17 +184,22 @@ export class Links implements Told {
     return link.epoch >= map.epoch;
   }
 
-  private checkEpochs({ name, role, abilities = [] }: Static<typeof Hello>): void {
-    if (role !== 'storage' || abilities.includes('container-epochs') || !this.needsEpochs()) return;
-    const why = 'its release cannot store the row epochs that this cluster uses: upgrade it';
-    this.refused.set(name, why);
-    throw new Failure('denied', 'other-version', `${name}: ${why}`);
+  /** A refused node reconnects every second, and only its first attempt has an effect. */
+  private async refuse({ name, role }: NamedNode, mismatch: Failure): Promise<void> {
+    if (this.refused.get(name) === mismatch.message) return;
+    this.refused.set(name, mismatch.message);
+    this.log.error({ node: name }, mismatch.message);
+    if (role !== 'front') return;
+    // An old API node serves without the controller. Storage nodes reject it once its map is stale.
+    try {
+      await this.membership.change((map) => map, this.closing.signal);
+    } catch (error) {
+      this.refused.delete(name);
+      throw error;
+    }
   }
 
-  private check(
-    { name, role, version: theirs }: { name: string; role: string; version: string },
-    socket: TLSSocket,
-  ): void {
+  private check({ name, role }: NamedNode, socket: TLSSocket): void {
     const certificate = socket.getPeerCertificate();
     const node = this.membership.map.nodes.find((one) => one.name === name);
     // Further API nodes of a prepared cluster have a copy of the first one's certificate.
@@ -217,9 +213,5 @@ export class Links implements Told {
       const message = `${name} is not a node of this cluster. Add it with \`pileus node add\``;
       throw new Failure('denied', 'not-a-node', message);
     }
-    if (worksWith(version, theirs)) return;
-    const why = `version ${theirs} does not work with this controller's ${version}: upgrade one step at a time`;
-    this.refused.set(name, why);
-    throw new Failure('denied', 'other-version', `${name}: ${why}`);
   }
 }

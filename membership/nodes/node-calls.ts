@@ -16,7 +16,7 @@ import type { RingChange } from '../ring/ring-change.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import { checkMayStop } from '../status/machine-problems.ts';
 import { ensureClusterCa, fingerprintOf } from '../tls/certificates.ts';
-import { version, worksWith } from '../version.ts';
+import { acceptsVersion, version } from '../version.ts';
 import { JoinTokens } from './join-tokens.ts';
 import type { Links } from './links.ts';
 
@@ -126,7 +126,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
     await asking.call('refused', { why });
     throw new Failure('denied', 'not-admitted', why);
   };
-  if (!worksWith(version, joining.version))
+  if (!acceptsVersion(joining.version))
     return refuse(
       `Version ${joining.version} is not compatible with the controller's ${version}. Install the same version`,
     );

@@ -22,7 +22,7 @@ export function connectNodes(
   { tls, salt }: { readonly tls: TlsIdentity; readonly salt: Buffer | undefined },
   { settings, random, log, clusterId, name }: MembershipContext,
 ): (node: ClusterNode, ringEpoch: number) => NodeClient {
-  return ({ socket, host, port }, ringEpoch) =>
+  return ({ socket, host, port, devices }, ringEpoch) =>
     connectNode({
       ...(socket !== undefined && salt !== undefined && fitsSocket(socket)
         ? { nearby: nearbyAt(socket, salt) }
@@ -30,6 +30,7 @@ export function connectNodes(
       address: { host, port },
       tls,
       ringEpoch,
+      expectedDevices: devices,
       cluster: clusterId,
       client: name,
       settings: settings.wire,

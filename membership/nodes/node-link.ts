@@ -1,9 +1,17 @@
 /** A node's connection to the controller, which reconnects indefinitely and receives cluster maps. */
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
-import { type JobStatus, type Logger, systemClock, type Undo, type WorkHealth } from '#common';
+import { Value } from 'typebox/value';
+import {
+  type Failure,
+  type JobStatus,
+  type Logger,
+  systemClock,
+  type Undo,
+  type WorkHealth,
+} from '#common';
 import { type CallHandler, nodeServerName, serveCalls, type TlsIdentity } from '#wire';
 import { type ClusterMap, decodeMap } from '../cluster-map.ts';
-import { abilities, version } from '../version.ts';
+import { abilities, ProgramIdentity, releaseMismatch, releaseOf, versionFor } from '../version.ts';
 import { nodeAlpn } from './links.ts';
 import { Outage } from './outage.ts';
 import { workCalls } from './peer-work.ts';
@@ -29,8 +37,8 @@ export interface NodeLinkParts {
   takeUp(map: ClusterMap): Promise<number>;
   /** The controller is out of reach: heard at each attempt. */
   unheard?(): void;
-  /** The controller has said what its program can do; releases before `version-heads` say nothing. */
-  greeted?(abilities: readonly unknown[]): void;
+  /** The controller's release cannot run beside this one, so this node must stop serving. */
+  refused(mismatch: Failure): void;
 }
 
 const againMs = 1000;
@@ -47,12 +55,14 @@ export function stayLinked(parts: NodeLinkParts, opened: Undo): void {
 
 async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
   const { name, role, log } = parts;
+  let mismatch: Failure | undefined;
   const calls = {
     hello: async (args: unknown) => {
-      const { abilities: theirs } = args as { readonly abilities?: unknown };
+      const theirs = releaseOf(Value.Parse(ProgramIdentity, args));
+      mismatch = releaseMismatch('The controller', theirs);
       outage.over();
-      parts.greeted?.(Array.isArray(theirs) ? theirs : []);
-      return { name, role, version, abilities };
+      // The controller refuses this answer in turn, shows that in `node list`, and disconnects.
+      return { name, role, version: versionFor(theirs), abilities };
     },
     ...workCalls(parts.work),
     ...parts.calls,
@@ -78,6 +88,10 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
     } catch (error) {
       outage.failed(error);
       parts.unheard?.();
+    }
+    if (mismatch !== undefined) {
+      log.error(mismatch.message);
+      return parts.refused(mismatch);
     }
     await systemClock.sleep(againMs, signal).catch(() => undefined);
   }

@@ -32,7 +32,8 @@ import { tlsTo } from '#membership/nodes/node-link';
 import { Outage } from '#membership/nodes/outage';
 import { workCalls } from '#membership/nodes/peer-work';
 import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
-import { type CallHandler, serveCalls, type TlsIdentity } from '#wire';
+import { abilities, releaseMismatch, releaseOf, version } from '#membership/version';
+import { type CallHandler, isProtocolRefused, serveCalls, type TlsIdentity } from '#wire';
 import { guestSockets, letGuestsIn } from '../host/guest-sockets.ts';
 import { openHypervisor } from '../host/hypervisor.ts';
 import { prepareNetworkHost } from '../host/network-host.ts';
@@ -120,7 +121,7 @@ class ComputeRole {
     );
     opened.add(() => control.close());
     const calls: Readonly<Record<string, CallHandler>> = {
-      hello: async () => ({ nbdSocketPath }),
+      hello: async () => ({ nbdSocketPath, version, abilities }),
       ...hypervisorCalls(hypervisor),
       ...network.calls,
       ...workCalls(work),
@@ -199,12 +200,30 @@ class ComputeRole {
     });
   }
 
+  /** A greeting has no version, but controllers before release 0.3 lack the protocol of members. */
+  private async controllerMismatch(): Promise<Failure | undefined> {
+    if (this.members.isCluster) return undefined;
+    try {
+      (await joined(this.to(alpn.member))).destroy();
+      return undefined;
+    } catch (error) {
+      if (!isProtocolRefused(error)) throw error;
+      return releaseMismatch('The controller', releaseOf({}));
+    }
+  }
+
   private async stayJoined(calls: Readonly<Record<string, CallHandler>>): Promise<void> {
     const outage = new Outage('the controller', this.log);
     while (!this.closed) {
       let isGreeted = false;
       const hello: CallHandler = async (...call) => {
         this.members.greeted(call[0]);
+        const mismatch = isGreeted ? undefined : await this.controllerMismatch();
+        if (mismatch !== undefined) {
+          // The process keeps running, because it relays the disks of its guests.
+          outage.failed(mismatch);
+          throw mismatch;
+        }
         if (!isGreeted) this.log.info('joined');
         isGreeted = true;
         outage.over();

@@ -1,5 +1,6 @@
 /** Roles as processes of their own: a storage process serves its devices, the API node reaches them over the wire. */
 import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -86,23 +87,26 @@ function contextOf(config: NodeConfig): RoleContext {
   };
 }
 
-/** Opens what `open` opens, says it is ready, waits for a signal, closes in reverse order. */
+/** Runs a role until a signal arrives, or until `refusal` is aborted, which fails the process. */
 async function live(
   config: NodeConfig,
   say: Say,
-  open: (opened: Undo) => Promise<void>,
+  open: (opened: Undo, refusal: AbortController) => Promise<void>,
 ): Promise<void> {
   const folder = dataFolder(config.data);
   await claimWhenFree(folder);
   const stopped = firstSignal();
   const opened = new Undo();
+  const refusal = new AbortController();
+  const refused = once(refusal.signal, 'abort');
   try {
-    await open(opened);
+    await open(opened, refusal);
     say(`${config.name} is ready`);
     tellReady();
     const idleMemory = watchIdleMemory(systemClock);
     opened.add(() => idleMemory.close());
-    await stopped;
+    await Promise.race([stopped, refused]);
+    refusal.signal.throwIfAborted();
   } finally {
     await opened.run();
     releaseRunning(folder);
@@ -116,7 +120,7 @@ const workOf = (context: RoleContext) => ({
 });
 
 export function runStorage(config: NodeConfig, say: Say): Promise<void> {
-  return live(config, say, async (opened) => {
+  return live(config, say, async (opened, refusal) => {
     const folder = dataFolder(config.data);
     const machine = { folder, devices: Math.max(1, config.devices.length) };
     const context = await startWorkers(contextOf(config), machine, opened);
@@ -169,6 +173,7 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
         tls,
         log,
         takeUp,
+        refused: (mismatch) => refusal.abort(mismatch),
         calls: repair.calls,
         ...workOf(context),
       },
@@ -178,7 +183,7 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
 }
 
 export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
-  return live(config, say, async (opened) => {
+  return live(config, say, async (opened, refusal) => {
     // A storage process should neither load these nor keep them in memory.
     const { startPlanes } = await import('./start-planes.ts');
     const { localControlPlane } = await import('../planes/local-control-plane.ts');
@@ -198,16 +203,17 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
       return membership.map.epoch;
     });
     const { name } = config;
-    let controllerAbilities: readonly unknown[] | undefined;
     if (controller !== undefined) {
-      const greeted = (abilities: readonly unknown[]) => {
-        controllerAbilities = abilities;
+      const refused = (mismatch: Failure) => {
+        refusal.abort(mismatch);
+        opening.unheard();
       };
       const takeUp = (map: ClusterMap) => opening.takeUp(map);
       const unheard = () => opening.unheard();
-      const parts = { name, role: 'front', controllers, takeUp, unheard, greeted } as const;
+      const parts = { name, role: 'front', controllers, takeUp, unheard, refused } as const;
       stayLinked({ ...parts, tls, log: context.log, ...workOf(context) }, link);
       await opening.begin(systemClock);
+      refusal.signal.throwIfAborted();
     }
     const options = { folder, isSeparate: false, retriesFirstStart: false };
     const controlPlane = localControlPlane(options, context, opened);
@@ -224,7 +230,6 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
         controlPlaneName: name,
         isMember: false,
         only: 'all',
-        controllerLacks: (ability) => controllerAbilities?.includes(ability) === false,
         tls,
       },
       context,

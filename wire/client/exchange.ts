@@ -7,6 +7,7 @@ import type { Decoder } from '../codec/decoder.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { type Frame, frameKind, protocolVersion, readFrames, writeEmpty } from '../codec/frames.ts';
 import { type Greeting, readFailed, readGreeting, writeHello } from '../codec/replies.ts';
+import { writeSurvey } from '../codec/survey-messages.ts';
 import type { Link } from '../link.ts';
 import { Outbox } from '../outbox.ts';
 import type { WireSettings } from '../settings.ts';
@@ -33,6 +34,7 @@ export interface ExchangeParts {
   readonly cluster: string;
   readonly client: string;
   readonly ringEpoch: number;
+  readonly expectedDevices: readonly number[];
   readonly clock: Clock;
   readonly settings: WireSettings;
   readonly onWelcome: (greeting: Greeting) => void;
@@ -53,6 +55,12 @@ const sweepsPerTimeout = 16;
 const fewInFlight = 2;
 /** No ring has this device, so a node of any release answers for it without touching a disk. */
 const probedDevice = 65_535;
+/** A device rejects this request for its empty `newId`, and changes nothing. */
+const releaseProbe = { what: 'feed', after: '', trim: '', newId: '', limit: 1 } as const;
+
+const refused = 'A storage node refused the connection. See its log';
+const notUnderstood =
+  'A storage node could not decode a request. If its release is too old, upgrade with all machines stopped';
 
 export class Exchange {
   private readonly parts: ExchangeParts;
@@ -90,7 +98,8 @@ export class Exchange {
     this.handshake = clock.after(settings.handshakeMs, () =>
       this.lose('The handshake with a storage node timed out'),
     );
-    this.greet();
+    this.announce(parts.ringEpoch);
+    for (const device of parts.expectedDevices) this.checkRelease(device);
   }
 
   /** Whether requests can still be sent. */
@@ -157,8 +166,13 @@ export class Exchange {
     this.lose('The connection was closed');
   }
 
-  private greet(): void {
-    this.announce(this.parts.ringEpoch);
+  /**
+   * Nodes before release 0.3 would ignore fences and drop row epochs, and their welcome is like any
+   * other. They cannot decode the probe, so they end the stream before they read a real request.
+   */
+  private checkRelease(device: number): void {
+    const id = this.takeId();
+    this.outbox.send(id, device, (to) => writeSurvey(to, frameKind.survey, releaseProbe));
   }
 
   /** From here on requests go by this ring. */
@@ -197,7 +211,8 @@ export class Exchange {
 
   private takeFrame({ id, kind, content, alone }: Frame): void {
     if (id === 0 && kind === frameKind.failed) {
-      this.lose('A storage node refused the connection. See its log', readFailed(content));
+      const cause = readFailed(content);
+      this.lose(cause.code === 'bad-message' ? notUnderstood : refused, cause);
       return;
     }
     if (!this.welcomed) {

@@ -19,7 +19,7 @@ import { dialGrpc } from '../grpc/grpc-links.ts';
 import type { Link } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { dialSocket } from '../socket/dial.ts';
-import type { SharedSecret, Tls } from '../tls.ts';
+import { isProtocolRefused, type SharedSecret, type Tls } from '../tls.ts';
 import { Exchange, type ExchangeParts } from './exchange.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { type Channel, RemoteDevice } from './remote-device.ts';
@@ -36,6 +36,8 @@ export interface NodeClientParts {
   readonly client: string;
   /** The ring that requests go by at first; zero when left out. */
   readonly ringEpoch?: number;
+  /** The node's devices by the cluster map. With them, a node of too old a release is never used. */
+  readonly expectedDevices?: readonly number[];
   readonly settings: WireSettings;
   readonly clock: Clock;
   readonly random: Random;
@@ -70,8 +72,6 @@ type Route = 'nearby' | 'framed' | 'grpc';
 /** Of the round trip. On such a link, blobs that are requested after a row could delay its reply for long. */
 const distantMsMin = 10;
 
-const alpnRefused = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
-
 class Connection implements NodeClient {
   devices: readonly number[] = [];
   connected = false;
@@ -83,7 +83,6 @@ class Connection implements NodeClient {
   private route: Route = 'framed';
   private control: Exchange | undefined;
   private lastFailure: Failure | undefined;
-  private speaksEpochs = false;
   private attempts = 0;
   private closed = false;
   private ringEpoch: number;
@@ -116,8 +115,7 @@ class Connection implements NodeClient {
 
   async announce(ringEpoch: number): Promise<void> {
     this.ringEpoch = ringEpoch;
-    // A node of before rings had epochs would end the connection over a second greeting.
-    if (!this.connected || !this.speaksEpochs) return;
+    if (!this.connected) return;
     const exchanges = [this.main, this.control].filter((exchange) => exchange !== undefined);
     for (const exchange of exchanges) exchange.announce(ringEpoch);
     const read = Promise.all(exchanges.map((exchange) => exchange.probe()));
@@ -163,8 +161,9 @@ class Connection implements NodeClient {
   /** What to try at once when a route did not reach the node. */
   private nextRoute({ cause }: Failure): Route | undefined {
     if (this.route === 'nearby') return 'framed';
-    const isRefused = cause instanceof Error && 'code' in cause && cause.code === alpnRefused;
-    return isRefused && this.parts.settings.transport === 'auto' ? 'grpc' : undefined;
+    return isProtocolRefused(cause) && this.parts.settings.transport === 'auto'
+      ? 'grpc'
+      : undefined;
   }
 
   private connect(route = this.firstRoute()): void {
@@ -172,9 +171,8 @@ class Connection implements NodeClient {
     const greetedEpoch = this.ringEpoch;
     this.route = route;
     this.main = this.open(route, {
-      onWelcome: ({ devices, ringEpoch, offersGrpc }) => {
+      onWelcome: ({ devices, offersGrpc }) => {
         this.devices = devices;
-        this.speaksEpochs = ringEpoch > 0;
         this.connected = true;
         this.attempts = 0;
         if (greetedEpoch !== this.ringEpoch) void this.announce(this.ringEpoch);
@@ -205,7 +203,7 @@ class Connection implements NodeClient {
   }
 
   private open(route: Route, events: Pick<ExchangeParts, 'onWelcome' | 'onLost'>): Exchange {
-    const { cluster, client, clock, settings } = this.parts;
+    const { cluster, client, clock, settings, expectedDevices = [] } = this.parts;
     const { ringEpoch } = this;
     const onMessage = () => this.heartbeat.heard();
     const link = this.dial(route);
@@ -214,6 +212,7 @@ class Connection implements NodeClient {
       cluster,
       client,
       ringEpoch,
+      expectedDevices,
       clock,
       settings,
       onMessage,

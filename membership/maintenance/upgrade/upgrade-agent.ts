@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { messageOf } from '#common';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import type { Program } from '../../members/member-parts.ts';
-import { version, worksWith } from '../../version.ts';
+import { acceptsVersion, version } from '../../version.ts';
 import type { Release } from '../planned-work.ts';
 import { cannotUpgrade, Installation } from './installation.ts';
 
@@ -102,8 +102,8 @@ function checkVersion(next: string): string {
     throw cannotUpgrade(
       `Version ${next} is older than the running ${version}, and data cannot be downgraded. Use a newer release`,
     );
-  if (worksWith(version, next)) return next;
+  if (acceptsVersion(next)) return next;
   throw cannotUpgrade(
-    `Version ${next} cannot run beside ${version}. Upgrade one minor version at a time`,
+    `Version ${next} cannot run beside ${version}. Upgrade one minor version at a time, or with all machines stopped`,
   );
 }

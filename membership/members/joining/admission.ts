@@ -2,7 +2,7 @@
 import { Failure, systemClock } from '#common';
 import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';
 import { Invitations } from '../../record/invitations.ts';
-import { version, worksWith } from '../../version.ts';
+import { acceptsVersion, version } from '../../version.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { Applicant } from '../member-interfaces.ts';
 import type { RingParts } from '../member-parts.ts';
@@ -26,7 +26,7 @@ export async function admit(parts: AdmissionParts, application: Application): Pr
   const address = applicantAddress(application);
   const invitations = new Invitations(core.folder, systemClock);
   invitations.check(secret, address);
-  if (!worksWith(version, application.version))
+  if (!acceptsVersion(application.version))
     throw refuse(
       `Version ${application.version} is not compatible with the controller's ${version}. Install the same version`,
     );
