@@ -10,7 +10,6 @@ import type { SoleCoordinator } from './containers/sole-coordinator.ts';
 import type { ObjectEncryption } from './encryption/object-encryption.ts';
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { ContainerFences } from './epochs/container-fences.ts';
-import type { EpochSupport } from './epochs/epoch-support.ts';
 import type { ListingQueue } from './listing-queue.ts';
 import type { RegionHooks } from './regions/region-hooks.ts';
 import type { ObjectSettings } from './settings.ts';
@@ -30,8 +29,6 @@ export interface ObjectContext {
   readonly garbage: BlobGarbage;
   readonly coding: CodingPolicies;
   readonly unfinished: UnfinishedChanges;
-  /** API nodes that cannot read what a change of versions writes. */
-  readonly withoutVersionHeads: () => readonly string[];
   readonly locks: Locks;
   readonly listings: ListingQueue;
   readonly regions: RegionHooks;
@@ -44,6 +41,5 @@ export interface ObjectContext {
   readonly sharedProcessId: () => Promise<string>;
   readonly sole: SoleCoordinator;
   readonly fences: ContainerFences;
-  readonly epochs: EpochSupport;
   readonly invalidations: CacheInvalidations;
 }

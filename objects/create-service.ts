@@ -28,7 +28,6 @@ import { KeyStore } from './encryption/key-store.ts';
 import { ObjectEncryption } from './encryption/object-encryption.ts';
 import { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import { ContainerFences } from './epochs/container-fences.ts';
-import { EpochSupport } from './epochs/epoch-support.ts';
 import type { ImportHost } from './import/import-service.ts';
 import { withImports } from './import/with-imports.ts';
 import { ListingQueue } from './listing-queue.ts';
@@ -67,21 +66,12 @@ export interface ObjectServiceOptions {
   readonly secret?: Buffer;
   /** How many devices there are to spread fragments over; unknown, policies with fragments are refused. */
   readonly deviceCount?: () => number;
-  /**
-   * Processes over the same tables whose program is older than shard maps: they would look for the rows of a spread container at its first place only.
-   * Undefined where this process cannot know; nobody is, unless told otherwise.
-   */
-  readonly withoutShards?: () => readonly string[] | undefined;
-  /** API nodes over the same tables whose program cannot read object row version 4. While there are any, versions are not changed. */
-  readonly withoutVersionHeads?: () => readonly string[];
   /** Where each worker of this process has a service. All of them must be created before any is used. */
   readonly workers?: ObjectWorkers | undefined;
   /** Where the workers of this process keep their deletion queues. Without it, a stop loses them. */
   readonly deletions?: WorkFolder;
   /** For tests: all services over the same tables must agree on it. */
   readonly mapLifeMs?: number;
-  /** Storage and API nodes without the ability `container-epochs`; undefined where this process cannot know. While there are any, changes wait instead of fencing. */
-  readonly withoutEpochs?: () => readonly string[] | undefined;
 }
 
 export interface ObjectWorkers {
@@ -98,18 +88,12 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   const sole = threads === undefined ? soleProcess : new SoleCoordinator(false);
   threads?.offer('end sole coordination', () => soleProcess.end());
   const fences = new ContainerFences(given.tables);
-  const epochs = new EpochSupport({
-    tables: given.tables,
-    sole,
-    withoutEpochs: given.withoutEpochs ?? (() => []),
-  });
   const invalidations = new CacheInvalidations(clock, settings.containerCacheMs, threads);
   const shardMaps = new ShardMaps({ ...given, fences, lifeMs, max: settings.containerCacheMax });
   const shards = createContainerShards({
     tables: given.tables,
     maps: shardMaps,
     fences,
-    epochs,
     sole,
     clock,
     random,
@@ -118,7 +102,6 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     rowsMax: settings.shardRowsMax,
     requestsMax: settings.shardRequestsPerSecondMax,
     threads: threads ?? soleThread(),
-    withoutShards: given.withoutShards ?? (() => []),
   });
   const changed = new ChangedContainers();
   const options = {
@@ -157,7 +140,6 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
       settings.classPolicies,
     ),
     unfinished,
-    withoutVersionHeads: given.withoutVersionHeads ?? (() => []),
     locks: threads === undefined ? new KeyedLocks() : new ThreadLocks(threads, 'objects'),
     listings: new ListingQueue(clock),
     regions: new RegionHooks(),
@@ -167,7 +149,6 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     sharedProcessId: async () =>
       (await threads?.call<string>(0, 'process ID', [])) ?? context.processId,
     fences,
-    epochs,
     invalidations,
   };
   threads?.offer('process ID', () => context.processId);
@@ -186,7 +167,6 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     records: createRecords(context),
     shards,
     invalidations,
-    usesEpochs: () => epochs.wasEnabled,
     endSoleCoordination: async () => {
       await (threads?.callAll('end sole coordination', []) ?? sole.end());
     },

@@ -302,8 +302,6 @@ export interface ObjectService {
   readonly regions: RegionHooks;
   joinRegions(options: RegionOptions): Promise<AsyncBuckets>;
   readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive'>;
-  /** Devices may hold row epochs, which a storage node of an earlier release would drop. */
-  usesEpochs(): boolean;
   /** Ends `soleCoordinator` for good. Another API node may start when this has resolved. */
   endSoleCoordination(): Promise<void>;
   /** Waits (bounded) for background deletions. */

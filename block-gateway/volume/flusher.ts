@@ -16,11 +16,10 @@ import {
   encodeBatchHeader,
   encodeJournalRecord,
 } from './log/log-format.ts';
-import { deleteTail, putBatch } from './log/tail-blobs.ts';
 import type { Pending } from './pending.ts';
 import { viewsOf } from './segments/line-memory.ts';
 import type { SegmentListener, SegmentQueue } from './segments/segment-queue.ts';
-import { bytesOf, pageBytes, roundUp, sectorBytes } from './units.ts';
+import { sectorBytes } from './units.ts';
 
 export interface FlusherOptions {
   readonly context: EngineContext;
@@ -33,7 +32,6 @@ export interface FlusherOptions {
 
 export class Flusher implements SegmentListener {
   private readonly options: FlusherOptions;
-  private readonly usesJournal: boolean;
   private round: Promise<void> | undefined;
   private next: Promise<void> | undefined;
   private logBroken = false;
@@ -45,7 +43,6 @@ export class Flusher implements SegmentListener {
 
   constructor(options: FlusherOptions) {
     this.options = options;
-    this.usesJournal = options.keeper.now.journal === true;
     options.queue.listen(this);
   }
 
@@ -209,16 +206,10 @@ export class Flusher implements SegmentListener {
 
   private async replicate({ segment }: Pending, batch: Batch): Promise<void> {
     const { blobs, log } = this.options.context;
-    const { volumeId, number, epoch, index, data } = batch;
+    const { volumeId, epoch, index } = batch;
     try {
-      if (this.usesJournal) {
-        const fence = { scope: volumeId, epoch };
-        await blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence);
-      } else {
-        const gap = Buffer.alloc(roundUp(bytesOf(data), pageBytes) - bytesOf(data));
-        const chunks = [encodeBatchHeader(batch), ...data, gap];
-        await putBatch(blobs, { volume: volumeId, number, epoch }, index, chunks);
-      }
+      const fence = { scope: volumeId, epoch };
+      await blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence);
     } catch (error) {
       log.warn({ err: error, volumeId }, 'could not replicate the write log');
       failReplication(error);
@@ -239,15 +230,12 @@ export class Flusher implements SegmentListener {
   }
 
   private deleteBatches(pending: Pending): void {
-    const { context, volumeId, epoch } = this.options;
+    const { context, volumeId } = this.options;
     const count = pending.logBatches;
     if (count === 0) return;
     pending.logBatches = 0;
     const { number, blobId } = pending.segment;
-    const deleted = this.usesJournal
-      ? context.blobs.fenced.trim(blobId, count)
-      : deleteTail(context.blobs, { volume: volumeId, number, epoch }, count);
-    deleted.catch((error: unknown) => {
+    context.blobs.fenced.trim(blobId, count).catch((error: unknown) => {
       if (!isFailure(error) || error.kind === 'bug') throw error;
       // The segment is in the store, so nothing reads them again; recovery of this epoch or deletion finds them.
       context.log.warn(

@@ -5,9 +5,6 @@
  * 2. Raise the container's fence, so that stale writers are refused and read the row again.
  *
  * After a crash in between, the change is not acknowledged and reaches the others when their leases expire.
- *
- * Nodes of releases 196d9d5 and 9fb59517 know neither epochs nor fences. Beside them each write of the row is followed by a wait for all leases,
- * and versioning is first *starting*: writers then reread the container and check what they replace.
  */
 
 import type { ObjectContext } from '../context.ts';
@@ -15,18 +12,12 @@ import { nextEpoch } from '../epochs/row-epoch.ts';
 import { objectFailure } from '../failures.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
-import { isStarting, versioningOf, withStarting } from '../versions/versioning.ts';
+import { versioningOf } from '../versions/versioning.ts';
 import { believedMs } from './container-cache.ts';
 import type { Container, ContainerService } from './container-service.ts';
 
-/** Twice as long as a container is believed, so that clocks may differ by as much. */
-const changeSettleMs = 3_000;
 /** Each process measures by its own monotonic clock, and these go at nearly the same rate. */
 export const leaseWaitMs: number = believedMs + 100;
-const stepsMax = 5;
-
-/** How other API nodes are kept from using the old row. */
-type Protocol = 'sole' | 'fence' | 'wait';
 
 type Change = Parameters<ContainerService['update']>[2];
 
@@ -38,8 +29,6 @@ interface Target {
 
 interface Step {
   readonly next: Container;
-  /** Versions are to be turned on, and that was only prepared. */
-  readonly isPrepared: boolean;
   readonly mustSettle: boolean;
   /** Versioning is suspended or resumed, so stale writers use compare-and-set. */
   readonly wasVersioned: boolean;
@@ -51,25 +40,18 @@ export async function changeContainer(
   change: Change,
 ): Promise<Container> {
   const isSole = context.sole.isActive;
-  const protocol = isSole ? 'sole' : (await context.epochs.isEnabled()) ? 'fence' : 'wait';
-  const { account, name } = target;
-  for (let steps = 0; steps < stepsMax; steps++) {
-    const step = await takeStep(context, target, change, { protocol, wasPrepared: steps > 0 });
-    context.cache.forget(account, name);
-    if (step.mustSettle && protocol === 'fence') await fenceWriters(context, step);
-    else await announceChange(context, step.next);
-    if (step.mustSettle && protocol === 'wait') await context.clock.sleep(changeSettleMs);
-    if (!step.isPrepared) return step.next;
-  }
-  const message = 'Too many concurrent changes to the container. Retry the request';
-  throw objectFailure('version-contended', message, { facts: { container: name } });
+  const step = await writeRow(context, target, change, isSole);
+  context.cache.forget(target.account, target.name);
+  if (step.mustSettle && !isSole) await fenceWriters(context, step);
+  else await announceChange(context, step.next);
+  return step.next;
 }
 
-async function takeStep(
+async function writeRow(
   context: ObjectContext,
   { account, name, frees = false }: Target,
   change: Change,
-  { protocol, wasPrepared }: { readonly protocol: Protocol; readonly wasPrepared: boolean },
+  isSole: boolean,
 ): Promise<Step> {
   let step: Step | undefined;
   await context.tables.update(
@@ -80,14 +62,10 @@ async function takeStep(
       const { setsVersioning = false, ...fields } = change(container);
       const wanted = { ...container, ...fields, modifiedUs: context.clock.nowUs() };
       const [before, after] = [versioningOf(container), versioningOf(wanted)];
-      const isReady = protocol !== 'wait' || (wasPrepared && isStarting(container));
-      const isPrepared = before === 'off' && after !== 'off' && !isReady;
       const mustSettle = after !== 'off' && (before !== after || setsVersioning);
       const isRepeat = before === after && container.epoch !== undefined;
-      const changed = mustSettle && !isRepeat ? inNextState(wanted, protocol) : wanted;
       step = {
-        next: isPrepared ? { ...container, system: withStarting(container.system) } : changed,
-        isPrepared,
+        next: mustSettle && !isRepeat ? inNextState(wanted, isSole) : wanted,
         mustSettle,
         wasVersioned: before !== 'off' && before !== after,
       };
@@ -99,13 +77,11 @@ async function takeStep(
   return step;
 }
 
-function inNextState(wanted: Container, protocol: Protocol): Container {
-  const hasEpochs = protocol === 'fence' || wanted.epoch !== undefined;
+function inNextState(wanted: Container, isSole: boolean): Container {
+  const hasEpochs = !isSole || wanted.epoch !== undefined;
   const next = hasEpochs ? { ...wanted, epoch: nextEpoch(wanted) } : wanted;
   // Handoff devices may still hold acknowledged writes from before versioning: settling a head would discard them.
-  if (next.strictOnly !== true) return next;
-  const settleMs = protocol === 'wait' ? changeSettleMs : 0;
-  return { ...next, versioningSinceUs: next.modifiedUs + settleMs * 1000 };
+  return next.strictOnly === true ? { ...next, versioningSinceUs: next.modifiedUs } : next;
 }
 
 /**

@@ -2,7 +2,7 @@
  * Deletes an empty container despite concurrent writers:
  *
  * 1. Mark the row. Marked containers are not cached, and a writer that finds the mark clears it (`present-container.ts`).
- * 2. Raise the fence, or beside earlier releases outwait all leases. Then count the rows, which include every acknowledged write.
+ * 2. Raise the fence. Then count the rows, which include every acknowledged write.
  * 3. Delete the row if it is unchanged; otherwise start again.
  * 4. Only now abort its multipart uploads, which a failed deletion must leave intact.
  *
@@ -18,7 +18,7 @@ import { containerRef } from '../rows/tables.ts';
 import { shardMapRef } from '../shards/shard-map.ts';
 import { abortUploadsOf } from '../uploads/abort-uploads.ts';
 import type { NameRegistry } from './bucket-names.ts';
-import { announceChange, containerMissing, leaseWaitMs } from './change-container.ts';
+import { announceChange, containerMissing } from './change-container.ts';
 import type { Container } from './container-service.ts';
 import { countContainer, isEmpty } from './count-container.ts';
 import { setMark } from './present-container.ts';
@@ -59,13 +59,11 @@ async function removeAlone(context: ObjectContext, container: Container): Promis
 async function removeBesideOthers(context: ObjectContext, container: Container): Promise<void> {
   // Most refusals need no fence.
   await checkEmpty(context, container);
-  const canFence = await context.epochs.isEnabled();
   for (let tries = 0; tries < triesMax; tries++) {
     const marked = await setMark(context, container, true);
     context.cache.forget(container.account, container.name);
     try {
-      if (canFence) await context.fences.raise(container.id);
-      else await context.clock.sleep(leaseWaitMs);
+      await context.fences.raise(container.id);
       await checkEmpty(context, marked.container);
     } catch (error) {
       await setMark(context, container, false);

@@ -1,4 +1,4 @@
-/** Versions that are turned on, and containers that are deleted, while others write: without fences, as beside an earlier release. */
+/** Versions that are turned on, and containers that are deleted, while others write. */
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { defaultsOf, type Failure, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -25,7 +25,6 @@ function start(seed: number, soleCoordinator = false, tables = cluster.tables): 
     clock,
     log: silentLogger,
     soleCoordinator,
-    withoutEpochs: () => ['storage-2'],
     random: seededRandom(seed),
     settings: { ...defaultsOf(objectSettings), inlineBytesMax: 10 },
   });
@@ -184,13 +183,10 @@ test.each([
   },
 );
 
-test('a process that ends while it turns versions on leaves a container that can be written to', async () => {
+test('a container that an earlier release left in the state `starting` accepts writes and versioning', async () => {
   const [one, other] = [start(4), start(5)];
   await one.containers.create({ account: 'a', name: 'box' });
-  void one.containers
-    .update('a', 'box', ({ system }) => ({ system: withVersioning(system, 'enabled') }))
-    .catch(() => undefined);
-  await clock.advance(0);
+  await one.containers.update('a', 'box', () => ({ system: { versioning: 'starting' } }));
   const container = await other.containers.open('a', 'box');
   expect(versioningOf(container)).toBe('off');
   await other.objects.put({ container, name: 'k', body: long('first') });
@@ -216,8 +212,13 @@ describe('a container that another process deletes', () => {
       return await tables.put(...args);
     };
     const writer = start(4, false, { ...tables, put });
-    const deleter = start(5);
-    await deleter.containers.create({ account: 'a', name: 'box' });
+    // The deletion marks the row at 500 ms, raises the fence at 1,000 and removes the row at 1,500.
+    const update: typeof tables.update = async (...args) => {
+      await clock.sleep(500);
+      return await tables.update(...args);
+    };
+    const deleter = start(5, false, { ...tables, update });
+    await start(6).containers.create({ account: 'a', name: 'box' });
     const container = await writer.containers.open('a', 'box');
     const outcomes = Promise.all([
       codeOf(
@@ -233,9 +234,9 @@ describe('a container that another process deletes', () => {
 
   test.each([
     [0, 1],
-    [1_400, 1],
-    // Who finds the mark takes it back, and the deletion begins again.
-    [1_550, 1_000],
+    [900, 1],
+    // The fence sends the writer to the marked row, which it unmarks, so the deletion starts again.
+    [1_200, 1],
   ])('stays with an object that is put after %i ms and takes %i', async (afterMs, rowMs) => {
     expect(await race(afterMs, rowMs)).toEqual(['done', 'container-not-empty']);
   });

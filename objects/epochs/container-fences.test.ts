@@ -277,19 +277,6 @@ test('a change of a container or account reaches the caches of members before it
   expect((await stale.accounts.peek('a')).metadata).toEqual(metadata);
 });
 
-test('no epoch is written until the controller reports that all nodes store them', async () => {
-  let older = ['storage-2'];
-  const { start, one, set, ref } = await open({ withoutEpochs: () => older });
-  const follower = start({ withoutEpochs: () => undefined });
-  await one.shards.work.step(signal);
-  expect(await set('enabled', follower)).toBeGreaterThanOrEqual(6_000);
-  expect((await ref(follower)).container.epoch).toBeUndefined();
-  older = [];
-  await one.shards.work.step(signal);
-  expect(await set('suspended', follower)).toBeLessThan(atOnceMs);
-  expect((await ref(follower)).container.epoch).toBe(1);
-});
-
 test('a sole coordinator writes no epochs, and fences once another API node may run', async () => {
   const { world, one, stale, set, ref, put } = await open({ soleCoordinator: true });
   await set('enabled');

@@ -48,8 +48,6 @@ export class Imports {
   async start(request: StartImport): Promise<ImportStatus[]> {
     const { context, host } = this.parts;
     const { account, source, bucket } = request;
-    if (!context.sole.isActive && !(await context.epochs.isEnabled()))
-      throw importRefused('Imports need this release on every node. Finish the upgrade');
     const open = (name: string) =>
       host.open({ source, bucket: name, isImported: async () => false });
     const found = await open(bucket).inspect();

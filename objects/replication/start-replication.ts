@@ -79,9 +79,7 @@ export class LazyReplication implements Replication {
     signal: AbortSignal,
   ): Promise<StepOutcome> {
     const { entries } = await createDuties(this.context).list(replicationDuty, undefined, 1);
-    // Nodes of releases 196d9d5 and 9fb59517 have neither epochs nor a feed.
-    const { sole, epochs } = this.context;
-    this.isActive = entries.length > 0 && (sole.isActive || (await epochs.isEnabled()));
+    this.isActive = entries.length > 0;
     if (this.isActive && !signal.aborted)
       await (await this.load()).run({ ...feed, consumers: [...this.consumers], signal });
     return 'idle';

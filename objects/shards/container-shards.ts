@@ -50,26 +50,21 @@ export interface ContainerShardsParts
 export function createContainerShards(
   parts: ContainerShardsParts,
 ): ContainerShards & Pick<ShardKeeper, 'noteWrite' | 'noteRequest'> {
-  const { tables, maps, epochs, threads } = parts;
-  const workers = threads.count;
+  const { tables, maps, threads } = parts;
   let hadRequests = false;
   threads.offer('had requests', () => {
     const had = hadRequests;
     hadRequests = false;
     return had;
   });
-  // The releases without slices are those without epochs, and cannot join once epochs were enabled.
-  const slices = () => (epochs.wasEnabled ? workers : 1);
-  const learnOfEpochs = async () => {
-    if (workers > 1 && !epochs.wasEnabled && (await epochs.isEnabled())) epochs.wasEnabled = true;
-  };
+  const slices = threads.count;
   const mover = new ShardMover({ ...parts, mark: (row) => markSpread(tables, row) });
   const keeper = new ShardKeeper({ ...parts, mover, slices });
   const stateOf = (row: ShardRow) => shardState(row, keeper.moves.isPaused(row.id));
   return {
     show: async (container) => stateOf(await keeper.find(container)),
     spread: async (container, shards) =>
-      stateOf(await keeper.want(container, layoutOf(shards, shards > 1 ? slices() : 1))),
+      stateOf(await keeper.want(container, layoutOf(shards, shards > 1 ? slices : 1))),
     moving: async () => {
       const states: ShardState[] = [];
       for await (const row of keeper.all()) {
@@ -85,8 +80,6 @@ export function createContainerShards(
       job: 'resharding',
       progress: () => keeper.moves.progress(),
       step: async (signal) => {
-        await epochs.publish();
-        await learnOfEpochs();
         return await keeper.step(signal, (id) => maps.placeOf(id));
       },
       get lastError() {
@@ -96,7 +89,6 @@ export function createContainerShards(
     watch: {
       name: 'container-load',
       step: async () => {
-        await learnOfEpochs();
         await keeper.watch((id) => maps.placeOf(id));
         return 'idle';
       },

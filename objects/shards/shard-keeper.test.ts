@@ -1,11 +1,11 @@
 /** A container grows, is spread by itself, shrinks, and is drawn together; or goes away before. */
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
-import { createObjectService, type ObjectServiceOptions } from '../create-service.ts';
+import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 
-function open(given: Pick<ObjectServiceOptions, 'withoutShards'> = {}) {
+function open() {
   const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1));
   const start = () =>
@@ -16,7 +16,6 @@ function open(given: Pick<ObjectServiceOptions, 'withoutShards'> = {}) {
       // Every write has its container counted.
       random: { ...seededRandom(1), below: () => 0 },
       settings: { ...defaultsOf(objectSettings), shardRowsMax: 10 },
-      ...given,
     });
   const service = start();
   const signal = new AbortController().signal;
@@ -75,20 +74,6 @@ test('who wants another number of shards may think better of it until rows move'
   await service.shards.work.step(new AbortController().signal);
   await expect(service.shards.spread(container, 2)).rejects.toThrow('already being resharded');
   await expect(service.shards.spread(container, 257)).rejects.toThrow('between 1 and 256');
-});
-
-test('nothing moves while a process of the cluster knows of no shard maps, or it is not known', async () => {
-  let older: readonly string[] | undefined = ['front-2'];
-  const { service, pass } = open({ withoutShards: () => older });
-  const { container } = await service.containers.create(place);
-  await expect(service.shards.spread(container, 4)).rejects.toThrow('front-2 runs an older');
-  older = undefined;
-  await service.shards.spread(container, 4);
-  await pass(60);
-  expect((await service.shards.show(container)).moving).toMatchObject({ step: 'prepare' });
-  older = [];
-  await pass(60);
-  expect(await service.shards.show(container)).toMatchObject({ shards: 4 });
 });
 
 test('resharding pauses while the devices are full, says so, and resumes', async () => {

@@ -39,9 +39,7 @@ export interface KeeperParts {
   readonly rowsMax: number;
   /** Requests a second in this worker above which a container is spread over the slices; 0 for never. */
   readonly requestsMax: number;
-  readonly slices: () => number;
-  /** Processes that know of no shard maps. */
-  readonly withoutShards: () => readonly string[] | undefined;
+  readonly slices: number;
 }
 
 /** One write in so many has the rows of its container counted: so no writes need to be remembered. */
@@ -92,13 +90,6 @@ export class ShardKeeper {
     if (!Number.isInteger(count) || count < 1 || count > shardsMax) {
       const message = 'A container must have between 1 and 256 shards';
       throw new Failure('invalid', 'shards-invalid', message, { facts: { shards: count } });
-    }
-    const [older] = this.parts.withoutShards() ?? [];
-    if (older !== undefined) {
-      const message = `${older} runs an older version, which cannot read sharded containers: upgrade it first`;
-      throw new Failure('conflict', 'shards-unknown', message, {
-        facts: { container: place.name, node: older },
-      });
     }
     let row: ShardRow = { ...place, map: wholeMap };
     await this.parts.tables.update(shardMapRef(place.id), (present) => {
@@ -170,12 +161,8 @@ export class ShardKeeper {
   /** Requests the resharding that this worker's own traffic calls for. Reads nothing while it is idle. */
   async watch(placeOf: (id: string) => Place | undefined): Promise<void> {
     await this.countGrown(placeOf);
-    const { clock, rowsMax, requestsMax: perSecondMax } = this.parts;
-    const slices = this.parts.slices();
-    if (slices === 1 || rowsMax === 0 || perSecondMax === 0) {
-      this.load = undefined;
-      return;
-    }
+    const { clock, slices, rowsMax, requestsMax: perSecondMax } = this.parts;
+    if (slices === 1 || rowsMax === 0 || perSecondMax === 0) return;
     this.load ??= new ShardLoad(clock.monotonicMs());
     const loads = this.load.sample(clock.monotonicMs());
     for (const [id, layout] of planSpread(loads, { slices, perSecondMax })) {

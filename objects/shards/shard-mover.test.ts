@@ -21,7 +21,6 @@ test('a deletion made while rows move is carried along, however far ahead the cl
     clock,
     log: silentLogger,
     random: seededRandom(1),
-    withoutShards: () => [],
     settings: defaultsOf(objectSettings),
   });
   const { container } = await service.containers.create({ account: 'AUTH_k', name: 'photos' });

@@ -1,6 +1,6 @@
 /**
  * Online resharding: wanted → heed → seal → carry (rows move) → done. Each step is a compare-and-set on the shard map, so it resumes after a crash.
- * Before each step the users of earlier maps are fenced, or beside earlier releases outwaited.
+ * Before each step the users of earlier maps are fenced.
  * The process that took the last step moves the rows; if it stalls, another takes over.
  * Two concurrent movers are wasteful but correct.
  */
@@ -8,7 +8,6 @@ import type { Tables } from '#cluster';
 import type { Clock, Logger } from '#common';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import type { ContainerFences } from '../epochs/container-fences.ts';
-import type { EpochSupport } from '../epochs/epoch-support.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import {
   decodeShardRow,
@@ -30,16 +29,13 @@ export interface MoverParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly fences: ContainerFences;
-  readonly epochs: EpochSupport;
   readonly sole: SoleCoordinator;
   readonly mapLifeMs: number;
-  /** Processes that know of no shard maps; undefined where others can tell. */
-  readonly withoutShards: () => readonly string[] | undefined;
   /** Says in the container's own row that there is a shard map; false when there is no such container any more. */
   readonly mark: (row: ShardRow) => Promise<boolean>;
 }
 
-/** What is slow may take as long again as its map is believed, and is not in the way yet. */
+/** A move without progress for this many lifetimes of a map is taken over. */
 const patience = 2.1;
 const pageRows = 1_000;
 /** Moved at a time; then others have their turn. */
@@ -50,8 +46,6 @@ const underWayUs = 3_600_000_000;
 /** What this process knows of a container on its way. */
 interface Seen {
   readonly epoch: number;
-  /** Since when it has known the present step. */
-  readonly sinceMs: number;
   /** How far its rows were, since when, and whether this process moved them. */
   readonly progress: string;
   readonly progressMs: number;
@@ -88,38 +82,25 @@ export class ShardMover {
     const seen = await this.look(row);
     if (seen === undefined) return false;
     const { clock, mapLifeMs } = this.parts;
-    const isOver = (sinceMs: number) => clock.monotonicMs() - sinceMs > mapLifeMs * patience;
-    // The map before this one has expired in every process.
-    const isDue = isOver(seen.sinceMs);
+    const isStalled = clock.monotonicMs() - seen.progressMs > mapLifeMs * patience;
     const { move } = row.map;
-    if (move?.step === 'carry')
-      return (seen.isOurs || isOver(seen.progressMs)) && this.carry(row, move, isDue, signal);
-    if (!this.isUnderstood(move)) return false;
-    const isFenced = await this.fence(row);
-    if (!isFenced && !isDue) return false;
-    await this.change(row, (map, versionUs) => nextStep(this.noteFence(map, isFenced), versionUs));
+    if (move?.step === 'carry') return (seen.isOurs || isStalled) && this.carry(row, move, signal);
+    await this.fence(row);
+    await this.change(row, (map, versionUs) => nextStep(this.noteFence(map), versionUs));
     return true;
   }
 
-  /** Stops the users of maps before this one. False where some node ignores fences. */
-  private async fence({ id }: ShardRow): Promise<boolean> {
-    if (!(await this.parts.epochs.isEnabled())) return false;
+  /** Stops the users of maps before this one. */
+  private async fence({ id }: ShardRow): Promise<void> {
     await this.parts.fences.raise(id);
-    return true;
   }
 
-  private noteFence({ fencedSince, ...map }: ShardMap, isFenced: boolean): ShardMap {
-    if (!isFenced) return map;
-    const fenced = { ...map, fencedSince: fencedSince ?? map.epoch };
-    // One process has one clock, and its devices keep the format of the earlier releases.
+  private noteFence(map: ShardMap): ShardMap {
+    const fenced = { ...map, fencedSince: map.fencedSince ?? map.epoch };
+    // A sole coordinator has one clock, so its rows need no epochs.
     return map.move !== undefined || this.parts.sole.isActive
       ? fenced
       : { ...fenced, rowEpochs: true };
-  }
-
-  /** Until rows are sealed everybody still finds them where they always were. */
-  private isUnderstood(move: ShardMove | undefined): boolean {
-    return move?.step === 'seal' || this.parts.withoutShards()?.length === 0;
   }
 
   /** False when there is no such container any more; then its map goes after it. */
@@ -150,35 +131,27 @@ export class ShardMover {
     const isOurs = seen?.isUnanswered === true;
     if (seen?.epoch !== epoch) {
       if (!(await this.isNeeded(row))) return undefined;
-      // What is believed by others from now on is this map: the container's own row says so since that moment, not before.
-      const sinceMs = this.parts.clock.monotonicMs();
-      seen = { epoch, sinceMs, progress, progressMs: sinceMs, isOurs };
-    } else if (seen.progress !== progress)
-      seen = { epoch, sinceMs: seen.sinceMs, progress, progressMs: nowMs, isOurs };
+      seen = { epoch, progress, progressMs: this.parts.clock.monotonicMs(), isOurs };
+    } else if (seen.progress !== progress) seen = { epoch, progress, progressMs: nowMs, isOurs };
     this.now.set(row.id, seen);
     return seen;
   }
 
-  private async carry(
-    row: ShardRow,
-    move: ShardMove,
-    isDue: boolean,
-    signal: AbortSignal,
-  ): Promise<boolean> {
+  private async carry(row: ShardRow, move: ShardMove, signal: AbortSignal): Promise<boolean> {
     const { clock } = this.parts;
     const untilMs = clock.monotonicMs() + turnMs;
     let now = move;
     while (clock.monotonicMs() < untilMs && !signal.aborted && !isCarried(now))
       now = await this.carryPage(row, now);
-    const isFenced = isCarried(now) && (await this.fence(row));
-    if (!isCarried(now) || !(isFenced || isDue)) {
+    if (!isCarried(now)) {
       if (now !== move) await this.change(row, (map) => ({ ...map, move: now }));
-      return !isCarried(now);
+      return true;
     }
+    await this.fence(row);
     // A write that was under way for very long may have come to light behind us.
     const isEmpty = await this.isEmpty(row.id, row.map.now);
     await this.change(row, (map) =>
-      isEmpty ? arrived(this.noteFence(map, isFenced), now) : again(map, now),
+      isEmpty ? arrived(this.noteFence(map), now) : again(map, now),
     );
     return true;
   }
@@ -231,9 +204,8 @@ export class ShardMover {
     const { epoch, move } = next;
     const nowMs = clock.monotonicMs();
     const isSame = epoch === row.map.epoch;
-    const sinceMs = isSame ? (this.now.get(row.id)?.sinceMs ?? nowMs) : nowMs;
     const progress = progressOf(move);
-    this.now.set(row.id, { epoch, sinceMs, progress, progressMs: nowMs, isOurs: true });
+    this.now.set(row.id, { epoch, progress, progressMs: nowMs, isOurs: true });
     if (isSame) return;
     const told = { container: row.name, shards: move?.to.count ?? next.now.count };
     log.info({ ...told, step: move?.step ?? 'done' }, 'container resharding');

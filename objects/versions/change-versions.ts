@@ -15,7 +15,7 @@ import { sameVersion } from '#wire';
 import { containerChanged, type PresentContainer } from '../containers/present-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { isOutdatedBy } from '../epochs/row-epoch.ts';
-import { isRefusal, objectFailure } from '../failures.ts';
+import { isRefusal } from '../failures.ts';
 import type { ObjectRef } from '../object-service.ts';
 import { regionsOf } from '../regions/bucket-regions.ts';
 import { stampChange } from '../regions/stamps/local-writes.ts';
@@ -74,7 +74,6 @@ export async function changeVersions<T>(
   ref: ObjectRef,
   decide: Decide<T>,
 ): Promise<T> {
-  checkUpgraded(context, ref);
   return await context.locks.within(`${ref.container.id}/${ref.name}`, async () => {
     let isSettled = false;
     // An answer that changes nothing is a read, and must have been true at one moment.
@@ -114,13 +113,6 @@ export async function finishChanges(context: ObjectContext, ref: ObjectRef): Pro
       ? { answer: undefined, change: { top, frees: true } }
       : { answer: undefined };
   });
-}
-
-function checkUpgraded(context: ObjectContext, ref: ObjectRef): void {
-  const older = context.withoutVersionHeads();
-  if (older.length === 0) return;
-  const message = `Objects in versioned containers cannot be changed here while an earlier release runs on ${older.join(', ')}; finish the upgrade`;
-  throw objectFailure('version-contended', message, { facts: { container: ref.container.name } });
 }
 
 /** Steps 2 to 4. False when the head is no longer the one that was read. */

@@ -212,13 +212,3 @@ test('a delimiter is not searched for in version ids', async () => {
   const { entries } = await containers.listVersions(ref().container, { limit: 9, delimiter });
   expect(entries.map(({ name }) => name)).toEqual(['k', 'k']);
 });
-
-test('versions are read, and not changed, while an earlier release serves the same store', async () => {
-  const { put, start, ref } = await open('enabled');
-  await put('text');
-  const { objects } = start({ withoutVersionHeads: () => ['api-2'] });
-  expect(String((await objects.get(ref())).inline)).toBe('text');
-  await expect(objects.delete(ref())).rejects.toThrow(
-    /earlier release runs on api-2; finish the upgrade/,
-  );
-});

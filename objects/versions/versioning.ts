@@ -6,7 +6,10 @@ export const versioningField = 'versioning';
 /** A system field of a delete marker that a lifecycle rule made. */
 export const byRuleField = 'by-rule';
 
-/** The transition from `off`: still unversioned, but writers reread the container and check what they replace. Unaware writers thus never overlap with versioned ones. */
+/**
+ * Earlier releases write this state while they enable versioning, and a crash can leave it behind.
+ * The container is unversioned, but writers reread it and check what they replace.
+ */
 const starting = 'starting';
 
 export function versioningOf({ system }: Pick<Container, 'system'>): Versioning {
@@ -16,10 +19,6 @@ export function versioningOf({ system }: Pick<Container, 'system'>): Versioning 
 
 export function isStarting({ system }: Pick<Container, 'system'>): boolean {
   return system[versioningField] === starting;
-}
-
-export function withStarting(system: Fields): Fields {
-  return { ...system, [versioningField]: starting };
 }
 
 /** A container's system fields with versioning turned on or suspended; `off` is only ever the beginning. */

@@ -26,24 +26,8 @@ export function openObjects(
   context: RoleContext,
   opened: Undo,
 ): Objects {
-  const { folder, cluster, workers, links, membership, members, soleCoordinator } = parts;
-  const peers = {
-    soleCoordinator,
-    withoutShards: () =>
-      // The controller alone knows what the others can do.
-      membership.isFollower && !membership.isMember
-        ? undefined
-        : links.apiNodesWithout('container-shards'),
-    // The controller is upgraded last.
-    withoutVersionHeads: () =>
-      parts.controllerLacks?.('version-heads')
-        ? ['the controller']
-        : links.apiNodesWithout('version-heads'),
-    withoutEpochs: () =>
-      membership.isFollower ? undefined : links.nodesWithout('container-epochs'),
-  };
-  const objects = createObjects({ ...parts, cluster, workers: context.workers }, peers, context);
-  links.needsEpochs = objects.usesEpochs;
+  const { folder, workers, members } = parts;
+  const objects = createObjects({ ...parts, workers: context.workers }, context);
   opened.add(() => workers.closeObjects(objects));
   startContainerWork(objects, context, opened);
   const lease = () => members?.hooks()?.lease;

@@ -24,8 +24,6 @@ export interface DataPlaneParts {
   readonly salt: Buffer;
   /** No other process coordinates reads and writes over these devices. */
   readonly soleCoordinator: boolean;
-  /** Of an API node that follows a controller: that one runs a release without this ability. */
-  readonly controllerLacks?: (ability: string) => boolean;
   /** For connections to other nodes; renewed in place. */
   readonly nodeTls: TlsIdentity;
   /** The certificate of the public listeners, if `pileus prepare` wrote one. */

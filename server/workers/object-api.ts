@@ -8,7 +8,7 @@ import type { Membership } from '#membership/membership';
 import type { Place } from '#membership/ports';
 import { addressOf } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
-import { createObjectService, type ObjectService, type ObjectServiceOptions } from '#objects';
+import { createObjectService, type ObjectService } from '#objects';
 import { createS3Server, createSwiftServer } from '#proxy';
 import { replicationTargets } from '../foreign/replication-targets.ts';
 import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
@@ -46,19 +46,18 @@ export function openCluster(
   return cluster;
 }
 
-type Peers = Pick<
-  ObjectServiceOptions,
-  'soleCoordinator' | 'withoutShards' | 'withoutVersionHeads' | 'withoutEpochs'
->;
+interface ObjectsParts extends ApiParts {
+  readonly cluster: Cluster;
+  readonly soleCoordinator: boolean;
+}
 
 export function createObjects(
-  { folder, membership, salt, workers, cluster }: ApiParts & { readonly cluster: Cluster },
-  peers: Peers,
+  { folder, membership, salt, workers, cluster, soleCoordinator }: ObjectsParts,
   { settings, random, log }: RoleContext,
 ): ObjectService {
   const { tables, blobs } = cluster;
   const objects: ObjectService = createObjectService({
-    ...peers,
+    soleCoordinator,
     tables: workers
       ? ownedTables(tables, workers.threads, { ...settings.cluster, clock: systemClock })
       : tables,

@@ -42,8 +42,7 @@ export async function openObjectWorker(
   const api = { folder, salt, membership, workers: parts };
   const cluster = openCluster(api, context, clients);
   membership.followedBy([cluster]);
-  // It listens only once every node has all abilities, which is what the defaults assume.
-  const objects = createObjects({ ...api, cluster }, { soleCoordinator }, context);
+  const objects = createObjects({ ...api, cluster, soleCoordinator }, context);
   services.add(() => objects.close());
   const pace = { clock: systemClock, log: context.log, restRatio: 1, idleMs: watchLoadMs };
   const lease = borrowLease(main, systemClock);

@@ -1,8 +1,8 @@
 /**
  * The main thread's side of the object API in the other workers.
  *
- * 1. Every worker opens its cluster client and object service before any request arrives, since it owns the rows of its slices.
- * 2. They listen once no node of a release without epochs can be in the cluster: such a node would store their blobs in the wrong slice.
+ * Every worker opens its cluster client and object service before any request arrives, since it
+ * owns the rows of its slices.
  */
 import { ensureFree, startWorker, systemClock, systemNet, Undo } from '#common';
 import { encodeMap } from '#membership/cluster-map';
@@ -30,7 +30,6 @@ export interface ObjectWorkersParts {
 
 /** A fifth of a member's lease. */
 const borrowedLeaseMs = 500;
-const epochsPollMs = 50;
 const retryMs = 60_000;
 
 /** With one worker there is nobody to call, and only `listen` does anything. */
@@ -43,7 +42,7 @@ export class ObjectWorkers implements Follower {
     this.context = context;
   }
 
-  /** Step 1, before the main thread's own object service exists. */
+  /** Runs before the main thread's own object service exists. */
   async open(opened: Undo): Promise<void> {
     const { membership, salt, soleCoordinator } = this.parts;
     const { workers } = this.context;
@@ -80,12 +79,12 @@ export class ObjectWorkers implements Follower {
     });
   }
 
-  /** The main thread listens at once, and the others in step 2. */
+  /** The main thread listens at once, and the others in the background, with retries. */
   async listen(parts: Omit<ObjectListenerParts, 'workers'>, opened: Undo): Promise<ObjectApi> {
     const { workers, log } = this.context;
     if (workers === undefined)
       return await listenForObjects({ ...parts, workers }, this.context, opened);
-    const { place, tls, served } = parts;
+    const { place, tls } = parts;
     // Another cloud that shares its ports too would be let in beside this one.
     for (const service of workerServices) await ensureFree(systemNet, addressOf(place, service));
     const own = new Undo();
@@ -94,9 +93,8 @@ export class ObjectWorkers implements Follower {
     });
     const handlers = await listenForObjects({ ...parts, workers }, this.context, own);
     let isListening = false;
-    const step = async (signal: AbortSignal) => {
+    const step = async () => {
       if (isListening) return 'idle' as const;
-      while (!served.objects.usesEpochs()) await systemClock.sleep(epochsPollMs, signal);
       await this.each(async (worker) => {
         await worker.listen(place, tls?.pair);
         // It may have been renewed meanwhile.

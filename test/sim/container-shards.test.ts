@@ -40,11 +40,8 @@ class Play {
   readonly fronts: readonly ObjectService[];
   readonly book: NameBook;
   isOver = false;
-  /** Every other seed has a node that ignores fences, so its movers wait. */
-  private readonly older: readonly string[];
 
   constructor(seed: number) {
-    this.older = seed % 2 === 0 ? ['storage-2'] : [];
     this.world = new World({ seed });
     for (const { faults } of this.world.devices) faults.delayMsMax = 2 + (seed % 4);
     this.fronts = [0, 30_000, -20_000].map((skewUs) => this.front(skewUs));
@@ -62,7 +59,6 @@ class Play {
       log: silentLogger,
       settings,
       mapLifeMs,
-      withoutEpochs: () => this.older,
     });
   }
 

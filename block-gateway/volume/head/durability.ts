@@ -4,13 +4,10 @@ import type { VolumeHead } from './head.ts';
 /** These can change while the gateway runs. */
 export interface ClusterTraits {
   hasSeveralMachines(): boolean;
-  /** False while some gateway's release cannot read journals. */
-  readsJournals(): boolean;
 }
 
 export const singleMachine: ClusterTraits = {
   hasSeveralMachines: () => false,
-  readsJournals: () => true,
 };
 
 export function needsReplication(head: VolumeHead, cluster: ClusterTraits): boolean {

@@ -93,8 +93,7 @@ export async function openVolume(
     if (head.sealed === true && head.state !== 'creating') throw readOnlyVolume(volumeId);
     mayOpen?.(head);
     before = head;
-    const journal = context.cluster.readsJournals() ? { journal: true } : {};
-    return { ...head, ...journal, gateway: context.gateway };
+    return { ...head, journal: true, gateway: context.gateway };
   });
   if (before === undefined) throw corruptFormat('head-unread');
   const ciphers = await Ciphers.open(context.keys, before.encryption);

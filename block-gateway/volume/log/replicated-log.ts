@@ -1,4 +1,4 @@
-/** The write log of a segment with durability `replicated`: a journal on the segment's own devices, or tail blobs while an older release must read it. */
+/** The write log of a segment with durability `replicated`: a journal on the segment's own devices, or the tail blobs of an earlier release. */
 import type { Blobs } from '#cluster';
 import type { VolumeHead } from '../head/head.ts';
 import { segmentBlobId } from '../segments/blob-names.ts';

@@ -1,4 +1,4 @@
-/** The replicated write log of older releases: each batch is a fenced blob in a partition of its own, named by its segment and index. */
+/** Reads the replicated write log that earlier releases left behind: each batch is a fenced blob in a partition of its own, named by its segment and index. */
 import type { Blobs } from '#cluster';
 import { isFailure } from '#common';
 import type { Fence } from '#wire';
@@ -11,20 +11,6 @@ import { batchBytes } from './log-format.ts';
 const batchesMax = 65_536;
 const blobReadMax = 1024 * 1024;
 const batchBytesMax = batchBytes(entriesMax, segmentBytesMax);
-
-export async function putBatch(
-  blobs: Blobs,
-  segment: SegmentId,
-  index: number,
-  chunks: readonly Buffer[],
-): Promise<void> {
-  const { volume, number, epoch } = segment;
-  // The data is copied, because a slow replica may still read it after the segment's buffer is reused.
-  await blobs.put([Buffer.concat(chunks)], {
-    id: tailBlobId(volume, number, epoch, index),
-    fence: { scope: volume, epoch },
-  });
-}
 
 /** All batches of a segment, concatenated as in a log file. */
 export async function readTail(blobs: Blobs, segment: SegmentId, fence: Fence): Promise<Buffer> {
@@ -54,12 +40,11 @@ async function readBatch(blobs: Blobs, id: string): Promise<Buffer | undefined> 
   return Buffer.concat(pieces);
 }
 
-/** Deletes the batches of a segment: `count` of them, or all there are when that is not known. */
-export async function deleteTail(blobs: Blobs, segment: SegmentId, count?: number): Promise<void> {
+export async function deleteTail(blobs: Blobs, segment: SegmentId): Promise<void> {
   const { volume, number, epoch } = segment;
-  for (let index = 0; index < (count ?? batchesMax); index++) {
+  for (let index = 0; index < batchesMax; index++) {
     const id = tailBlobId(volume, number, epoch, index);
-    if (count === undefined && !(await blobs.fenced.exists(id))) return;
+    if (!(await blobs.fenced.exists(id))) return;
     await blobs.delete(id);
   }
 }

@@ -11,7 +11,6 @@ async function start(wanted: Partial<CreateVolume>, settings: Partial<BlockGatew
   const cloud = { machines: 1 };
   const { volumes } = await world.start({
     hasSeveralMachines: () => cloud.machines > 1,
-    readsJournals: () => true,
   });
   const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 2 ** 20, ...wanted });
   return { world, cloud, volumes, id };

@@ -1,20 +1,9 @@
-/** What the gateway needs to know of the cluster, from the current map and links. */
+/** What the gateway needs to know of the cluster, from the current map. */
 import type { ClusterTraits } from '#block-gateway';
 import type { Membership } from '#membership/membership';
-import type { Links } from '#membership/nodes/links';
 import { machineOf } from '#ring';
 
-interface TraitSources {
-  readonly membership: Pick<Membership, 'map'>;
-  readonly controllerLacks?: (ability: string) => boolean;
-}
-
-const journalAbility = 'volume-journal';
-
-export function clusterTraits(
-  { membership, controllerLacks }: TraitSources,
-  links: Pick<Links, 'apiNodesWithout'>,
-): ClusterTraits {
+export function clusterTraits(membership: Pick<Membership, 'map'>): ClusterTraits {
   return {
     hasSeveralMachines: () => {
       const { ring, next = ring } = membership.map;
@@ -23,9 +12,5 @@ export function clusterTraits(
       );
       return new Set(machines).size > 1;
     },
-    // To a storage node of any release, a journal is ordinary blobs.
-    readsJournals: () =>
-      controllerLacks?.(journalAbility) !== true &&
-      links.apiNodesWithout(journalAbility).length === 0,
   };
 }

@@ -24,7 +24,7 @@ export async function openVolumes(
     cluster,
     keySources: keySourcesOf(store, control),
     holds: blobHolds(parts.objects, control.serviceProject),
-    traits: clusterTraits(parts, parts.links),
+    traits: clusterTraits(membership),
     isDiskAt: control.isDiskAt,
   };
   const gateway = await openGateway(gatewayParts, context, opened);

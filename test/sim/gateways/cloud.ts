@@ -76,8 +76,7 @@ export class Cloud {
         random,
         settings,
         fail: (error) => network.fail(error),
-        // Some opens write the tail blobs of older releases.
-        cluster: { hasSeveralMachines: () => true, readsJournals: () => random.below(6) > 0 },
+        cluster: { hasSeveralMachines: () => true },
         onStart: (started) => this.mesh.join(gateway, started),
       });
       return gateway;

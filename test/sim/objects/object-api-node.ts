@@ -74,9 +74,7 @@ export class ObjectApiNode {
   /** Undefined when the process died over it: then nobody knows. */
   async ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | 'died'> {
     const { services, front } = this;
-    // The other workers listen once epochs are enabled.
-    const listening = services[0]?.usesEpochs() === true ? services : services.slice(0, 1);
-    const service = anyOf(listening, this.random);
+    const service = anyOf(services, this.random);
     const { clock } = front;
     // Who stands still takes no request before it wakes.
     return await front.ask(async () => {
@@ -121,7 +119,6 @@ export class ObjectApiNode {
       settings,
       secret,
       deletions: { disk: this.disk, path: '/deletions' },
-      withoutEpochs: () => this.profile.nodesWithoutEpochs,
       deviceCount: () => devices().length,
     });
   }

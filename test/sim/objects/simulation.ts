@@ -213,8 +213,7 @@ class ObjectSimulation {
     const isSpread = hasSeveral(workerCountsOf(this.options)) && this.moments.below(3) > 0;
     await this.surely(async ({ containers, duties, shards }) => {
       await containers.create({ account, name, system });
-      if (isSpread && this.profile.nodesWithoutEpochs.length === 0)
-        await shards.spread(await containers.open(account, name), spreadShards);
+      if (isSpread) await shards.spread(await containers.open(account, name), spreadShards);
       if (rules !== undefined) await duties.ensure('lifecycle', { account, name });
     });
     const box = new Box(plan);
