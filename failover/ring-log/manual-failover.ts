@@ -18,6 +18,8 @@ import { dropLog, salvageLog, takeLogTerm } from './ring-log.ts';
 
 const service = 'sqlite-takeover';
 
+type TakeoverCalls = Pick<ManualFailover, 'takeOver'>;
+
 export class ManualFailover implements FailoverMode {
   private readonly member: FailoverMember;
   private readonly rows: LogRows;
@@ -28,7 +30,7 @@ export class ManualFailover implements FailoverMode {
     const { cluster, salt, context, peers, leadership, folder } = member;
     this.member = member;
     this.rows = new LogRows({ tables: cluster.tables, secret: salt, random: context.random });
-    peers.offer(service, { takeOver: () => this.takeOver() });
+    peers.offer<TakeoverCalls>(service, { takeOver: () => this.takeOver() });
     const run = async () => {
       if (!hasQuorum(peers)) return;
       if (!isInUse()) return this.dropUnusedLog();
@@ -62,7 +64,7 @@ export class ManualFailover implements FailoverMode {
     const { leadership, peers } = this.member;
     await leadership.resign('orderly');
     try {
-      await peers.of<Pick<ManualFailover, 'takeOver'>>(to, service).takeOver();
+      await peers.of<TakeoverCalls>(to, service).takeOver();
     } catch (error) {
       await this.takeOver();
       throw error;

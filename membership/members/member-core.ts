@@ -118,7 +118,7 @@ export class MemberCore {
     });
     const { mesh, record } = this;
     this.identity = openIdentity({ folder, mesh, record, log, changed: parts.identityChanged });
-    mesh.offer('record', record.calls);
+    mesh.offer<RecordCalls<ClusterRecord>>('record', record.calls);
     mesh.update(record.value.members);
   }
 

@@ -28,7 +28,7 @@ export const gatewayRouting: MemberRole<RoleMember> = async (member, opened) => 
   );
   opened.add(async () => router.close());
   gateway.noteRouting((name) => findMember(peers, context.clusterId, name));
-  peers.offer(service, volumes.routerParts.local);
+  peers.offer<HolderCalls>(service, volumes.routerParts.local);
   peers.accept(relayProtocol, (stream, from) => acceptRelay(gateway, stream, from.name));
   refuseRemovalWithLocalVolumes(member, volumes.routerParts);
   member.addStatus(async () => ({

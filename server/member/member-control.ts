@@ -19,7 +19,7 @@ export function memberControl(
   { local, ...forLogins }: { readonly local: ControlPlane } & Pick<LoginParts, 'key' | 'identity'>,
 ): ControlPlane {
   const { mesh, record, identity } = core;
-  mesh.offer(service, local);
+  mesh.offer<ControlPlane>(service, local);
   const now = () => controller.of<ControlPlane>(service, 'opened', 0);
   const soon = () => controller.of<ControlPlane>(service, 'opened');
   const held = Object.keys(local).map((method) => [

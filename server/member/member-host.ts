@@ -72,15 +72,18 @@ export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => 
   refuseRemovalWithGuests(member, async () => (lease.isHeld ? await hypervisor.list() : []));
 };
 
+interface GuestCalls {
+  running(): Promise<number>;
+}
+
 /** They would be evacuated as after a power loss, although they could be migrated. */
 function refuseRemovalWithGuests(member: RoleMember, list: Hypervisor['list']): void {
   const { peers } = member;
-  const calls = {
+  peers.offer<GuestCalls>('guests', {
     running: async () => (await list()).filter(({ power }) => power !== 'off').length,
-  };
-  peers.offer('guests', calls);
+  });
   member.onRemove(async ({ name }) => {
-    if (!peers.isReachable(name) || (await peers.of<typeof calls>(name, 'guests').running()) === 0)
+    if (!peers.isReachable(name) || (await peers.of<GuestCalls>(name, 'guests').running()) === 0)
       return;
     const message = `Member ${name} still runs servers. Migrate or stop them first; openstack server list --all-projects --long shows their hosts`;
     throw new Failure('conflict', 'member-has-servers', message);

@@ -117,6 +117,9 @@ measure-block:
 wire-device:
   test: wire/codec/codec.test.ts
   1: wire/golden/frames.json
+member-calls:
+  test: test/formats/member-calls.test.ts
+  1: test/formats/golden/member-calls-1.json
 nbd-relay:
   test: block-gateway/golden/nbd-relay.test.ts
   1: block-gateway/golden/nbd-relay-1-request.bin

@@ -1,4 +1,7 @@
-/** Messages on a stream: a length (4 bytes, big-endian), then the message in V8's serialization. Both ends run the same program. */
+/**
+ * Messages on a stream: a length (4 bytes, big-endian), then the message in V8's serialization.
+ * Members of adjacent releases exchange them, so docs/formats/member-calls.md fixes the format.
+ */
 import { deserialize, serialize } from 'node:v8';
 
 const headerBytes = 4;

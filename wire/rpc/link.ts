@@ -1,5 +1,6 @@
 /**
- * Calls between two processes of this program, over one stream. Plain data is copied; these are passed by reference:
+ * Calls between two processes, over one stream (docs/formats/member-calls.md).
+ * Plain data is copied; these are passed by reference:
  *
  * | Passed | Arrives as |
  * |---|---|
