@@ -16,6 +16,9 @@ export const releasesFolder = join(root, '.cache', 'released');
 export const releases = ['196d9d5', '9fb59517', '88e80482'] as const;
 export type Release = (typeof releases)[number];
 
+/** The only release that may run beside the working tree. */
+export const previousRelease: Release = '88e80482';
+
 /** The `formatVersion` that each release writes to `pileus.json`. */
 export const dataFormats: Readonly<Record<Release, number>> = {
   '196d9d5': 1,
@@ -47,12 +50,16 @@ export class ReleasedProgram {
     this.folder = folder;
   }
 
+  /** The command line of the program, without arguments. */
+  get command(): readonly string[] {
+    const main = join(this.folder, 'cli/main.ts');
+    return [process.execPath, '--disable-warning=ExperimentalWarning', main];
+  }
+
   /** The launcher is the working tree's, as if that had been installed over the running release. */
   run(args: readonly string[], options: RunOptions = {}): Promise<Ran> {
-    const main = join(this.folder, 'cli/main.ts');
     const env = { PILEUS_LAUNCHER: launcher, ...options.env };
-    const words = ['--disable-warning=ExperimentalWarning', main, ...args];
-    return run(process.execPath, words, { ...options, env });
+    return run(process.execPath, [...this.command.slice(1), ...args], { ...options, env });
   }
 
   async json(args: readonly string[], options?: RunOptions): Promise<unknown> {
