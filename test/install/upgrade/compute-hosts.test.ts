@@ -13,39 +13,47 @@ import { freePortBase, launcher, run, runOk, scratchFolder } from '../../support
 import { previousRelease, releasedProgram, releases } from './released.ts';
 import { smallCloud } from './released-cluster.ts';
 
-test.each(releases)('a compute host beside a controller, one of them of %s', async (release) => {
-  const program = await releasedProgram(release);
-  const data = scratchFolder('upgrade-host');
-  const host = join(data, 'hosts', 'second');
-  const isJoined = async () =>
-    (await call(dataFolder(data), 'host-list')).some((one) => one.name === 'second' && one.joined);
-  const expectOutcome = async ([file = '', ...args]: readonly string[], report: () => unknown) => {
-    const words = [...args, 'run', 'compute', '--config', join(host, 'compute.yaml')];
-    const child = spawn(file, words, { stdio: 'ignore' });
-    const ended = once(child, 'exit');
-    try {
-      const isAdjacent = release === previousRelease;
-      if (isAdjacent) await until(isJoined);
-      else await until(async () => expect(await report()).toMatch(/runs release 0.2.* Stop all/));
-      expect([await isJoined(), child.exitCode]).toEqual([isAdjacent, null]);
-    } finally {
-      child.kill();
-      await ended;
-    }
-  };
-  fs.writeFileSync(join(data, 'settings.yaml'), smallCloud);
-  onTestFinished(async () => {
+test.each(releases)(
+  'a host or controller of %s is accepted only if that is the previous release',
+  async (release) => {
+    const program = await releasedProgram(release);
+    const data = scratchFolder('upgrade-host');
+    const host = join(data, 'hosts', 'second');
+    const isJoined = async () =>
+      (await call(dataFolder(data), 'host-list')).some(
+        (one) => one.name === 'second' && one.joined,
+      );
+    const expectOutcome = async (
+      [file = '', ...args]: readonly string[],
+      report: () => unknown,
+    ) => {
+      const words = [...args, 'run', 'compute', '--config', join(host, 'compute.yaml')];
+      const child = spawn(file, words, { stdio: 'ignore' });
+      const ended = once(child, 'exit');
+      try {
+        const isAdjacent = release === previousRelease;
+        if (isAdjacent) await until(isJoined);
+        else await until(async () => expect(await report()).toMatch(/runs release 0.2.* Stop all/));
+        expect([await isJoined(), child.exitCode]).toEqual([isAdjacent, null]);
+      } finally {
+        child.kill();
+        await ended;
+      }
+    };
+    fs.writeFileSync(join(data, 'settings.yaml'), smallCloud);
+    onTestFinished(async () => {
+      await runOk(launcher, ['down', '--data', data]);
+      fs.rmSync(data, { recursive: true, force: true });
+    });
+
+    await program.up(data, '--port-base', `${await freePortBase()}`);
+    expect(await program.run(['host', 'add', 'second', '--data', data])).toMatchObject({ code: 0 });
+    const hostLog = () => fs.readFileSync(join(host, 'data', 'log', 'pileus.log'), 'utf8');
+    await expectOutcome([launcher], hostLog);
+
     await runOk(launcher, ['down', '--data', data]);
-    fs.rmSync(data, { recursive: true, force: true });
-  });
-
-  await program.up(data, '--port-base', `${await freePortBase()}`);
-  await program.json(['host', 'add', 'second', '--data', data]);
-  const hostLog = () => fs.readFileSync(join(host, 'data', 'log', 'pileus.log'), 'utf8');
-  await expectOutcome([launcher], hostLog);
-
-  await runOk(launcher, ['down', '--data', data]);
-  await runOk(launcher, ['up', '--data', data]);
-  const status = async () => (await run(launcher, ['status', '--data', data])).stdout;
-  await expectOutcome(program.command, status);
-});
+    await runOk(launcher, ['up', '--data', data]);
+    const status = async () => (await run(launcher, ['status', '--data', data])).stdout;
+    await expectOutcome(program.command, status);
+  },
+);

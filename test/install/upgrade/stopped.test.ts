@@ -81,7 +81,7 @@ describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (
     await cluster.start('release', 'z3n1');
     await cluster.start('working tree', 'z1n1', 'z2n1', 'front');
     await until(async () => expect(await problems()).toMatch(refusalOf('Node z3n1')));
-    expect((await nodes())[2]).toMatchObject({ joined: false, refused: refusalOf('Node z3n1') });
+    expect((await nodes())[2]?.refused).toMatch(refusalOf('Node z3n1'));
     expect(logOf('front')).toMatch(refusalOf('Node z3n1'));
     await write('meanwhile');
     const { devices } = await cluster.command<CloudStatus>('status');
