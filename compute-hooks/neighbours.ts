@@ -1,6 +1,8 @@
 /** What the compute service asks of its neighbours; `server/` hands them in. Their calls may be repeated with the same ids. */
 
-import type { AnyTransaction } from '#cloud/state';
+import type { ImageSource, NewImage } from '#cloud/api';
+
+export type { ServerVolumes } from '#cloud/api';
 
 /** Volumes as the block gateway has them: disks of servers are volumes whose ids are those of their rows. */
 export interface DiskEngine {
@@ -41,21 +43,11 @@ export interface DiskEngine {
   settleAttachment(volume: string, attachment: string, keep: 'next' | 'present'): Promise<void>;
 }
 
-export interface BootImage {
-  readonly id: string;
-  readonly name: string;
+export interface BootImage extends ImageSource {
   /** The read-only volume with its content; undefined while that is being made. */
   readonly volumeId: string | undefined;
   /** Its volume is a container's file system, whose blocks no user can have written. */
   readonly isContainer?: boolean;
-  readonly virtualBytes: number;
-  readonly minDiskGib: number;
-  readonly minRamMib: number;
-  readonly sizeBytes: number;
-  readonly checksum: string | null;
-  readonly containerFormat: string;
-  readonly diskFormat: string;
-  readonly properties: Readonly<Record<string, string>>;
 }
 
 export interface BootImages {
@@ -64,17 +56,7 @@ export interface BootImages {
   /** The read-only volume with its content; undefined while that is being made, `conflict` when there will be none. */
   volumeOf(imageId: string, wanted: { readonly isContainer: boolean }): Promise<string | undefined>;
   /** A queued image of the token's project. */
-  create(
-    image: {
-      readonly name: string;
-      readonly containerFormat: string;
-      readonly diskFormat: string;
-      readonly visibility: string;
-      readonly protected: boolean;
-      readonly properties: Readonly<Record<string, string>>;
-    },
-    token: string,
-  ): Promise<string>;
+  create(image: NewImage, token: string): Promise<string>;
   fill(
     imageId: string,
     source: { readonly volume: string; readonly snapshot: string },
@@ -85,57 +67,6 @@ export interface BootImages {
 
 export interface Projects {
   exists(id: string): Promise<boolean>;
-}
-
-/** Volumes of the volume service, as servers use them. */
-export interface ServerVolumes {
-  /** `missing` when the project has no such volume. */
-  find(
-    volumeId: string,
-    projectId: string,
-  ): Promise<{
-    readonly id: string;
-    readonly sizeGib: number;
-    readonly bootable: boolean;
-    readonly status: string;
-    readonly multiattach: boolean;
-    readonly imageProperties: Readonly<Record<string, string>>;
-  }>;
-  /** Takes it for a server: from now on nobody else can. `conflict` when somebody has. Repeatable by attachment id. */
-  reserve(request: {
-    readonly attachmentId: string;
-    readonly volumeId: string;
-    readonly projectId: string;
-    readonly serverId: string;
-  }): Promise<void>;
-  connect(
-    attachmentId: string,
-    connector: { readonly host: string; readonly mountpoint: string },
-  ): Promise<{ readonly exportName: string; readonly readOnly: boolean }>;
-  /** The guest has it. */
-  complete(attachmentId: string): Promise<void>;
-  /** In the transaction that begins to take it from its guest, or that gives that up: clients follow the status of the volume. */
-  setDetaching(transaction: AnyTransaction, attachmentId: string, is: boolean): Promise<void>;
-  /** Gives it back; twice is once. */
-  release(attachmentId: string, options?: { readonly force?: boolean }): Promise<void>;
-  /**
-   * Gives it back by force and deletes it. Without the attachment it is deleted only if it is still the project's and nobody has used or changed it
-   * since `unusedSinceUs`. One that has other attachments or snapshots stays.
-   */
-  releaseAndDelete(request: {
-    readonly attachmentId: string;
-    readonly volumeId: string;
-    readonly projectId: string;
-    readonly unusedSinceUs: number | undefined;
-  }): Promise<void>;
-  /** Fails `invalid` when the image cannot take the place of what is in the volume. */
-  checkReimage(volumeId: string, image: BootImage): Promise<void>;
-  /** Replaces the volume's content by the image's, or fails and leaves it as it was. `check` runs in the transaction that begins this, and may refuse. */
-  reimage(
-    volumeId: string,
-    image: BootImage,
-    options: { readonly signal: AbortSignal; check(transaction: AnyTransaction): Promise<void> },
-  ): Promise<void>;
 }
 
 export interface ServiceQuestion {

@@ -27,5 +27,6 @@ export * from './routes.ts';
 export * from './schema.ts';
 export * from './server.ts';
 export * from './service-core.ts';
+export type * from './service-interfaces.ts';
 export { type ApiSettings, apiSettings } from './settings.ts';
 export type { UnavailableService } from './unavailable.ts';

@@ -3,7 +3,7 @@
  * snapshot. Neither copies a byte: what is made is a clone of a read-only volume. Only an image in another format than raw is a file of its own.
  */
 
-import type { Policy } from '#cloud/api';
+import type { ImageSource, NewImage, Policy } from '#cloud/api';
 import { Failure } from '#common';
 import { type FillOptions, fillFromVolume, type VolumeSnapshot } from './content/from-volume.ts';
 import { type Converter, tools } from './content/qemu-img.ts';
@@ -16,38 +16,15 @@ import type { Authenticate } from './service.ts';
 import type { ContentRow } from './tables.ts';
 import { wantVolume } from './tasks/volume-operation.ts';
 
-/** An image that a disk can be made of. */
-export interface ImageWithDisk {
-  readonly id: string;
-  readonly name: string;
-  readonly virtualBytes: number;
-  readonly minDiskGib: number;
-  readonly minRamMib: number;
-  readonly sizeBytes: number;
-  readonly checksum: string | null;
-  readonly containerFormat: string;
-  readonly diskFormat: string;
-  readonly properties: Readonly<Record<string, string>>;
-}
-
-export interface BootableImage extends ImageWithDisk {
+export interface BootableImage extends ImageSource {
   /** The read-only volume that holds its bytes as a guest sees them; undefined while that is being made. */
   readonly volumeId: string | undefined;
   readonly isContainer: boolean;
 }
 
-export interface NewVolumeImage {
-  readonly name: string;
-  readonly containerFormat: string;
-  readonly diskFormat: string;
-  readonly visibility: string;
-  readonly protected: boolean;
-  readonly properties: Readonly<Record<string, string>>;
-}
-
 export interface ImagesForVolumes {
   /** Fails `missing` for who may not see it, `conflict` when it has no disk. */
-  look(imageId: string, token: string): Promise<ImageWithDisk>;
+  look(imageId: string, token: string): Promise<ImageSource>;
   /** The same with the volume of its disk. */
   find(imageId: string, token: string): Promise<BootableImage>;
   /** The read-only volume that holds its bytes as a guest sees them; undefined while it is being made. `conflict` when there will be none. */
@@ -56,7 +33,7 @@ export interface ImagesForVolumes {
     options?: { readonly isContainer: boolean },
   ): Promise<string | undefined>;
   /** A queued image of the token's project, raw or in a format that disks can be converted to. Returns its id. */
-  create(image: NewVolumeImage, token: string): Promise<string>;
+  create(image: NewImage, token: string): Promise<string>;
   /** Gives a queued image the content of a snapshot, by reference; may be repeated. */
   fill(imageId: string, source: VolumeSnapshot, options?: FillOptions): Promise<void>;
   /** Deletes a queued image whose content will not come; may be repeated. */
@@ -155,7 +132,7 @@ async function contentOf(core: ImageCore, image: ImageRecord): Promise<ContentRo
   return content;
 }
 
-function imageSourceOf(image: ImageRecord, content: ContentRow): ImageWithDisk {
+function imageSourceOf(image: ImageRecord, content: ContentRow): ImageSource {
   return {
     id: image.id,
     name: image.name ?? '',
@@ -179,7 +156,7 @@ const rulesToCreate = (visibility: string): readonly string[] => {
 
 async function createQueued(
   core: ImageCore,
-  spec: NewVolumeImage,
+  spec: NewImage,
   owner: string | undefined,
 ): Promise<string> {
   if (spec.containerFormat !== 'bare')

@@ -1,11 +1,10 @@
 /** Images: disks and archives that servers and volumes are made from, over Glance's v2 API. */
+export type { SourceObject, SourceReader } from '#cloud/api';
 export type { ImageCaller } from './caller.ts';
 export type {
   ContentStore,
   ImageVolumes,
   NewImageVolume,
-  SourceObject,
-  SourceReader,
   StoredContent,
   UserObjects,
 } from './content/interfaces.ts';

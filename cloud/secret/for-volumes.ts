@@ -1,5 +1,6 @@
 /** Keys of encrypted volumes: secrets of the volume's project, held by whatever needs them, gone with the last that does. */
-import { type AnyTransaction, deleteRows, tablesOf, updateRows } from '#cloud/state';
+import type { KeyHolder, KeyOwner, VolumeKeySpec, VolumeKeys } from '#cloud/api';
+import { deleteRows, tablesOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import type { SecretCore, Tx } from './core.ts';
 import {
@@ -15,27 +16,9 @@ import { consumersOf, findSecret } from './rows.ts';
 import { deleteSecret, insertSecret } from './store.ts';
 import type { ConsumerRow, SecretTables } from './tables.ts';
 
-export interface KeyHolder {
-  /** `volumes`, `backups`, `images`. */
-  readonly kind: string;
-  readonly id: string;
-}
-
-export interface NewOwner {
-  readonly projectId: string;
-  readonly userId: string;
-}
-
-export interface WantedKey extends NewOwner {
-  readonly id: string;
-  readonly name: string;
-}
-
-export interface KeysForVolumes {
-  /** Makes a key of this id when there is none; `denied` when it is another project's. */
-  ensure(spec: WantedKey): Promise<void>;
+export interface KeysForVolumes extends VolumeKeys {
   /** Makes the store's copy of a key a secret again, if it is none. False when neither database nor store has the key. */
-  recover(spec: WantedKey): Promise<boolean>;
+  recover(spec: VolumeKeySpec): Promise<boolean>;
   hasCopy(id: string): Promise<boolean>;
   /** Whether only the store has the key. */
   isLost(id: string): Promise<boolean>;
@@ -43,16 +26,6 @@ export interface KeysForVolumes {
   destroyLost(id: string): Promise<void>;
   /** The key, from the store's copy if a restored database lacks it; undefined when there is none. */
   find(id: string): Promise<Buffer | undefined>;
-  /** Says who needs it, as a consumer of the secret, and copies it to the store. A key of elsewhere is left alone. */
-  hold(id: string, holder: KeyHolder): Promise<void>;
-  /** The holder needs it no more; the key goes when nobody else does. */
-  release(id: string, holder: KeyHolder): Promise<void>;
-  /** Whether there is such a key and it is the project's. */
-  owned(id: string, projectId: string): Promise<boolean>;
-  /** Whether anybody beside the holder is registered as needing it. */
-  heldByOthers(id: string, holder: KeyHolder): Promise<boolean>;
-  /** With the volume, to another project: it is that user's from then on, and who was let in before is let in no more. */
-  move(transaction: AnyTransaction, id: string, to: NewOwner): Promise<void>;
 }
 
 const service = 'volume';
@@ -97,7 +70,7 @@ const isOf = (row: ConsumerRow, { kind, id }: KeyHolder) =>
 
 const fieldsOf = ({ kind, id }: KeyHolder) => ({ name: service, kind, target: id });
 
-async function ensureKey(core: SecretCore, spec: WantedKey): Promise<void> {
+async function ensureKey(core: SecretCore, spec: VolumeKeySpec): Promise<void> {
   const present = await findSecret(core, core.db, spec.id);
   if (present?.project_id === spec.projectId) return;
   // An operation that runs again after a restore must get the key that its first run used.
@@ -114,7 +87,7 @@ async function ensureKey(core: SecretCore, spec: WantedKey): Promise<void> {
   await insertKey(core, spec, lost?.key ?? core.random.bytes(keyBits / 8));
 }
 
-async function insertKey(core: SecretCore, spec: WantedKey, bytes: Buffer): Promise<void> {
+async function insertKey(core: SecretCore, spec: VolumeKeySpec, bytes: Buffer): Promise<void> {
   try {
     await insertSecret(core, {
       id: spec.id,
@@ -151,7 +124,7 @@ async function releaseKey(core: SecretCore, id: string, holder: KeyHolder): Prom
   });
 }
 
-async function moveKey(core: SecretCore, tx: Tx, id: string, to: NewOwner): Promise<void> {
+async function moveKey(core: SecretCore, tx: Tx, id: string, to: KeyOwner): Promise<void> {
   const { projectId, userId } = to;
   const row = await findSecret(core, tx, id);
   if (row === undefined || row.project_id === projectId) return;

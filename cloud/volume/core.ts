@@ -1,6 +1,6 @@
 /** What every part of the volume service shares. */
 import type { Kysely, Transaction } from 'kysely';
-import { ServiceCore, type ServiceParts } from '#cloud/api';
+import { ServiceCore, type ServiceParts, type VolumeKeys } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import { type Quotas, unlimited } from '#cloud/quotas';
 import type {
@@ -8,7 +8,6 @@ import type {
   Projects,
   VolumeEngine,
   VolumeImages,
-  VolumeKeys,
   VolumeObjects,
 } from './engine.ts';
 import type { MirrorLink, VolumeMirrors } from './mirrors/mirror-link.ts';

@@ -3,7 +3,7 @@
  * `VolumeEngine`, whose calls may be repeated with the same id.
  */
 
-import type { AnyTransaction } from '#cloud/state';
+import type { ImageSource, NewImage, SourceObject, SourceReader } from '#cloud/api';
 import type { SparseBytes } from '#common/system/sparse';
 
 export interface EngineQos {
@@ -218,53 +218,16 @@ export interface VolumeEngine {
   }): Promise<EngineVolume>;
 }
 
-/** An object as it was when its reader asked for a volume of it. */
-export interface ObjectSource {
-  readonly account: string;
-  readonly container: string;
-  readonly object: string;
-  /** What it must still be when its turn comes. */
-  readonly etag: string;
-  readonly sizeBytes: number;
-  readonly isManifest?: boolean | undefined;
-}
-
 /** The objects of the cloud's users. */
 export interface VolumeObjects {
   /**
    * The object that a URI means, when it is one of this cloud's; undefined for every other URI. Fails `missing` for what is not there or the reader may not
    * read, without telling which.
    */
-  find(
-    uri: string,
-    reader: { readonly token: string; readonly projectId: string | undefined },
-  ): Promise<ObjectSource | undefined>;
+  find(uri: string, reader: SourceReader): Promise<SourceObject | undefined>;
   /** Its first bytes. */
-  head(source: ObjectSource): Promise<Buffer>;
-  bytes(source: ObjectSource): EngineBytes;
-}
-
-/** An image as a volume can be made of it. */
-export interface ImageSource {
-  readonly id: string;
-  readonly name: string;
-  readonly virtualBytes: number;
-  readonly minDiskGib: number;
-  readonly minRamMib: number;
-  readonly sizeBytes: number;
-  readonly checksum: string | null;
-  readonly containerFormat: string;
-  readonly diskFormat: string;
-  readonly properties: Readonly<Record<string, string>>;
-}
-
-export interface NewImage {
-  readonly name: string;
-  readonly containerFormat: string;
-  readonly diskFormat: string;
-  readonly visibility: string;
-  readonly protected: boolean;
-  readonly properties: Readonly<Record<string, string>>;
+  head(source: SourceObject): Promise<Buffer>;
+  bytes(source: SourceObject): EngineBytes;
 }
 
 /** The image service, as far as volumes need it. */
@@ -286,36 +249,6 @@ export interface VolumeImages {
   ): Promise<void>;
   /** The bytes will not come: the image is deleted, or says why it has none. */
   abandon(imageId: string): Promise<void>;
-}
-
-/** Who needs a key: a volume, a backup of it, an image made of it. */
-export interface KeyHolder {
-  readonly kind: 'volumes' | 'backups' | 'images';
-  readonly id: string;
-}
-
-/** The keys of encrypted volumes, as secrets of the key manager. */
-export interface VolumeKeys {
-  /** Makes a key of this id when there is none; `denied` when it is another project's. */
-  ensure(wanted: {
-    readonly id: string;
-    readonly name: string;
-    readonly projectId: string;
-    readonly userId: string;
-  }): Promise<void>;
-  /** The key stays for as long as somebody holds it. */
-  hold(id: string, holder: KeyHolder): Promise<void>;
-  release(id: string, holder: KeyHolder): Promise<void>;
-  /** Whether there is such a key and it is the project's. */
-  owned(id: string, projectId: string): Promise<boolean>;
-  /** Whether somebody else needs it too. */
-  heldByOthers(id: string, holder: KeyHolder): Promise<boolean>;
-  /** With its volume, in the same transaction, to another project, where nobody of the last one reads it. */
-  move(
-    transaction: AnyTransaction,
-    id: string,
-    to: { readonly projectId: string; readonly userId: string },
-  ): Promise<void>;
 }
 
 /** Where backups of a project go: a container of the object store, as that project, or a bucket elsewhere. */

@@ -1,58 +1,17 @@
 /** Volumes as servers use them: reserved, reached, in use, given back. Every call may be repeated with the same attachment id. */
-import { type AnyTransaction, tablesOf } from '#cloud/state';
+import type { ServerVolumes, VolumeForServer, VolumeTermination } from '#cloud/api';
+import { tablesOf } from '#cloud/state';
 import { connect, disconnect, endConnection, reserve, setStage } from './attachments.ts';
 import type { Db, Tx, VolumeCore } from './core.ts';
-import type { ImageSource } from './engine.ts';
 import { notFound } from './failures.ts';
 import { parseMap } from './fields.ts';
-import { type ReimageOptions, refuseReimage, reimageForServer } from './reimage.ts';
+import { refuseReimage, reimageForServer } from './reimage.ts';
 import { findRow } from './rows.ts';
 import { take } from './status/operations.ts';
 import type { AttachmentRow, VolumeRow, VolumeTables } from './tables.ts';
 import { factsOf } from './volume-facts.ts';
 
-export interface VolumeForServer {
-  readonly id: string;
-  readonly sizeGib: number;
-  readonly bootable: boolean;
-  readonly status: string;
-  readonly multiattach: boolean;
-  readonly imageProperties: Readonly<Record<string, string>>;
-}
-
-/** A volume that is to be deleted with its server. */
-interface Termination {
-  readonly attachmentId: string;
-  readonly volumeId: string;
-  readonly projectId: string;
-  /** For a server that was never built: a volume that it does not hold is deleted too, if nobody has used or changed it since then. */
-  readonly unusedSinceUs: number | undefined;
-}
-
-export interface VolumesForServers {
-  find(volumeId: string, projectId: string): Promise<VolumeForServer>;
-  reserve(request: {
-    readonly attachmentId: string;
-    readonly volumeId: string;
-    readonly projectId: string;
-    readonly serverId: string;
-  }): Promise<void>;
-  connect(
-    attachmentId: string,
-    connector: { readonly host: string; readonly mountpoint: string },
-  ): Promise<{ readonly exportName: string; readonly readOnly: boolean }>;
-  complete(attachmentId: string): Promise<void>;
-  /** In a transaction of the caller's. */
-  setDetaching(transaction: AnyTransaction, attachmentId: string, is: boolean): Promise<void>;
-  release(attachmentId: string, options?: { readonly force?: boolean }): Promise<void>;
-  releaseAndDelete(request: Termination): Promise<void>;
-  /** Fails `invalid` when the image cannot take the place of what is in the volume. */
-  checkReimage(volumeId: string, image: ImageSource): Promise<void>;
-  /** Replaces the volume's content by the image's, or fails and leaves it as it was. */
-  reimage(volumeId: string, image: ImageSource, options: ReimageOptions): Promise<void>;
-}
-
-export function volumesForServers(core: VolumeCore): VolumesForServers {
+export function volumesForServers(core: VolumeCore): ServerVolumes {
   return {
     find: async (id, projectId) => viewOf(core, await volumeOf(core.db, id, projectId)),
     reserve: async ({ attachmentId, volumeId, projectId, serverId }) => {
@@ -122,7 +81,7 @@ async function viewOf(core: VolumeCore, row: VolumeRow): Promise<VolumeForServer
 }
 
 /** The attachment is deleted in the transaction that begins the volume's deletion: a repeat cannot delete a volume that has been used since. */
-async function releaseAndDelete(core: VolumeCore, ending: Termination): Promise<void> {
+async function releaseAndDelete(core: VolumeCore, ending: VolumeTermination): Promise<void> {
   const { attachmentId, volumeId } = ending;
   const attachment = await findRow(core.db, 'volume_attachment', attachmentId);
   if (attachment !== undefined) await endConnection(core, attachment, { force: true });
@@ -143,7 +102,7 @@ async function releaseAndDelete(core: VolumeCore, ending: Termination): Promise<
     core.log.warn({ volume: volumeId }, `kept a volume of a deleted server: ${reasonToKeep}`);
 }
 
-function isUnused(row: VolumeRow, { projectId, unusedSinceUs }: Termination): boolean {
+function isUnused(row: VolumeRow, { projectId, unusedSinceUs }: VolumeTermination): boolean {
   if (unusedSinceUs === undefined) return false;
   return row.project_id === projectId && row.updated_at_us <= unusedSinceUs;
 }

@@ -1,15 +1,12 @@
 /** Block storage over OpenStack's volume API (Cinder v3). */
+export type { VolumeKeys } from '#cloud/api';
 export type { VolumeCaller } from './caller.ts';
 export type {
   BackupStores,
   EngineBackupStore,
-  ImageSource,
-  NewImage,
-  ObjectSource,
   Projects,
   VolumeEngine,
   VolumeImages,
-  VolumeKeys,
   VolumeObjects,
 } from './engine.ts';
 export { volumeMigrations } from './migrations/index.ts';

@@ -1,7 +1,7 @@
 /** The keys of encrypted volumes: made before their first use, held by all that need them, released when those are gone. */
+import type { KeyHolder } from '#cloud/api';
 import { Failure } from '#common';
 import type { VolumeCore } from './core.ts';
-import type { KeyHolder } from './engine.ts';
 import type { VolumeRow } from './tables.ts';
 
 /** The key of a volume, there and held by it. */

@@ -1,9 +1,9 @@
 /** Objects that volumes are made of: found as the caller would read them, and only with the bytes of a disk in them. */
 
+import type { SourceObject } from '#cloud/api';
 import { isFailure } from '#common';
 import { callerOf, type Request } from './caller.ts';
 import type { VolumeCore } from './core.ts';
-import type { ObjectSource } from './engine.ts';
 import { volumeFailure } from './failures.ts';
 
 /** In scheduler hints: the URL of an object of this cloud, or `swift://CONTAINER/OBJECT`, `s3://BUCKET/KEY`. */
@@ -26,7 +26,7 @@ export async function findObject(
   core: VolumeCore,
   request: Request,
   uri: string,
-): Promise<ObjectSource> {
+): Promise<SourceObject> {
   const { token, projectId } = callerOf(request);
   const source = await core.objects.find(uri, { token, projectId }).catch(rethrowMissing);
   if (source === undefined)

@@ -1,8 +1,7 @@
 /** A volume that is there gets the content of an image, by reference, and loses its own. */
-import type { AnyTransaction } from '#cloud/state';
+import type { ImageSource, ReimageOptions } from '#cloud/api';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from './core.ts';
-import type { ImageSource } from './engine.ts';
 import { volumeFailure } from './failures.ts';
 import { refuseCopied } from './resources/volumes.ts';
 import { findRow } from './rows.ts';
@@ -52,12 +51,6 @@ export const reimageInput = (volumeId: string, image: ImageSource) => ({
   imageId: image.id,
   imageMetadata: imageMetadata(image),
 });
-
-export interface ReimageOptions {
-  readonly signal: AbortSignal;
-  /** Runs in the transaction that begins the operation, and may refuse it. */
-  check(transaction: AnyTransaction): Promise<void>;
-}
 
 /** For a server that has the volume and does not run: resolves when the image is in it. Begun again, it waits for what is at work already. */
 export async function reimageForServer(

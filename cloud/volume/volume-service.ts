@@ -1,8 +1,8 @@
 /** The volume service as the rest of the program sees it. */
-import type { MountableService } from '#cloud/api';
+import type { MountableService, ServerVolumes } from '#cloud/api';
 import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
 import { volumeFailure } from './failures.ts';
-import { type VolumesForServers, volumesForServers } from './for-servers.ts';
+import { volumesForServers } from './for-servers.ts';
 import type { VolumeMirrors } from './mirrors/mirror-link.ts';
 import { findLocalVolumes, recordLocalDurability } from './recovery/chosen-durability.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
@@ -27,7 +27,7 @@ export interface BlockStorageOptions extends VolumeCoreOptions {
 export interface BlockStorage {
   /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
-  readonly forServers: VolumesForServers;
+  readonly forServers: ServerVolumes;
   readonly recovery: VolumeRecovery;
   /** Calls for each volume that has grown, before its growing counts as done. */
   onGrown(listener: OnGrown): void;

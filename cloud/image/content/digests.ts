@@ -100,7 +100,7 @@ class Digest {
       ) as Found;
     if (this.filling !== undefined) this.flush(this.filling);
     this.port.postMessage('finish');
-    while (this.digests === undefined) await this.news();
+    while (this.digests === undefined) await this.nextReply();
     return this.digests;
   }
 
@@ -149,11 +149,11 @@ class Digest {
         this.allocated++;
         return new Uint8Array(bufferBytes);
       }
-      await this.news();
+      await this.nextReply();
     }
   }
 
-  private async news(): Promise<void> {
+  private async nextReply(): Promise<void> {
     if (this.failure === undefined)
       await new Promise<void>((resolve) => {
         this.onReply = resolve;

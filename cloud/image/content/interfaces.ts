@@ -1,4 +1,5 @@
 /** What the image service needs of storage; `server/` hands it in. */
+import type { SourceObject, SourceReader } from '#cloud/api';
 import type { SparseBytes } from '#common/system/sparse';
 
 export interface StoredContent {
@@ -45,23 +46,6 @@ export interface ImageVolumes {
   open(id: string): Promise<VolumeContent>;
   /** The volume that `ensure` or `clone` made under this id, if they did; may be repeated. */
   delete(id: string): Promise<void>;
-}
-
-/** An object of a user's as it was when its reader asked for it to become an image. */
-export interface SourceObject {
-  readonly account: string;
-  readonly container: string;
-  readonly object: string;
-  /** What it must still be when its turn comes. */
-  readonly etag: string;
-  readonly sizeBytes: number;
-  /** Of other objects, which its reader was asked for too; what was none must not have become one. */
-  readonly isManifest?: boolean | undefined;
-}
-
-export interface SourceReader {
-  readonly token: string;
-  readonly projectId: string | undefined;
 }
 
 /** The objects of the cloud's users. */

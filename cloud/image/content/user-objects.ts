@@ -1,9 +1,9 @@
 /** Objects of users as they are named in requests. */
+import type { SourceObject } from '#cloud/api';
 import { isFailure } from '#common';
 import { callerOf, type Request } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { invalid } from '../failures.ts';
-import type { SourceObject } from './interfaces.ts';
 
 /** The object of this cloud that a URI means; undefined when it means none. What the caller may not read is not there. */
 export async function objectAt(

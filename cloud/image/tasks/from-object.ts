@@ -1,8 +1,9 @@
 /** An object of a user's becomes an image's data: by reference, read once for its hashes and its format, copied only where it must be. */
 
+import type { SourceObject } from '#cloud/api';
 import { decompressed, startsPacked } from '../content/decompress.ts';
 import { type Intake, lookOver, type TakenContent, takeIn } from '../content/intake.ts';
-import type { SourceObject, UserObjects } from '../content/interfaces.ts';
+import type { UserObjects } from '../content/interfaces.ts';
 import { activate, beginTransfer, carry, renewal, settleTransfer } from '../content/transfers.ts';
 import type { ImageCore } from '../core.ts';
 import { imageFailure } from '../failures.ts';

@@ -1,5 +1,5 @@
 /** Tasks: what clients see of imports. The work itself is an operation, which writes here how it ended. */
-import type { SourceObject } from '../content/interfaces.ts';
+import type { SourceObject } from '#cloud/api';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict } from '../failures.ts';
 import type { TaskRow } from '../tables.ts';

@@ -1,11 +1,10 @@
 /** Making a volume: empty, or out of a volume, a snapshot, an image or a backup. */
 import Type, { type Static } from 'typebox';
-import { closedObject, type Route } from '#cloud/api';
+import { closedObject, type ImageSource, type Route } from '#cloud/api';
 import { isFailure } from '#common';
 import { restoredColumns } from '../backed-up-volume.ts';
 import { callerOf, flagOf, projectOf, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
-import type { ImageSource } from '../engine.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { asOfName, keptInstant } from '../instants.ts';

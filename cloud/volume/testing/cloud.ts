@@ -1,4 +1,5 @@
 /** The volume API on a scratch state, over an engine that only keeps the books. */
+import type { ImageSource, NewImage, ServerVolumes } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
@@ -11,8 +12,7 @@ import {
 } from '../../api/testing/service-cloud.ts';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import { checkUsage } from '../../usage/testing/check-usage.ts';
-import type { ImageSource, NewImage, VolumeEngine } from '../engine.ts';
-import type { VolumesForServers } from '../for-servers.ts';
+import type { VolumeEngine } from '../engine.ts';
 import { volumeMigrations } from '../migrations/index.ts';
 import type { MirrorLink, VolumeMirrors } from '../mirrors/mirror-link.ts';
 import { volumeSettings } from '../settings.ts';
@@ -24,7 +24,7 @@ export { type Answer, projects };
 
 export interface VolumeCloud {
   readonly engine: MemoryEngine;
-  readonly forServers: VolumesForServers;
+  readonly forServers: ServerVolumes;
   readonly state: State;
   readonly operations: Operations;
   readonly images: Map<string, ImageSource>;

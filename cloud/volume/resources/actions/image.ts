@@ -1,9 +1,10 @@
 /** A volume's content as an image, an image's as a volume's, and what is remembered of an image. */
+
 import Type from 'typebox';
+import type { NewImage } from '#cloud/api';
 import { isFailure } from '#common';
 import { callerOf, flagOf, type Request } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
-import type { NewImage } from '../../engine.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseReimage, reimageInput } from '../../reimage.ts';
