@@ -1,10 +1,10 @@
-/** What the compute service asks of its neighbours; `server/` hands them in. Their calls may be repeated with the same ids. */
+/** The compute service's interfaces to other modules. Calls are idempotent for the same IDs. */
 
 import type { ImageSource, NewImage } from '#cloud/api';
 
 export type { ServerVolumes } from '#cloud/api';
 
-/** Volumes as the block gateway has them: disks of servers are volumes whose ids are those of their rows. */
+/** The block gateway. A server's disk is a volume with the ID of the disk's row. */
 export interface DiskEngine {
   create(wanted: {
     readonly id: string;
@@ -22,7 +22,7 @@ export interface DiskEngine {
   ): Promise<void>;
   get(id: string): Promise<{ readonly durability: string }>;
   extend(id: string, sizeBytes: number): Promise<unknown>;
-  /** Cuts the connections of those who have it open; they may come back at once, and lose nothing. */
+  /** Closes the volume's connections. Clients may reconnect at once, and lose no data. */
   reconnect(id: string): void;
   snapshot(
     volume: string,
@@ -37,25 +37,25 @@ export interface DiskEngine {
     readonly note?: string;
   }): Promise<{ readonly exportName: string; readonly mode: 'rw' | 'ro' }>;
   detach(volume: string, attachment: string, options?: { readonly force?: boolean }): Promise<void>;
-  /** What the next holder of an attachment opens it by, while the present one still has it. */
+  /** Returns an export for the attachment's next holder, while the present one keeps its own. */
   offerAttachment(volume: string, attachment: string): Promise<{ readonly exportName: string }>;
-  /** One holder stays; the other's connections are cut and its secrets are worth nothing. */
+  /** Keeps one holder. The other's connections are closed and its credentials revoked. */
   settleAttachment(volume: string, attachment: string, keep: 'next' | 'present'): Promise<void>;
 }
 
 export interface BootImage extends ImageSource {
-  /** The read-only volume with its content; undefined while that is being made. */
+  /** The read-only volume with the image's disk. Undefined while it is being created. */
   readonly volumeId: string | undefined;
   /** Its volume is a container's file system, whose blocks no user can have written. */
   readonly isContainer?: boolean;
 }
 
 export interface BootImages {
-  /** `missing` when the token's owner may not see it, `conflict` when it is not active. */
+  /** Fails with `missing` if the caller may not see it, and `conflict` if it is not active. */
   find(imageId: string, token: string): Promise<BootImage>;
-  /** The read-only volume with its content; undefined while that is being made, `conflict` when there will be none. */
+  /** Undefined while the volume is being created. Fails with `conflict` if it cannot be. */
   volumeOf(imageId: string, wanted: { readonly isContainer: boolean }): Promise<string | undefined>;
-  /** A queued image of the token's project. */
+  /** Creates a queued image in the token's project. */
   create(image: NewImage, token: string): Promise<string>;
   fill(
     imageId: string,
@@ -73,22 +73,22 @@ export interface ServiceQuestion {
   readonly token: string;
   readonly service: 'image' | 'volume' | 'network';
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
-  /** Behind the service's endpoint. */
+  /** Relative to the service's endpoint. */
   readonly path: string;
   readonly body?: object | Buffer;
-  /** What the bytes are, when they are not just bytes. */
+  /** The content type of a `Buffer` body. */
   readonly type?: string;
-  /** `volume 3.59`. */
+  /** The microversion header, such as `volume 3.59`. */
   readonly version?: string;
 }
 
 export interface ServiceAnswer {
   readonly status: number;
-  /** Empty when it was not JSON. */
+  /** Empty if the response was not JSON. */
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-/** The other services by their own APIs, as whoever has the token: their rules, quotas and words hold. */
+/** Calls other services' APIs with the user's token, so their policies and quotas apply. */
 export interface ServiceCalls {
   call(question: ServiceQuestion): Promise<ServiceAnswer>;
 }
@@ -128,7 +128,7 @@ export interface ServerPorts {
   networksFor(
     projectId: string,
   ): Promise<readonly { readonly id: string; readonly name: string }[]>;
-  /** Fails `missing` for a network that the project may not use. */
+  /** Fails with `missing` for a network that the project may not use. */
   checkNetwork(projectId: string, networkId: string): Promise<void>;
   create(port: {
     readonly id?: string;
@@ -152,7 +152,7 @@ export interface ServerPorts {
     },
   ): Promise<ServerPort>;
   bind(portId: string, host: string): Promise<ServerPort>;
-  /** The host that a live migration is moving it to. */
+  /** Binds the port to the destination host of a live migration. */
   bindNext(portId: string, host: string | undefined): Promise<ServerPort>;
   unbind(portId: string): Promise<void>;
   release(portId: string, deviceId: string): Promise<void>;
@@ -163,14 +163,14 @@ export interface ServerPorts {
   waitUp(portIds: readonly string[], signal: AbortSignal): Promise<void>;
 }
 
-/** Whether callers may still do what they could when something longer began. */
+/** Checks that a caller is still authorized for a long-running session. */
 export interface Standings {
   stands(standing: string): Promise<boolean>;
-  /** Returns how to stop. */
+  /** Returns a function that removes the listener. */
   onRevoked(listener: () => void): () => void;
 }
 
-/** What has gone through a guest's port since it was plugged in, as the guest sees it. */
+/** A port's traffic since it was plugged in, from the guest's point of view. */
 export interface PortTraffic {
   readonly incomingBytes: number;
   readonly incomingPackets: number;
@@ -180,7 +180,7 @@ export interface PortTraffic {
 
 /** The network of one host. */
 export interface HostNetwork {
-  /** `off` until something needs it: nothing is plugged in then. */
+  /** `off` until the first use. No port is plugged in then. */
   status(): { readonly state: 'ready' | 'starting' | 'off' | 'missing' };
   ensure(signal?: AbortSignal): Promise<void>;
   plug(
@@ -196,7 +196,7 @@ export interface HostNetwork {
     readonly tap: string;
     readonly vnetHeader: boolean;
     readonly mtu: number;
-    /** What the hypervisor's command must begin with, to be where the tap is. */
+    /** The prefix that runs the hypervisor's command in the tap's namespace. */
     readonly enter: readonly string[];
   }>;
   unplug(portId: string): Promise<void>;

@@ -1,4 +1,4 @@
-/** The API and the failure paths, with a BMC and a ramdisk that the test plays. */
+/** The API and the failure paths, with a simulated BMC and ramdisk. */
 
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -188,7 +188,7 @@ test('deleting a server in mid-deployment cleans the node, and the old ramdisk c
     portIds: ['vif'],
   });
   await reaches('wait call-back');
-  // A machine that was booted before the controller started, and has not called, is booted again.
+  // A machine that booted before the controller started, and has not reported, is rebooted.
   await updateRows(
     cloud.state.db.$extendTables<BareMetalTables>(),
     'baremetal_node',

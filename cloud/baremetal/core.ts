@@ -1,4 +1,4 @@
-/** What the parts of the bare-metal service share, and what it needs from other services. */
+/** The bare-metal service's shared state, and its interfaces to other services. */
 import type { Kysely, Transaction } from 'kysely';
 import { missing, ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
@@ -70,7 +70,7 @@ export class BareMetalCore extends ServiceCore<BareMetalTables> {
     this.parts = parts;
   }
 
-  /** Every change of a node goes through here, so that the scheduler hears of it. */
+  /** Every change of a node goes through here, so that the scheduler is notified. */
   async update(transaction: Tx, uuid: string, changes: Partial<NodeRow>): Promise<void> {
     await updateRows(
       transaction,

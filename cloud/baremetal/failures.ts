@@ -11,7 +11,7 @@ import {
 const failures = {
   ...usualFailures,
   ...statedFailures,
-  // The usual messages of these two quote the body, which may contain a BMC password.
+  // The default messages of these two quote the body, which may contain a BMC password.
   'schema-invalid': {
     kind: 'invalid',
     status: 400,

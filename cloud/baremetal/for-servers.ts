@@ -17,7 +17,7 @@ interface Deployment {
   readonly portIds: readonly string[];
 }
 
-/** An available node that is powered on may be in use, for example after a restore of the database. */
+/** An available node that is powered on may be in use, for example after a database restore. */
 const isFree = (node: NodeRow): boolean =>
   node.provision_state === 'available' &&
   node.maintenance === 0 &&

@@ -1,4 +1,4 @@
-/** What the ramdisk (`tools/deploy-ramdisk/init`) is told and what it reports: lines of `name=value`. */
+/** Jobs and reports of the ramdisk (`tools/deploy-ramdisk/init`), as `name=value` lines. */
 import { conflict } from '#cloud/api';
 import { type ImageDisk, labelOf } from './core.ts';
 import { columnsOf, fieldsOf } from './node-fields.ts';

@@ -1,4 +1,4 @@
-/** The fields of a node that operators write. Errors name a field and never quote its value, which may be a password. */
+/** A node's writable fields. Errors never quote a value, because it may be a password. */
 import Type, { type Static, type TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { invalid } from '#cloud/api';
@@ -17,7 +17,7 @@ const text = (maxLength: number, pattern?: RegExp) =>
   Type.Optional(Type.String({ maxLength, ...(pattern && { pattern: pattern.source }) }));
 const oneOf = (values: readonly string[]) => Type.Optional(Type.Enum([...values]));
 
-/** The first of each is the default. */
+/** The first value in each list is the default. */
 export const interfaces = {
   bios: ['no-bios'],
   boot: ['ipxe', 'redfish-virtual-media'],
@@ -119,7 +119,7 @@ export function parseFields<S extends TSchema>(
 
 export const fieldsOf = (node: NodeRow): NodeFields => JSON.parse(node.fields_json) as NodeFields;
 
-/** The fields that listings filter by have columns too. */
+/** Fields that listings filter by are also stored as columns. */
 export const columnsOf = (fields: NodeFields) => ({
   fields_json: JSON.stringify(fields),
   name: fields.name ?? null,

@@ -1,4 +1,4 @@
-/** A node's BMC, over Redfish (DMTF DSP0266) with basic authentication. No error contains the password. */
+/** A Redfish (DMTF DSP0266) client with basic authentication. No error contains the password. */
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Dispatcher } from 'undici';

@@ -1,4 +1,4 @@
-/** Periodically records each node's power state, and reconnects the ports of active nodes. It never changes a machine's power. */
+/** Periodically records power states, without changing them, and reconnects active nodes' ports. */
 import { findRow, findRows } from '#cloud/state';
 import { type BackgroundWork, isFailure } from '#common';
 import type { BareMetalCore } from './core.ts';

@@ -30,9 +30,9 @@ export type NodeRow = {
   /** The encrypted BMC password. */
   password: string | null;
   traits_json: string;
-  /** Set while the node belongs to a server of the compute service: the ID of the root disk that was last deployed. */
+  /** The ID of the last deployed root disk. Set while the node belongs to a compute server. */
   root_disk: string | null;
-  /** Found by inspection. Cleaning fails if it finds fewer. */
+  /** The count from inspection. Cleaning fails if it finds fewer disks. */
   disk_count: number;
   provision_state: ProvisionState;
   target_provision_state: ProvisionState | null;

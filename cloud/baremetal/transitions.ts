@@ -1,4 +1,4 @@
-/** Ironic's state machine. A transition locks the node and starts its operation in one transaction. */
+/** Ironic's state machine. One transaction locks the node and starts the operation. */
 import { conflict, invalid } from '#cloud/api';
 import type { NewOperation } from '#cloud/operations';
 import { type BareMetalCore, type Db, labelOf, portsOf, type Tx } from './core.ts';
@@ -7,7 +7,7 @@ import { fieldsOf, isTrue } from './node-fields.ts';
 import type { NodeRow, ProvisionState } from './tables.ts';
 import { canBoot } from './wiring.ts';
 
-/** What the ramdisk does. With `none` it is not booted. */
+/** The ramdisk's possible jobs. With `none` it is not booted. */
 export const actions = [
   'none',
   'inspect',
@@ -51,7 +51,7 @@ const deploying = {
   failed: 'deploy failed',
 } as const;
 
-/** Invariant: every path to `available` cleans. */
+/** Invariant: every path to `available` includes cleaning. */
 export const transitions: Readonly<Record<Verb, Transition>> = {
   manage: {
     from: ['enroll', 'available', 'inspect failed', 'clean failed'],
@@ -105,7 +105,7 @@ export function requireUnprotected(node: NodeRow): void {
     );
 }
 
-/** Why each of the node's interfaces cannot be used. */
+/** Returns, for each of the node's interfaces, the reason why it cannot be used. */
 export async function validate(db: Db, node: NodeRow) {
   const { driver_info, instance_info, boot_interface } = fieldsOf(node);
   const unless = (isValid: boolean, reason: string) =>

@@ -1,4 +1,4 @@
-/** Connects a node's NICs to the provisioning network or to its tenant's ports. Invariant: never to both. */
+/** Connects a node's NICs to the provisioning network or to tenant ports, but never to both. */
 import { updateRows } from '#cloud/state';
 import { type BareMetalCore, getNode, type NodeLink, portsOf } from './core.ts';
 import type { NodeRow, PortRow } from './tables.ts';
@@ -21,7 +21,7 @@ const tenantLinks = (node: NodeRow, ports: readonly PortRow[]): NodeLink[] =>
       : { ...bootLink(port), portId: port.vif_id, deviceId: serverOf(node) ?? node.uuid },
   );
 
-/** The server of the compute service that has the node. */
+/** The compute server that occupies the node. */
 export const serverOf = (node: NodeRow): string | undefined =>
   node.root_disk === null ? undefined : (node.instance_uuid ?? undefined);
 
@@ -55,7 +55,7 @@ export function wire(
   });
 }
 
-/** For an active node, after its ports have changed or their host has restarted. */
+/** Reconnects an active node after its ports have changed or their host has restarted. */
 export function reconnect(core: BareMetalCore, nodeId: string): Promise<void> {
   return withPorts(core, nodeId, async (node, ports) => {
     if (node.provision_state !== 'active') return;

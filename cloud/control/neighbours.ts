@@ -1,4 +1,4 @@
-/** How this module asks the other services: by their own APIs, as the caller. So their policies, words and audit hold. */
+/** Calls other services' APIs as the caller, so their policies, messages and audit apply. */
 import type { ApiRequest, AskNeighbour, Caller } from '#cloud/api';
 import { Failure, type FailureKind } from '#common';
 
@@ -7,14 +7,14 @@ export interface ServiceRequest {
   /** With the service's prefix: `/compute/v2.1/servers`. */
   readonly path: string;
   readonly body?: unknown;
-  /** `compute 2.87` */
+  /** The microversion header, such as `compute 2.87`. */
   readonly version?: string;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
 export type Json = Readonly<Record<string, unknown>>;
 
-/** The answer's object; fails with the other service's own sentence. */
+/** Returns the response body, or fails with the other service's error message. */
 export async function askAs(
   ask: AskNeighbour,
   request: Pick<ApiRequest<Caller, unknown>, 'headers' | 'requestId'>,
@@ -50,7 +50,7 @@ const refusals: Readonly<Record<number, readonly [FailureKind, string]>> = {
   503: ['busy', 'operator-busy'],
 };
 
-/** Every service has a `message` somewhere below the root of a refusal. */
+/** Every service puts `message` at the root of an error body, or one level below. */
 function sentenceIn(answer: unknown): string | undefined {
   if (typeof answer !== 'object' || answer === null) return undefined;
   const values = Object.values(answer).filter((value) => typeof value === 'object');

@@ -1,4 +1,4 @@
-/** What one project tries with the images of another: everything is refused as if there were nothing. */
+/** Tenant isolation: another project's image is indistinguishable from a missing one. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Answer, newImage, patch } from './testing/client.ts';
 import { newRemains, openWorld, type Remains, removeRemains, type World } from './testing/world.ts';
@@ -40,7 +40,6 @@ afterAll(async () => {
 const call: World['call'] = (...args) => world.call(...args);
 const replace = (path: string, value: unknown) => [{ op: 'replace', path, value }];
 
-/** Each attempt on an image, by id. */
 const attempts: Record<string, (id: string) => Promise<Answer>> = {
   'show it': (id) => call(mallory, 'GET', `/v2/images/${id}`),
   'show it in capital letters': (id) => call(mallory, 'GET', `/v2/images/${id.toUpperCase()}`),
@@ -82,7 +81,7 @@ const attempts: Record<string, (id: string) => Promise<Answer>> = {
 
 describe('an image of another project', () => {
   for (const [what, attempt] of Object.entries(attempts)) {
-    it(`cannot be told from none by one who tries to ${what}`, async () => {
+    it(`looks like a missing image when the caller tries to ${what}`, async () => {
       const none = await attempt(nowhere);
       expect([404, 409]).toContain(none.status);
       for (const id of [ids.secret, ids.shared]) {
@@ -120,7 +119,7 @@ describe('an image of another project', () => {
       expect(listed).not.toContain(ids.secret);
       expect(listed).not.toContain(ids.shared);
     }
-    // Their owner finds them by a part of the name, in any case.
+    // The owner finds them by a case-insensitive part of the name.
     const own = await call(owner, 'GET', '/v2/images?name~=JEWEL');
     expect(JSON.stringify(own.json.images)).toContain(ids.secret);
     expect((await call(owner, 'GET', '/v2/images?name~=%25')).json.images).toEqual([]);
@@ -129,7 +128,7 @@ describe('an image of another project', () => {
     expect([marker.status, none.status]).toEqual([400, 400]);
   });
 
-  it('tells by no checksum or size that its bytes are known', async () => {
+  it('cannot be detected by uploading identical data', async () => {
     const same = await newImage(world, mallory, {}, Buffer.from('secret bytes of alpha'));
     const other = await newImage(world, mallory, {}, Buffer.from('other bytes of beta'));
     const shown = await Promise.all(
@@ -145,8 +144,8 @@ describe('an image of another project', () => {
   });
 });
 
-describe('an image that may be seen', () => {
-  it('can be read by a member, and changed by nobody but its owner', async () => {
+describe('a visible image', () => {
+  it('can be read by a member, and changed only by its owner', async () => {
     expect((await call(member, 'GET', `/v2/images/${ids.shared}/file`)).status).toBe(200);
     const refused = [
       () => patch(world, member, ids.shared, replace('/name', 'mine')),
@@ -172,7 +171,7 @@ describe('an image that may be seen', () => {
       expect([at, (await attempt()).status]).toEqual([at, 403]);
   });
 
-  it('is answered for by its member alone', async () => {
+  it('has its membership accepted only by that member', async () => {
     const path = `/v2/images/${ids.shared}/members/gamma`;
     const accept = { body: { status: 'accepted' } };
     expect((await call(owner, 'PUT', path, accept)).status).toBe(403);
@@ -181,14 +180,14 @@ describe('an image that may be seen', () => {
     expect((await call(member, 'PUT', path, accept)).status).toBe(200);
     const listed = await call(member, 'GET', '/v2/images?visibility=shared');
     expect(listed.bytes.includes(ids.shared)).toBe(true);
-    // One member learns nothing of the others.
+    // A member cannot see the other members.
     await call(owner, 'POST', `/v2/images/${ids.shared}/members`, { body: { member: 'delta' } });
     const seen = await call(member, 'GET', `/v2/images/${ids.shared}/members`);
     expect(seen.bytes.includes('delta')).toBe(false);
     expect((await call(member, 'GET', `/v2/images/${ids.shared}/members/delta`)).status).toBe(404);
   });
 
-  it('gives a disk to those alone who may download it, and takes one from those alone who may make an image', async () => {
+  it('provides a disk only with the right to download, and accepts one only with the right to create images', async () => {
     const { forVolumes } = world;
     const wanted = {
       name: 'of a disk',
@@ -214,7 +213,7 @@ describe('an image that may be seen', () => {
     ).rejects.toThrow(/limit has been exceeded/);
   });
 
-  it('asks for a token that is good', async () => {
+  it('requires a valid token', async () => {
     for (const token of ['', 'nonsense', 'alpha'])
       for (const path of ['/v2/images', `/v2/images/${ids.public}`, '/v2/schemas/image'])
         expect((await call(token, 'GET', path)).status).toBe(401);

@@ -1,4 +1,4 @@
-/** The caller of an image API, and what its routes start with. */
+/** The caller of the image API, and the function that declares its routes. */
 import { type ApiRequest, type Caller, callerOf, routesFor } from '#cloud/api';
 
 export { callerOf, parameter } from '#cloud/api';
@@ -11,5 +11,5 @@ export type Request<B = unknown> = ApiRequest<ImageCaller, B>;
 
 export const isAdmin = (request: Request): boolean => request.may('context_is_admin');
 
-/** The project that a caller's images belong to; an administrator without one owns images without an owner. */
+/** Null for an administrator without a project, whose images have no owner. */
 export const projectOf = (request: Request): string | null => callerOf(request).projectId ?? null;

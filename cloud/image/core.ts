@@ -1,4 +1,4 @@
-/** What every part of the image service shares. */
+/** The image service's shared state and dependencies. */
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
@@ -12,7 +12,7 @@ import type { ImageTables } from './tables.ts';
 export type Db = Kysely<ImageTables>;
 export type Tx = Transaction<ImageTables>;
 
-/** What the service needs of the cloud's event feed. */
+/** The image service's interface to the event feed. */
 export interface EventSink {
   emit(
     transaction: AnyTransaction,
@@ -31,17 +31,16 @@ export interface CoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly settings: ImageSettings;
-  /** Told of what happens to images, in the transaction in which it does. */
+  /** Receives image events in the transaction that causes them. */
   readonly events?: EventSink;
-  /** Where image bytes are kept. */
   readonly store: ContentStore;
-  /** Makes volumes of images; without it images stay files. */
+  /** Without it, images get no volumes. */
   readonly volumes?: ImageVolumes;
-  /** Whose objects can become images without a copy; without it their bytes come like any others. */
+  /** Lets users' objects become images by reference. Without it they are downloaded. */
   readonly objects?: UserObjects;
-  /** A name of this process that stays the same over restarts, and of no other process. */
+  /** A unique name of this process that is stable across restarts. */
   readonly holder: string;
-  /** Where images are stored while they are converted; of this process alone. */
+  /** The folder for conversions. No other process may use it. */
   readonly scratch: string;
   /** Installs the programs that container images need. */
   readonly prepareContainers?: () => Promise<void>;
@@ -74,7 +73,7 @@ export class ImageCore extends ServiceCore<ImageTables> {
     this.prepareContainers = options.prepareContainers;
   }
 
-  /** Tells the event feed what a request, or the program itself, did to an image. */
+  /** Writes an image event to the event feed. */
   async tell(
     tx: Tx,
     verb: 'create' | 'update' | 'upload' | 'delete',

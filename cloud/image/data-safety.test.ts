@@ -1,4 +1,4 @@
-/** An operation that fails, or runs a second time, does not delete the only copy of an image's data. */
+/** A failed or repeated operation never deletes the only copy of an image's data. */
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -15,7 +15,7 @@ beforeEach(async () => {
 });
 afterEach(() => removeRemains(remains));
 
-it('staged data outlasts an import that fails for another reason than the data', async () => {
+it('staged data survives an import that fails for an unrelated reason', async () => {
   let isDown = true;
   const world = await openWorld(remains, {
     settings: { decompress: true },

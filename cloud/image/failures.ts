@@ -1,4 +1,4 @@
-/** Every failure the image service can answer with, in Glance's words and status codes. */
+/** The image API's failures, with Glance's messages and status codes. */
 import { type FailureTable, failing, stated, statedFailures, usualFailures } from '#cloud/api';
 import type { Failure } from '#common';
 

@@ -1,6 +1,6 @@
 /**
- * Images as the volume and compute services use them: the volume that holds an image's disk, and an image whose disk is a volume's
- * snapshot. Neither copies a byte: what is made is a clone of a read-only volume. Only an image in another format than raw is a file of its own.
+ * The image service's interface for the volume and compute services. Volumes from images and images
+ * from snapshots are clones, so no data is copied except for formats other than raw.
  */
 
 import type { ImageSource, NewImage, Policy } from '#cloud/api';
@@ -17,26 +17,26 @@ import type { ContentRow } from './tables.ts';
 import { wantVolume } from './tasks/volume-operation.ts';
 
 export interface BootableImage extends ImageSource {
-  /** The read-only volume that holds its bytes as a guest sees them; undefined while that is being made. */
+  /** The read-only volume with the image's disk. Undefined while it is being created. */
   readonly volumeId: string | undefined;
   readonly isContainer: boolean;
 }
 
 export interface ImagesForVolumes {
-  /** Fails `missing` for who may not see it, `conflict` when it has no disk. */
+  /** Fails with `missing` if the caller may not see it, and `conflict` if it has no disk. */
   look(imageId: string, token: string): Promise<ImageSource>;
-  /** The same with the volume of its disk. */
+  /** Also returns the volume of the image's disk. */
   find(imageId: string, token: string): Promise<BootableImage>;
-  /** The read-only volume that holds its bytes as a guest sees them; undefined while it is being made. `conflict` when there will be none. */
+  /** Undefined while the volume is being created. Fails with `conflict` if it cannot be. */
   volumeOf(
     imageId: string,
     options?: { readonly isContainer: boolean },
   ): Promise<string | undefined>;
-  /** A queued image of the token's project, raw or in a format that disks can be converted to. Returns its id. */
+  /** Creates a queued image in the token's project, and returns its ID. */
   create(image: NewImage, token: string): Promise<string>;
-  /** Gives a queued image the content of a snapshot, by reference; may be repeated. */
+  /** Gives a queued image the content of a snapshot, by reference. Idempotent. */
   fill(imageId: string, source: VolumeSnapshot, options?: FillOptions): Promise<void>;
-  /** Deletes a queued image whose content will not come; may be repeated. */
+  /** Deletes a queued image that will not be filled. Idempotent. */
   abandon(imageId: string): Promise<void>;
 }
 
@@ -50,7 +50,7 @@ export function imagesForVolumes(
   core: ImageCore,
   { converter, authenticate, policy }: Parts,
 ): ImagesForVolumes {
-  // A token that is held to rules may do here what it may do at the image service's own API.
+  // A token's access rules apply as they would to the equivalent image API request.
   const callerOf = async (token: string, method: 'GET' | 'POST', path: string) => {
     const caller = await authenticate(token, { method, path });
     if (caller === undefined) throw imageFailure('unauthorized');
@@ -68,7 +68,7 @@ export function imagesForVolumes(
     };
     if (image === undefined || !policy.allows('get_image', caller.credentials, target ?? {}))
       throw imageMissing(imageId);
-    // A disk made of it shows its bytes as a download would.
+    // A disk created from the image reveals its data, like a download.
     if (!policy.allows('download_image', caller.credentials, target ?? {}))
       throw imageFailure('forbidden-action', { action: 'download_image' });
     return image;
@@ -113,7 +113,7 @@ export function imagesForVolumes(
   };
 }
 
-/** The content of an active image, whose volume is made or wanted from now on. */
+/** Returns an active image's content, and requests its volume if there is none. */
 async function contentOf(core: ImageCore, image: ImageRecord): Promise<ContentRow> {
   if (image.status !== 'active' || image.content_id === null)
     throw refused('image-not-active', `Image ${image.id} is ${image.status}, not active`);

@@ -1,4 +1,4 @@
-/** The image service as the rest of the program sees it. */
+/** The entry point of the image service. */
 import { type MountableService, Policy, type PolicyRules } from '#cloud/api';
 import type { Differences } from '#cloud/operations';
 import { compareImages, type ImageComparison } from './content/compare.ts';
@@ -21,18 +21,17 @@ export interface ImagesOptions extends CoreOptions {
 }
 
 export interface Images {
-  /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
   readonly local: LocalImages;
   readonly forVolumes: ImagesForVolumes;
-  /** After a restore of the database. */
+  /** Compares the images with the store after a database restore. */
   compare(comparison: ImageComparison): Differences;
   close(): Promise<void>;
 }
 
 export async function createImages(options: ImagesOptions): Promise<Images> {
   const core = new ImageCore(options);
-  // What cannot be injected is said at the start, not at the first import.
+  // Report an invalid setting at startup, and not at the first import.
   injectedProperties(options.settings);
   declareQuotas(core);
   await clearScratch(options.scratch);

@@ -1,4 +1,4 @@
-/** Images: disks and archives that servers and volumes are made from, over Glance's v2 API. */
+/** The image service (Glance v2). */
 export type { SourceObject, SourceReader } from '#cloud/api';
 export type { ImageCaller } from './caller.ts';
 export type {

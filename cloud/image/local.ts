@@ -1,4 +1,4 @@
-/** Images made on this machine, by the program or its operator: the format is what the content is found to be. */
+/** Images that Pileus or its operator creates on this machine. Their format is detected. */
 
 import { updateRows } from '#cloud/state';
 import { Failure, type FailureKind } from '#common';
@@ -14,7 +14,7 @@ import { startTask } from './tasks/task-rows.ts';
 import { follow } from './usage.ts';
 
 export interface NewLocalImage {
-  /** The same id again finds the image that is there. */
+  /** Repeating an ID returns the existing image. */
   readonly id?: string;
   readonly name: string;
   readonly owner: string | null;
@@ -29,7 +29,7 @@ export interface LocalImage {
   readonly size: number | undefined;
   readonly diskFormat: string | undefined;
   readonly visibility: string;
-  /** Why the last attempt to give it data failed. */
+  /** Why the last upload or import failed. */
   readonly reason: string | undefined;
 }
 
@@ -41,17 +41,17 @@ export interface ImageVolume {
 export interface LocalImages {
   list(): Promise<LocalImage[]>;
   find(id: string): Promise<LocalImage | undefined>;
-  /** The read-only volume with what a guest would see of the image; fails while there is none, saying why. */
+  /** The read-only volume with the image's disk. Fails with the reason while there is none. */
   volumeOf(idOrName: string): Promise<ImageVolume>;
-  /** Makes the image, or goes on with the one of this id that has no data yet. */
+  /** Creates the image, or continues with an existing one of this ID that has no data. */
   create(
     image: NewLocalImage,
     body: AsyncIterable<Uint8Array>,
     lengthBytes?: number,
   ): Promise<LocalImage>;
-  /** Gives an image of nobody's to a project: clients look for the owner of each. Nothing changes when it has one. */
+  /** Sets the owner of an image that has none, because clients expect one. */
   adopt(id: string, owner: string): Promise<void>;
-  /** Begins a download; `find` tells how it goes. */
+  /** Begins a download. `find` reports its progress. */
   download(image: NewLocalImage, uri: string, diskFormat: string): Promise<LocalImage>;
 }
 
@@ -99,7 +99,7 @@ export function localImages(core: ImageCore): LocalImages {
   };
 }
 
-/** For the operator's command line, which prints a failure as it is. */
+/** For the command line, which prints a failure's message unchanged. */
 const refused = (kind: FailureKind, why: string) => new Failure(kind, 'no-image-volume', why);
 
 async function volumeOf(core: ImageCore, idOrName: string): Promise<ImageVolume> {
@@ -167,7 +167,7 @@ async function ensureImage(
   return await getImage(core, id);
 }
 
-/** Formats whose names differ between what is found and what is declared. */
+/** Maps a detected format to its `disk_format`. */
 const declaredAs = (format: ContentFormat) =>
   format === 'ova' || format === 'ovf'
     ? { disk_format: 'vmdk', container_format: format }

@@ -1,4 +1,4 @@
-/** What an operator may have done to imports: properties given to them, compressed data unpacked. */
+/** Import plug-ins: property injection and decompression. */
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { ImageSettings } from './settings.ts';
@@ -23,7 +23,7 @@ interface Image {
   readonly [name: string]: unknown;
 }
 
-/** Stages the bytes and imports them; what the image is afterwards. */
+/** Stages and imports the data, and returns the resulting image. */
 async function imported(
   settings: Partial<ImageSettings>,
   bytes: Buffer,
@@ -43,7 +43,7 @@ async function imported(
   return { image, file: file.bytes };
 }
 
-it('gzip is unpacked when the operator says so, before anything is hashed or looked at', async () => {
+it('gzip data is decompressed, if enabled, before it is hashed or inspected', async () => {
   const file = qcow2();
   const first = await imported({ decompress: true }, gzipSync(file));
   expect(first.image).toMatchObject({ status: 'active', size: file.length });
@@ -52,7 +52,7 @@ it('gzip is unpacked when the operator says so, before anything is hashed or loo
   expect(plain.image.os_hash_value).toBe(first.image.os_hash_value);
 });
 
-it('gzip that is cut short, or holds what is no image, is refused with a reason', async () => {
+it('truncated gzip data, or gzip data without an image, is rejected with a reason', async () => {
   const cut = await imported({ decompress: true }, gzipSync(qcow2()).subarray(0, -12));
   expect(cut.image).toMatchObject({
     status: 'queued',
@@ -65,7 +65,7 @@ it('gzip that is cut short, or holds what is no image, is refused with a reason'
   });
 });
 
-it('without the setting, compressed data is what it is', async () => {
+it('compressed data is stored unchanged without the setting', async () => {
   const { image } = await imported({}, gzipSync(qcow2()));
   expect(image.status).toBe('queued');
 });
@@ -79,7 +79,7 @@ it('properties are injected, but not for exempt roles', async () => {
   expect(admin.image.checked).toBe(undefined);
 });
 
-it('a property that nobody may set stops the start', async () => {
+it('injecting a read-only property prevents startup', async () => {
   for (const injectProperties of ['status=active', 'os_glance_x=1', 'novalue'])
     await expect(openWorld(remains, { settings: { injectProperties } })).rejects.toMatchObject({
       code: 'bad-injection',

@@ -1,4 +1,4 @@
-/** Who may do what: upstream's secure RBAC defaults. `admin` on any project is an administrator of all images. */
+/** Glance's secure RBAC defaults. The role `admin` on any project administers all images. */
 import type { PolicyRules } from '#cloud/api';
 
 const admin = 'role:admin';
@@ -20,7 +20,7 @@ export const imageRules: PolicyRules = {
 
   add_image: `${admin} or (${projectMember} and project_id:%(owner)s)`,
   get_image: `${admin} or ${openTo('reader')}`,
-  // Upstream also lets everybody through whose image is `shared`, and leaves the members to its database layer.
+  // Glance's rule also admits any `shared` image, and checks membership in its database layer.
   download_image: `${admin} or ${openTo('member')}`,
   get_images: `${admin} or ${projectReader}`,
   publicize_image: admin,

@@ -1,4 +1,4 @@
-/** A process that dies in the midst of giving an image its data: the image is never stuck, and nothing is left behind. */
+/** A crash during an upload or import leaves no stuck image and no leaked data. */
 // @slow
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -32,7 +32,7 @@ describe('an upload', () => {
   });
   afterEach(() => removeRemains(remains));
 
-  it('ends with its process; the next one takes the image back, and the dead changes nothing any more', async () => {
+  it('ends with its process: the next process resets the image, and the old one is fenced', async () => {
     let goOn: () => void = () => undefined;
     const waiting = new Promise<void>((resolve) => {
       goOn = resolve;
@@ -41,7 +41,7 @@ describe('an upload', () => {
     const stored = new Promise<void>((resolve) => {
       reached = resolve;
     });
-    // The first process hangs when all bytes are there and nothing refers to them yet.
+    // The first process hangs after storing the data, before the image refers to it.
     const first = await openWorld(remains, {
       hook: async (what) => {
         if (what !== 'put') return;
@@ -71,7 +71,7 @@ describe('an upload', () => {
     await second.close();
   });
 
-  it('that is cut off leaves nothing, and the image as it was', async () => {
+  it('that is interrupted leaves no data, and the image unchanged', async () => {
     const world = await openWorld(remains);
     const id = await newImage(world, owner);
     const broken = Readable.from(
@@ -83,7 +83,7 @@ describe('an upload', () => {
     await expect(
       world.call(owner, 'PUT', `/v2/images/${id}/file`, { raw: broken }),
     ).rejects.toThrow();
-    // The server may hear of the end later than the client.
+    // The server may notice the disconnect later than the client.
     await until(async () => {
       const again = await world.call(owner, 'PUT', `/v2/images/${id}/file`, { raw: data });
       return again.status === 204;
@@ -109,11 +109,11 @@ describe('an upload', () => {
   });
 });
 
-/** Where bytes are: a raw image ends up in its volume alone. */
+/** Where the data is stored. A raw image ends up only in its volume. */
 const kept = ({ files, volumes }: Remains): string =>
   [...Array(files.size).fill('file'), ...Array(volumes.size).fill('volume')].join(' ');
 
-/** As when its process stood still for longer than the lease. */
+/** Simulates a process that was paused for longer than the lease. */
 async function outliveTransfer({ state: { db } }: World): Promise<void> {
   await sql`update image_transfer set lease_until_us = 0`.execute(db);
   await until(async () => (await sql`select 1 from image_transfer`.execute(db)).rows.length === 0);
@@ -126,7 +126,7 @@ describe('an import', () => {
       trouble: 'another process wrote the same row',
       make: () => Promise.reject(new Failure('conflict', 'update-contended', 'Nobody knows')),
     },
-  ])('begins anew when $trouble', async ({ make }) => {
+  ])('restarts when $trouble', async ({ make }) => {
     const remains = await newRemains();
     let puts = 0;
     const world: World = await openWorld(remains, {
@@ -150,9 +150,9 @@ describe('an import', () => {
     { source: 'staged bytes', status: 'active' },
     { source: 'an object, by reference', status: 'active' },
     { source: 'a page with something else', status: 'queued' },
-  ])('from $source ends wherever its process dies', async ({ source, status }) => {
+  ])('from $source completes after a crash at any point', async ({ source, status }) => {
     const byReference = source === 'an object, by reference';
-    // Of bytes that were lent a volume is made when somebody wants one.
+    // Data that is shared by reference gets its volume at first use.
     const stored = status !== 'active' ? '' : byReference ? 'file' : 'volume';
     const { points } = await examineWorkflow(async () => {
       const remains = await newRemains();

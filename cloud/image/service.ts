@@ -1,4 +1,4 @@
-/** The image service's HTTP API: every route, the policy, the dialect. */
+/** The image service's HTTP API: its routes, policy and error format. */
 
 import {
   apiService,

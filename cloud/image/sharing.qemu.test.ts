@@ -1,4 +1,4 @@
-/** Shared bytes of images that `qemu-img` converts. */
+/** Deduplication of images that `qemu-img` converts. */
 // @needs images
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { until } from '#common/testing/until';
@@ -22,13 +22,13 @@ afterEach(async () => {
 const download = async (who: string, id: string) =>
   (await world.call(who, 'GET', `/v2/images/${id}/file`)).bytes;
 
-it('an image of another format keeps its file, and says when it can have no volume', async () => {
+it('an image that is not raw keeps its file, and reports a failed conversion', async () => {
   const file = qcow2();
   const id = await newImage(world, ann, { disk_format: 'qcow2' }, file);
   await world.settled();
   expect(remains.files.size).toBe(1);
   expect((await download(ann, id)).equals(file)).toBe(true);
-  // Twelve images at once of the same bytes are one file all the same.
+  // Twelve concurrent uploads of the same data are stored as one file.
   const many = Array.from({ length: 12 }, (_, at) =>
     newImage(world, `p${at}/member,reader/u`, { disk_format: 'qcow2' }, file),
   );
@@ -37,7 +37,7 @@ it('an image of another format keeps its file, and says when it can have no volu
   expect((await download(ann, id)).equals(file)).toBe(true);
 });
 
-it('an image of a volume is in the format that was asked for, and boots from the clone', async () => {
+it('an image of a volume has the requested format, and boots from the clone', async () => {
   const disk = Buffer.alloc(1024 * 1024);
   disk.write('a disk', 70_000);
   remains.volumes.set('volume', disk);

@@ -1,4 +1,4 @@
-/** Bytes are kept once: two images of the same bytes share them, and a raw image is its volume. */
+/** Deduplication: identical images share their data, and a raw image is stored as its volume. */
 
 import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
@@ -26,7 +26,7 @@ const download = async (who: string, id: string, range?: string) => {
   return (await world.call(who, 'GET', `/v2/images/${id}/file`, { headers })).bytes;
 };
 
-it('a raw image lives in its volume, whoever holds it, until nobody does', async () => {
+it('a raw image is stored in its volume until the last image of that data is deleted', async () => {
   const bytes = Buffer.alloc(3_000, 'raw bytes that are no whole number of sectors ');
   const first = await newImage(world, ann, {}, bytes);
   await world.settled();
@@ -43,7 +43,7 @@ it('a raw image lives in its volume, whoever holds it, until nobody does', async
   await until(() => expect(remains.volumes.size).toBe(0));
 });
 
-it('an image of nobody is given to a project once', async () => {
+it('an image without an owner can be adopted only once', async () => {
   const image = { name: 'made here', owner: null, visibility: 'public' } as const;
   const { id } = await world.local.create(image, Readable.from([Buffer.from('bytes')]));
   await world.local.adopt(id, 'alpha');

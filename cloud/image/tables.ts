@@ -1,6 +1,6 @@
-/** The image service's tables as rows. Times are microseconds since 1970, flags 0 or 1, documents JSON text. */
+/** The image tables. Times are microseconds since 1970, flags 0 or 1, and documents JSON. */
 
-/** What is settled about an image; what it is doing right now follows from its transfer, its task and its staged content. */
+/** The stored state. Transient statuses derive from the transfer, task and staged content. */
 export type SettledState = 'queued' | 'active' | 'deactivated' | 'killed';
 
 export type ImageRow = {
@@ -15,7 +15,7 @@ export type ImageRow = {
   min_disk: number;
   min_ram: number;
   state: SettledState;
-  /** Why the last attempt to give it data failed; empty when none did. */
+  /** Why the last upload or import failed, or empty. */
   reason: string;
   size: number | null;
   virtual_size: number | null;
@@ -39,8 +39,10 @@ export type MemberRow = {
 };
 
 /**
- * Bytes in the object store. `filling`: an upload writes them now. `stored`: whole, and `sha512` is unique among these; the raw clone of a volume may have none.
- * `dropping`: nothing refers to them and nothing ever will again; their object is deleted, then the row.
+ * Stored image data, in one of three states:
+ * - `filling`: an upload is writing it.
+ * - `stored`: complete, with a unique `sha512`. The raw clone of a volume may have none.
+ * - `dropping`: unreferenced for good. The object is deleted, and then the row.
  */
 export type ContentRow = {
   id: string;
@@ -48,19 +50,19 @@ export type ContentRow = {
   size: number | null;
   md5: string | null;
   sha512: string | null;
-  /** What the content was found to be, and what a guest would see of it. */
+  /** The detected format and the virtual size. */
   format: string | null;
   virtual_size: number | null;
-  /** The volume made of it: `none`, `wanted` (an operation makes it), `made`, or `failed` for `volume_reason`. */
+  /** `wanted` while an operation creates the volume. `volume_reason` explains `failed`. */
   volume_state: 'none' | 'wanted' | 'made' | 'failed';
   volume_id: string | null;
   volume_reason: string;
-  /** Where the bytes are when they are no object of ours: JSON, `{"kind":"volume"}` for the volume itself. Null for an object. */
+  /** Null if the data is an object, and the JSON `{"kind":"volume"}` if it is the volume. */
   source: string | null;
   created_at_us: number;
 };
 
-/** Somebody is sending an image's bytes right now: alive as long as the lease is renewed. */
+/** An upload in progress. It lasts as long as its lease is renewed. */
 export type TransferRow = {
   image_id: string;
   kind: 'saving' | 'uploading';
@@ -103,7 +105,7 @@ export type MetadefRow = {
   namespace_id: string;
   kind: MetadefKind;
   name: string;
-  /** JSON object: everything but the name. */
+  /** A JSON object with all fields except the name. */
   document: string;
   created_at_us: number;
   updated_at_us: number;

@@ -1,9 +1,9 @@
-/** What images cost: their bytes, from when they have any until they are gone. */
+/** Usage records of images: their size, from the upload until the deletion. */
 import { endUsage, type PageOfUsed, setUsage, type UsedNow } from '#cloud/usage';
 import type { Db, ImageCore, Tx } from './core.ts';
 import type { ImageTables } from './tables.ts';
 
-/** Call it after the image got its content or another owner, or was deleted. */
+/** Call this after the image got its content or a new owner, or was deleted. */
 export async function follow(core: ImageCore, tx: Tx, id: string): Promise<void> {
   const [row] = await stored(tx).where('id', '=', id).execute();
   const atUs = core.nowUs();
@@ -14,14 +14,14 @@ export async function follow(core: ImageCore, tx: Tx, id: string): Promise<void>
   }
 }
 
-/** For the first start of a program that writes usage down. */
+/** Lists the existing images when usage recording first starts. */
 export const imagesNow: PageOfUsed = async (db, afterId) => {
   const images = stored(db.$extendTables<ImageTables>());
   const rows = await images.where('id', '>', afterId).orderBy('id').limit(500).execute();
   return rows.map(usedOf);
 };
 
-/** Images of nobody are the cloud's own. */
+/** Images without an owner belong to the cloud, and are not counted. */
 const stored = (db: Db | Tx) =>
   db
     .selectFrom('image_image')

@@ -11,7 +11,7 @@ import { adjustXidOffset } from './xid-offset.ts';
 
 export type EventRow = {
   seq: number;
-  /** On PostgreSQL the transaction that wrote it, elsewhere 0: see `events.ts`. */
+  /** The ID of the writing transaction on PostgreSQL, and 0 on SQLite. See `events.ts`. */
   xid: number;
   id: string;
   type: string;

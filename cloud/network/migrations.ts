@@ -12,9 +12,9 @@ export type NetworkTables = {
     created_at_us: number;
     updated_at_us: number;
   };
-  /** Values that documents are found by: `port.network_id`, `port.fixed_ip` … */
+  /** The values by which documents are looked up, such as `port.network_id`. */
   network_lookup: { object_id: string; name: string; value: string };
-  /** What only one object may have: an address of a subnet, a MAC of a network, a VLAN of a physical network. */
+  /** Values that only one object may have, such as an IP address, a MAC or a VLAN ID. */
   network_claim: { scope: string; value: string; object_id: string };
 };
 

@@ -2,7 +2,7 @@
 import { createTable, type MigrationDb, type ModuleMigrations } from '#cloud/state';
 
 export type QuotaTables = {
-  /** Limits that differ from what the services declare; `scope` '' for everybody without one of their own. */
+  /** Overrides of the services' defaults. An empty `scope` sets the default for all scopes. */
   quota_limit: { scope: string; resource: string; amount: number };
   /** Invariant: the sum of the reservations of a scope and resource. */
   quota_usage: { scope: string; resource: string; used: number };

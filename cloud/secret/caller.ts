@@ -1,4 +1,4 @@
-/** The caller of the key manager, and how its routes are declared. */
+/** The caller of the key manager, and the function that declares its routes. */
 import { type ApiRequest, type Caller, routesFor } from '#cloud/api';
 
 export { callerOf, parameter, projectOf } from '#cloud/api';

@@ -1,4 +1,4 @@
-/** What every part of the key manager shares. */
+/** The key manager's shared state and dependencies. */
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
@@ -15,7 +15,6 @@ export type Tx = Transaction<SecretTables>;
 export interface SecretCoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
-  /** What encrypts payloads. */
   readonly masterKeys: MasterKeys;
   readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;
@@ -38,7 +37,7 @@ export class SecretCore extends ServiceCore<SecretTables> {
     this.settings = options.settings;
   }
 
-  /** A change that touches a project's quotas; such changes run one at a time. */
+  /** A transaction that affects a project's quotas. These run one at a time per project. */
   changeOf<T>(projectId: string, work: (transaction: Tx) => Promise<T>): Promise<T> {
     return this.change(work, this.quotas.lockOf(projectId));
   }

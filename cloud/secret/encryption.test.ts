@@ -9,13 +9,13 @@ const nonce = Buffer.alloc(12, 3);
 const id = '00000000-0000-4000-8000-000000000001';
 const golden = join(import.meta.dirname, 'golden/secret-payload-v1.bin');
 
-test('payloads of version 1 are written and read as they ever were', () => {
+test('version 1 payloads are written and read as in the golden file', () => {
   const stored = fs.readFileSync(golden);
   expect(encryptPayload(key, id, Buffer.from('a secret'), nonce)).toEqual(stored);
   expect(decryptPayload(key, id, stored).toString()).toBe('a secret');
 });
 
-test('a payload opens under its own name and key only, and unchanged', () => {
+test('a payload decrypts only with its own ID and key, and only if unmodified', () => {
   const stored = fs.readFileSync(golden);
   const other = '00000000-0000-4000-8000-000000000002';
   expect(() => decryptPayload(key, other, stored)).toThrow('cannot be decrypted');

@@ -1,11 +1,12 @@
 /**
- * How payloads are stored in the database: each under a key of its own, which the cloud's key store encrypts with its newest master key.
- * The secret's id is authenticated with the text, so that no row opens under another's name. `docs/formats/secret-payload.md`.
+ * Envelope encryption of payloads (`docs/formats/secret-payload.md`). Each has its own key, wrapped
+ * by the newest master key. The secret's ID is authenticated too, so a payload cannot be moved to
+ * another row.
  */
 import { Buffer } from 'node:buffer';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, gcmTagBytes, type Random } from '#common';
 
-/** Master keys in versions; what was encrypted by an older one still opens. */
+/** Versioned master keys. Keys wrapped by an older version can still be unwrapped. */
 export interface MasterKeys {
   makeKey(name: string): Promise<{ readonly key: Buffer; readonly sealed: string }>;
   openKey(name: string, wrapped: string): Promise<Buffer>;
@@ -16,7 +17,7 @@ export interface EncryptedPayload {
   readonly sealed_key: string;
 }
 
-/** The master key's name: `pileus key rotate secrets` makes a new version of it. */
+/** `pileus key rotate secrets` creates a new version of this key. */
 export const masterKeyName = 'secrets';
 const version = 1;
 const headBytes = 1 + gcmNonceBytes + gcmTagBytes;

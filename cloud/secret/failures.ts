@@ -1,4 +1,4 @@
-/** Every failure the key manager can answer with, in Barbican's words and status codes. */
+/** The key manager's failures, with Barbican's messages and status codes. */
 import {
   type Dialect,
   type FailureTable,

@@ -1,4 +1,4 @@
-/** Keys of encrypted volumes: secrets of the volume's project, held by whatever needs them, gone with the last that does. */
+/** The keys of encrypted volumes: project secrets that are deleted with their last consumer. */
 import type { KeyHolder, KeyOwner, VolumeKeySpec, VolumeKeys } from '#cloud/api';
 import { deleteRows, tablesOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
@@ -17,14 +17,14 @@ import { deleteSecret, insertSecret } from './store.ts';
 import type { ConsumerRow, SecretTables } from './tables.ts';
 
 export interface KeysForVolumes extends VolumeKeys {
-  /** Makes the store's copy of a key a secret again, if it is none. False when neither database nor store has the key. */
+  /** Recreates a missing secret from the store's copy. False if neither has the key. */
   recover(spec: VolumeKeySpec): Promise<boolean>;
   hasCopy(id: string): Promise<boolean>;
   /** Whether only the store has the key. */
   isLost(id: string): Promise<boolean>;
-  /** Destroys the copy of a key that the database does not know. */
+  /** Destroys the copy of a key that the database does not have. */
   destroyLost(id: string): Promise<void>;
-  /** The key, from the store's copy if a restored database lacks it; undefined when there is none. */
+  /** Falls back to the store's copy if a restored database lacks the key. */
   find(id: string): Promise<Buffer | undefined>;
 }
 
@@ -102,7 +102,7 @@ async function insertKey(core: SecretCore, spec: VolumeKeySpec, bytes: Buffer): 
       payload: { bytes, contentType: 'application/octet-stream' },
     });
   } catch (error) {
-    // Another attempt of the same step was first.
+    // A concurrent attempt of the same step may have created the key.
     if (!isFailure(error, 'conflict') || (await findSecret(core, core.db, spec.id)) === undefined)
       throw error;
   }

@@ -1,4 +1,4 @@
-/** Secrets over OpenStack's key manager API (Barbican v1). */
+/** The key manager (Barbican v1). */
 export type { SecretCaller } from './caller.ts';
 export { type MasterKeys, PayloadCipher } from './encryption.ts';
 export type { KeysForVolumes } from './for-volumes.ts';

@@ -59,7 +59,7 @@ it('cannot be used after a deletion that did not reach the store, and is destroy
   expect(kept.has(id)).toBe(false);
 });
 
-it('stands in for a key that the database lacks, and goes to no other project', async () => {
+it('replaces a key that the database lacks, but never for another project', async () => {
   const [id, key] = [crypto.randomUUID(), Buffer.alloc(32, 7)];
   kept.set(id, { key, projectId: project });
   expect(await keys.find(id)).toEqual(key);
@@ -69,7 +69,7 @@ it('stands in for a key that the database lacks, and goes to no other project', 
   expect(await keys.find(id)).toEqual(key);
 });
 
-it('follows a transfer', async () => {
+it('changes its owner when the volume is transferred', async () => {
   const id = await heldKey();
   await cloud.change((transaction) =>
     keys.move(transaction, id, { projectId: other, userId: 'u' }),
@@ -95,7 +95,7 @@ it('an expired secret is hidden, and its row stays', async () => {
 });
 
 describe.each(engines)('the migration on %s', (engine) => {
-  it('queues the keys that volumes use already', async () => {
+  it('queues existing volume keys for copying', async () => {
     const database = new TestDatabase(engine);
     const before = await database.open([
       { ...secretMigrations, steps: secretMigrations.steps.slice(0, 1) },

@@ -16,7 +16,7 @@ export interface KeyCopy {
   readonly projectId: string;
 }
 
-/** Encrypts what it is given under the cluster's secret. */
+/** Stores the copies, encrypted with the cluster's secret. */
 export interface KeyCopies {
   find(id: string): Promise<KeyCopy | undefined>;
   put(id: string, copy: KeyCopy): Promise<void>;
@@ -30,9 +30,9 @@ export async function markCopyStale(core: SecretCore, tx: Tx, secretId: string):
   await insertRows(tx, 'secret_stale_copy', { id: core.newId(), secret_id: secretId });
 }
 
-/** The copy of a key that the database does not know, unless that is because it was deleted. */
+/** Returns the copy of a key that the database lacks, unless the key was deleted. */
 export async function findLostKey(core: SecretCore, id: string): Promise<KeyCopy | undefined> {
-  // In this order: a deletion removes the secret and writes the mark together, and removes the mark after the copy.
+  // The order matters: a deletion replaces the secret by a mark, which outlives the copy.
   if ((await rowOf(core, id)) !== undefined || (await marksOf(core, id)).length > 0)
     return undefined;
   return await core.keyCopies.find(id);
@@ -57,7 +57,7 @@ export async function copyKey(core: SecretCore, row: SecretRow): Promise<void> {
   const { id, payload, sealed_key, project_id: projectId } = row;
   if (!payload || !sealed_key) return;
   const key = await core.sealing.open(id, { payload, sealed_key });
-  // Anybody can register the volume service as the consumer of any secret.
+  // Any user can register the volume service as the consumer of an arbitrary secret.
   if (key.length * 8 !== keyBits) return;
   const present = await core.keyCopies.find(id);
   if (present?.projectId === projectId && present.key.equals(key)) return;
@@ -66,7 +66,7 @@ export async function copyKey(core: SecretCore, row: SecretRow): Promise<void> {
   if ((await rowOf(core, id)) === undefined) await core.keyCopies.delete(id);
 }
 
-/** For a request that has committed its change: a store that is unavailable does not fail it. */
+/** Runs after the commit, so an unavailable store must not fail the request. */
 export async function tryUpdateCopy(core: SecretCore, id: string): Promise<void> {
   try {
     await updateCopy(core, id);
@@ -113,7 +113,7 @@ async function updateCopy(core: SecretCore, id: string): Promise<void> {
   await core.db.deleteFrom('secret_stale_copy').where('id', 'in', marks).execute();
 }
 
-/** Expired ones too. */
+/** Includes expired secrets. */
 const rowOf = (core: SecretCore, id: string): Promise<SecretRow | undefined> =>
   findRow(core.db, 'secret', { id });
 

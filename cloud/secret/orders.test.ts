@@ -1,4 +1,4 @@
-/** An order whose process dies at any point: there is what was ordered, once, and nothing that no order names. */
+/** A crash at any point of an order leaves exactly the ordered keys, and no orphans. */
 import { expect, it } from 'vitest';
 import { type State, tablesOf } from '#cloud/state';
 import { defaultsOf, systemClock } from '#common';
@@ -13,7 +13,7 @@ import { memoryCopies, memoryKeys } from './testing/cloud.ts';
 
 const id = '00000000-0000-4000-8000-000000000001';
 
-it('is filled whole, wherever that was broken off', async () => {
+it('completes exactly once after a crash at any point', async () => {
   const { points } = await examineWorkflow(async () => {
     const database = new TestDatabase('sqlite');
     const masterKeys = memoryKeys();

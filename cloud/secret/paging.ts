@@ -1,4 +1,4 @@
-/** Pages by offset and limit, as upstream has them: what is no number counts as not given. */
+/** Paging by offset and limit. As in Barbican, a value that is not a number is ignored. */
 
 import type { SelectQueryBuilder } from 'kysely';
 import { type ApiReply, readPage, type Sort } from '#cloud/api';
@@ -16,7 +16,7 @@ export function pagingOf(core: SecretCore, request: Request): Paging {
   const limit = wholeOf(request.query.get('limit'));
   return {
     offset: Math.max(offset, 0),
-    // Upstream takes 0 for "not said".
+    // Barbican treats 0 as absent.
     limit:
       limit === undefined || limit === 0 ? limitDefault : Math.min(Math.max(limit, 1), limitMax),
   };
@@ -27,7 +27,7 @@ function wholeOf(text: string | null): number | undefined {
   return Number(text);
 }
 
-/** A page of `total` with addresses of the ones beside it; `path` is behind `/v1/`. */
+/** A page with links to the previous and next one. `path` is relative to `/v1/`. */
 export function pageReply(
   request: Request,
   path: string,

@@ -1,4 +1,4 @@
-/** Types and encodings of payloads: what may be stored, what may be asked for. */
+/** The content types and encodings in which payloads are stored and returned. */
 import { Buffer } from 'node:buffer';
 import { invalid, secretFailure } from './failures.ts';
 
@@ -6,7 +6,7 @@ const text = 'text/plain';
 const binary = ['application/octet-stream', 'application/pkcs8'];
 const supported = [text, `${text};charset=utf-8`, `${text}; charset=utf-8`, ...binary];
 
-/** `text/plain; charset=utf-8` is text; undefined for what is not taken. */
+/** Drops parameters such as `charset=utf-8`. Undefined for an unsupported type. */
 export function normalizedType(input: string): string | undefined {
   const [type = '', ...parameters] = input.split(';').map((part) => part.trim().toLowerCase());
   if (type === text && parameters.every((parameter) => parameter === 'charset=utf-8')) return text;
@@ -26,7 +26,7 @@ export interface Payload {
 
 const mismatch = (why: string) => invalid(`Provided object does not match schema 'Secret': ${why}`);
 
-/** What a JSON body brings; undefined when the payload is to follow by PUT. */
+/** The payload in a JSON body. Undefined if it is to follow by PUT. */
 export function payloadOfBody(input: GivenPayload, bytesMax: number): Payload | undefined {
   const { payload_content_type: type, payload_content_encoding: encoding } = input;
   if (input.payload === undefined) {
@@ -57,7 +57,7 @@ export function payloadOfBody(input: GivenPayload, bytesMax: number): Payload | 
   return { bytes: fromBase64(trimmed), contentType };
 }
 
-/** What a PUT brings. */
+/** The payload of a PUT. */
 export function payloadOfBytes(
   body: Buffer,
   headers: { readonly type: string; readonly encoding: string | undefined },
@@ -92,7 +92,7 @@ function fromBase64(input: string): Buffer {
   return Buffer.from(packed, 'base64');
 }
 
-/** The type to answer with, or a refusal: text that is not UTF-8 cannot be shown as text. */
+/** Chooses the response's content type. A payload that is not UTF-8 cannot be sent as text. */
 export function answerType(
   accept: string | undefined,
   stored: { readonly contentType: string; readonly bytes: Buffer },

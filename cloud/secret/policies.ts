@@ -1,4 +1,4 @@
-/** Who may do what: upstream's secure defaults (`role:admin` of a project rules over its secrets, members over what is not private). */
+/** Barbican's secure defaults: admins manage a project's secrets, members the non-private ones. */
 import type { PolicyRules } from '#cloud/api';
 
 const ofSecret = '(rule:secret_project_admin or (rule:secret_project_member and rule:secret_owner)';

@@ -1,4 +1,4 @@
-/** What secrets, orders, containers and consumers count towards a project's quotas. */
+/** Project quotas for secrets, orders, containers and consumers. */
 import type { SecretCore, Tx } from './core.ts';
 import type { SecretSettings } from './settings.ts';
 
@@ -18,7 +18,7 @@ export function quotaDeclarations(settings: SecretSettings) {
   return counted.map((name) => ({ resource: resourceOf(name), defaultLimit: limits[name] }));
 }
 
-/** Counts one more under its own id, until `core.quotas.release`. */
+/** Reserves one unit under the resource's ID, until `core.quotas.release`. */
 export async function hold(
   core: SecretCore,
   transaction: Tx,

@@ -1,4 +1,4 @@
-/** Finding rows for requests: what a caller may not know of is not there, whether or not it is. */
+/** Row lookups for requests. A row that the caller may not see is reported as missing. */
 import type { PolicyTarget } from '#cloud/api';
 import { findRow, sortedRows } from '#cloud/state';
 import { callerOf, isUuid, parameter, type Request } from './caller.ts';
@@ -15,7 +15,7 @@ import type {
 
 type Reader = Db | Tx;
 
-/** One that has expired is not there any more. */
+/** An expired secret counts as missing. */
 export async function findSecret(
   core: SecretCore,
   db: Reader,
@@ -49,7 +49,7 @@ interface Owned {
   readonly creator_id: string;
 }
 
-/** What rules see of a secret or container; undefined when the caller may not know that it is there. */
+/** The policy target of a secret or container. Undefined if the caller may not see it. */
 async function accessOf(
   request: Request,
   db: Reader,
@@ -81,7 +81,7 @@ export function secretTarget(core: SecretCore) {
   };
 }
 
-/** For handlers: the route's target has told that the caller may know of it. */
+/** For handlers, after the route's `target` has checked that the caller may see the secret. */
 export async function secretOf(
   core: SecretCore,
   request: Request,
@@ -135,7 +135,7 @@ export async function orderOf(
   return row;
 }
 
-/** The id at the end of a reference; whose host is named in it is not for us to judge behind proxies. */
+/** The ID at the end of a reference. The host is ignored, because proxies may change it. */
 export function idOfRef(ref: string, collection: string): string | undefined {
   const match = new RegExp(`(?:^|/)${collection}/([0-9a-fA-F-]{36})/?$`).exec(ref)?.[1];
   return match !== undefined && isUuid(match) ? match.toLowerCase() : undefined;

@@ -22,7 +22,7 @@ describe.each(engines)('the key manager on %s', (engine) => {
   const payload = (token: string, path: string, accept = 'text/plain') =>
     cloud.call(token, 'GET', `${path}/payload`, undefined, { Accept: accept });
 
-  test('stores a payload sealed, shows it once asked, and never changes it', async () => {
+  test('stores a payload encrypted, returns it on request, and never changes it', async () => {
     const path = await store('member', { name: 'pw', ...text });
     const rows = await cloud.rows();
     expect(JSON.stringify(rows)).not.toContain('hunter2');
@@ -39,7 +39,7 @@ describe.each(engines)('the key manager on %s', (engine) => {
     expect(again.status).toBe(409);
   });
 
-  test('takes a payload later, in bytes or base64', async () => {
+  test('accepts a payload by a later PUT, as bytes or base64', async () => {
     const path = await store('member', { name: 'late' });
     expect((await payload('member', path)).status).toBe(404);
     const headers = { 'Content-Type': 'application/octet-stream', 'Content-Encoding': 'base64' };
@@ -64,12 +64,12 @@ describe.each(engines)('the key manager on %s', (engine) => {
     expect((await payload('colleague', path)).text).toBe('hunter2');
   });
 
-  test('a reader lists nothing, a stranger is nobody', async () => {
+  test('refuses a listing with 403 for a reader and 401 for an invalid token', async () => {
     expect((await cloud.call('reader', 'GET', '/secrets')).status).toBe(403);
     expect((await cloud.call('nobody', 'GET', '/secrets')).status).toBe(401);
   });
 
-  test('fills orders with a key, or a pair and its container', async () => {
+  test('fulfills orders with a key, or a key pair and its container', async () => {
     const meta = { name: 'k', algorithm: 'aes', bit_length: 512, mode: 'xts' };
     const order = (body: object) => cloud.call('member', 'POST', '/orders', body);
     const key = await order({ type: 'key', meta });
@@ -96,7 +96,7 @@ describe.each(engines)('the key manager on %s', (engine) => {
     expect((await order(odd)).status).toBe(400);
   });
 
-  test('a quota that is reached refuses, and is free again after deletion', async () => {
+  test('enforces a quota, and frees it on deletion', async () => {
     const path = `/project-quotas/${projects.two}`;
     expect((await cloud.call('member', 'GET', path)).status).toBe(403);
     const limits = { project_quotas: { secrets: 1, orders: -2 } };
@@ -114,7 +114,7 @@ describe.each(engines)('the key manager on %s', (engine) => {
     expect((await cloud.call('system', 'GET', path)).status).toBe(404);
   });
 
-  test('consumers are registered once, and only by their like removed', async () => {
+  test('registers a consumer once, and removes it by its fields', async () => {
     const path = await store('member', { name: 'used' });
     const who = { service: 'image', resource_type: 'images', resource_id: 'i' };
     await cloud.call('member', 'POST', `${path}/consumers`, who);
@@ -150,7 +150,7 @@ describe.each(engines)('the key manager on %s', (engine) => {
     const to = { projectId: projects.two, userId: 'user-other' };
     await cloud.change((transaction) => keys.move(transaction, id, to));
     expect(await keys.owned(id, projects.one)).toBe(false);
-    // Neither as its maker nor by the list that its last owner left.
+    // The previous owner has access neither as the creator nor through the old ACL.
     for (const path of [`/secrets/${id}`, `/secrets/${id}/payload`])
       expect((await cloud.call('member', 'GET', path)).status).toBe(404);
     await expect(keys.ensure(wanted)).rejects.toThrow('another project');
@@ -159,7 +159,7 @@ describe.each(engines)('the key manager on %s', (engine) => {
     expect(await keys.find(id)).toBeUndefined();
   });
 
-  test('refuses what no secret or container can be', async () => {
+  test('rejects invalid secrets and containers', async () => {
     const refused = async (path: string, body: object) =>
       (await cloud.call('member', 'POST', path, body)).status;
     expect(await refused('/secrets', { payload: 'x' })).toBe(400);

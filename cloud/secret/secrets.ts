@@ -1,4 +1,4 @@
-/** The key manager as the rest of the program sees it. */
+/** The entry point of the key manager. */
 import type { MountableService } from '#cloud/api';
 import type { BackgroundWork } from '#common';
 import { SecretCore, type SecretCoreOptions } from './core.ts';
@@ -13,7 +13,6 @@ export interface SecretsOptions extends SecretCoreOptions {
 }
 
 export interface Secrets {
-  /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
   readonly forVolumes: KeysForVolumes;
   /** For services that keep their own copy of a secret. */

@@ -1,4 +1,4 @@
-/** The key manager's HTTP API: every route, the policy, the dialect. */
+/** The key manager's HTTP API: its routes, policy and error format. */
 import {
   apiService,
   type MountableService,

@@ -24,7 +24,7 @@ export async function insertSecret(core: SecretCore, spec: NewSecretRow): Promis
   return row;
 }
 
-/** Encryption asks the key store, so it is done before a transaction begins. */
+/** Encryption calls the key store, so it must happen before the transaction begins. */
 export async function encryptedRow(core: SecretCore, spec: NewSecretRow): Promise<SecretRow> {
   const { id, payload } = spec;
   const now = core.nowUs();
@@ -54,7 +54,7 @@ export async function insertRow(core: SecretCore, tx: Tx, row: SecretRow): Promi
   await tx.insertInto('secret').values(row).execute();
 }
 
-/** False when there is one already: a payload never changes. */
+/** Returns false if the secret has a payload already, because payloads are immutable. */
 export async function storePayload(
   core: SecretCore,
   secretId: string,
@@ -70,7 +70,7 @@ export async function storePayload(
   return numUpdatedRows === 1n;
 }
 
-/** With its access list, metadata and consumers. The caller runs `tryUpdateCopy` after the commit. */
+/** Also deletes its ACL, metadata and consumers. Call `tryUpdateCopy` after the commit. */
 export async function deleteSecret(core: SecretCore, tx: Tx, row: SecretRow): Promise<void> {
   await forgetOwned(core, tx, row.id);
   await tx.deleteFrom('secret').where('id', '=', row.id).execute();
@@ -78,7 +78,7 @@ export async function deleteSecret(core: SecretCore, tx: Tx, row: SecretRow): Pr
   await markCopyStale(core, tx, row.id);
 }
 
-/** What belongs to a secret or a container. */
+/** Deletes the ACL and the consumers of a secret or container. */
 export async function forgetOwned(core: SecretCore, tx: Tx, ownerId: string): Promise<void> {
   await tx.deleteFrom('secret_acl').where('owner_id', '=', ownerId).execute();
   const consumers = await tx

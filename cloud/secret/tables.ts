@@ -1,4 +1,4 @@
-/** The key manager's tables. Times are microseconds since 1970; `owner` of access lists and consumers is a secret or a container. */
+/** The key manager's tables. Times are in microseconds. `owner_id` is a secret or container. */
 
 export type SecretRow = {
   readonly id: string;
@@ -9,7 +9,7 @@ export type SecretRow = {
   readonly algorithm: string | null;
   readonly bit_length: number | null;
   readonly mode: string | null;
-  /** Normalized; null as long as there is no payload. */
+  /** Normalized. Null until there is a payload. */
   readonly content_type: string | null;
   /** Encrypted (`encryption.ts`), as base64. */
   readonly payload: string | null;
@@ -35,7 +35,10 @@ export type AclRow = {
   readonly updated_at_us: number;
 };
 
-/** Of a secret `name`, `kind`, `target` are service, resource type and resource id; of a container name and URL. */
+/**
+ * For a secret, `name`, `kind` and `target` are the service, resource type and resource ID. A
+ * container's consumer has only a name and a URL.
+ */
 export type ConsumerRow = {
   readonly id: string;
   readonly owner_id: string;
@@ -60,11 +63,11 @@ export type ContainerRow = {
 export type MemberRow = {
   readonly container_id: string;
   readonly secret_id: string;
-  /** '' for one without a name. */
+  /** Empty if it has no name. */
   readonly name: string;
 };
 
-/** What an order's status is follows from what it led to, or why it did not. */
+/** An order's status is derived from its result or its failure. */
 export type OrderRow = {
   readonly id: string;
   readonly project_id: string;

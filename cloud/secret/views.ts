@@ -1,4 +1,4 @@
-/** What clients see: references are addresses, times are ISO without a zone, as upstream writes them. */
+/** API views. As in Barbican, references are URLs and times are ISO 8601 without a zone. */
 
 import { isoMicros } from '#common';
 import type { ConsumerRow, ContainerRow, MemberRow, OrderRow, SecretRow } from './tables.ts';

@@ -1,4 +1,4 @@
-/** What is to happen once a transaction has committed, and not at all when it has not. */
+/** Callbacks that run after a transaction commits, and never after a rollback. */
 import type { Transaction } from 'kysely';
 import { Failure } from '#common';
 import type { AnyTransaction } from './state.ts';
@@ -6,7 +6,7 @@ import type { AnyTransaction } from './state.ts';
 type Work<T> = (transaction: Transaction<unknown>) => Promise<T>;
 
 export class CommitListeners {
-  /** By executor: all faces of one transaction share it. */
+  /** Keyed by executor, which all typed views of one transaction share. */
   private readonly waiting = new WeakMap<object, (() => void)[]>();
 
   add(transaction: AnyTransaction, run: () => void): void {
@@ -20,7 +20,7 @@ export class CommitListeners {
     runs.push(run);
   }
 
-  /** `attempt` hands its work through `listen` to the database; a second attempt starts with no listeners. */
+  /** `attempt` wraps its work in `listen`. Each retry starts without listeners. */
   async around<T>(attempt: (listen: (work: Work<T>) => Work<T>) => Promise<T>): Promise<T> {
     let runs: (() => void)[] = [];
     const result = await attempt((work) => (transaction) => {

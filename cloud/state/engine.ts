@@ -1,14 +1,14 @@
-/** What the state needs of a database beside Kysely's builder. */
+/** The operations that each database engine provides in addition to Kysely. */
 import type { Kysely, Transaction } from 'kysely';
 
 export interface Engine {
   readonly db: Kysely<unknown>;
-  /** Serializable; retried when another transaction was in the way. `lock` names those that take turns instead. */
+  /** Serializable, and retried after a conflict. Transactions with the same `lock` run in turn. */
   transaction<T>(
     work: (transaction: Transaction<unknown>) => Promise<T>,
     lock: string | undefined,
   ): Promise<T>;
-  /** Holds a lock against every other process on the same database. */
+  /** Holds a lock that excludes all other processes on the same database. */
   locked<T>(name: string, work: (db: Kysely<unknown>) => Promise<T>): Promise<T>;
   close(): Promise<void>;
 }

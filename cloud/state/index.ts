@@ -1,4 +1,4 @@
-/** The control plane's database: opened once, handed to every service. */
+/** The control plane's database, opened once and shared by all services. */
 export type { Migration, ModuleMigrations } from './migrations.ts';
 export * from './rows.ts';
 export { type StateSettings, stateSettings } from './settings.ts';
@@ -16,5 +16,5 @@ export {
 export { addColumns, createIndex, createTable, type MigrationDb } from './table-builder.ts';
 export { type InsertedRow, unwitnessed, type Witness, witnessed } from './witness.ts';
 
-/** Only those who copy a database load PostgreSQL's client. */
+/** Loaded lazily, because it imports PostgreSQL's client. */
 export const loadCopier = () => import('./copy/copy-database.ts');

@@ -1,23 +1,23 @@
-/** Migrations: numbered steps per module, forward only, each in a transaction of its own together with its record. */
+/** Applies each module's numbered migrations. Each commits together with its record. */
 import type { Kysely, Transaction } from 'kysely';
 import { type Clock, Failure } from '#common';
 
 export interface Migration {
-  /** 1, 2, 3 … without gaps inside a module. Invariant: a published step never changes. */
+  /** Counts from 1 in each module, without gaps. Invariant: a released step never changes. */
   readonly number: number;
   readonly name: string;
   apply(transaction: Transaction<unknown>): Promise<void>;
 }
 
 export interface ModuleMigrations {
-  /** `identity`, `image` … */
+  /** The module's name, such as `identity`. */
   readonly room: string;
   readonly steps: readonly Migration[];
   /** Runs at every start, after the steps and under the same lock. */
   afterSteps?(db: Kysely<unknown>): Promise<void>;
 }
 
-// A type, not an interface: Kysely wants tables assignable to records.
+// Kysely needs a type that is assignable to a record, which an interface is not.
 type MigrationTables = {
   state_migration: {
     room: string;
@@ -27,7 +27,7 @@ type MigrationTables = {
   };
 };
 
-/** Brings the database up to the program; refuses one that a newer program has written, before changing anything. */
+/** Applies the missing migrations. A database from a newer release is refused unchanged. */
 export async function migrate(
   db: Kysely<unknown>,
   modules: readonly ModuleMigrations[],
@@ -102,7 +102,7 @@ async function applyOnce(
 ): Promise<void> {
   await db.transaction().execute(async (transaction) => {
     const tables = transaction.$extendTables<MigrationTables>();
-    // Asked inside the transaction: another controller may be starting at the same moment.
+    // Checked inside the transaction, because another controller may be starting too.
     const done = await tables
       .selectFrom('state_migration')
       .select('number')

@@ -1,7 +1,7 @@
-/** Statements that address the rows of one table by equal columns. Anything else is written with Kysely's builder. */
+/** Shorthands for statements on one table that match columns by equality. */
 import type { InsertObject, Kysely, Selectable, Transaction, UpdateObject } from 'kysely';
 
-/** A transaction is named so that its tables are inferred. */
+/** `Transaction` is listed so that its tables are inferred. */
 type Db<DB> = Kysely<DB> | Transaction<DB>;
 type Table<DB> = keyof DB & string;
 /** Null is excluded, because it equals nothing in SQL. */

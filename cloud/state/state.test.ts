@@ -80,7 +80,7 @@ describe.each(engines)('state on %s', (engine) => {
     expect((await db.selectFrom('fruit').select('amount').executeTakeFirst())?.amount).toBe(200);
   });
 
-  it('says what is wrong with a statement', async () => {
+  it('classifies the errors of statements', async () => {
     const state = await start();
     const db = state.db.$extendTables<Tables>();
     await db.insertInto('fruit').values(rowOf('a')).execute();
@@ -93,7 +93,7 @@ describe.each(engines)('state on %s', (engine) => {
     );
   });
 
-  it('answers busy when too much waits', async () => {
+  it('fails as busy when too many statements are waiting', async () => {
     const state = await start([fruits], { waitingMax: 10 });
     const db = state.db.$extendTables<Tables>();
     const outcomes = await Promise.all(
@@ -110,7 +110,7 @@ describe.each(engines)('state on %s', (engine) => {
     expect(outcomes).toContain('no failure');
   });
 
-  it('refuses a state of a newer version and leaves it as it was', async () => {
+  it('refuses a database of a newer version and leaves it unchanged', async () => {
     const state = await start([fruits, { room: 'later', steps: [emptyStep(1), emptyStep(2)] }]);
     await state.close();
     expect(await failureOf(start([fruits, { room: 'later', steps: [emptyStep(1)] }]))).toBe(
@@ -140,7 +140,7 @@ describe.each(engines)('state on %s', (engine) => {
     expect(names.map((table) => table.name).sort()).toEqual(['fruit', 'state_migration']);
   });
 
-  it('tells of a commit once it has happened, and of nothing else', async () => {
+  it('runs afterCommit callbacks only after a commit', async () => {
     const state = await start();
     const told: string[] = [];
     const work = (outcome: string) =>
@@ -156,7 +156,7 @@ describe.each(engines)('state on %s', (engine) => {
     expect(told).toEqual(['good']);
   });
 
-  it('is brought up to date once by any number of controllers that start at the same moment', async () => {
+  it('is migrated once when several controllers start concurrently', async () => {
     const slow: ModuleMigrations = {
       room: 'slow',
       steps: [1, 2, 3].map((number) => ({
@@ -215,7 +215,7 @@ describe.each(engines)('state on %s', (engine) => {
     expect(read.rows).toEqual([{ large: inYear3000 }]);
   });
 
-  it('fails what comes after close', async () => {
+  it('fails statements after close', async () => {
     const state = await start();
     await state.close();
     const db = state.db.$extendTables<Tables>();

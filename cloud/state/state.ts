@@ -10,35 +10,32 @@ import { sqliteEngine } from './sqlite/engine.ts';
 import { witnessing } from './witness.ts';
 
 export interface StateOptions {
-  /** The SQLite file; its folder is made when it is not there. */
+  /** The SQLite file. Its folder is created if necessary. */
   readonly path: string;
   readonly settings: StateSettings;
   readonly migrations: readonly ModuleMigrations[];
   readonly disk: Disk;
   readonly clock: Clock;
-  /** For uneven waits. */
+  /** The source of jitter for retries. */
   readonly random?: Random;
   readonly log: Logger;
   /** SQLite only: receives each transaction before it commits. */
   readonly commitLog?: CommitLog;
-  /** Tests: fail a transaction that asks for a second connection. */
+  /** For tests: fails a transaction that takes a second connection. */
   readonly strict?: boolean;
 }
 
 export interface TransactionOptions {
-  /**
-   * Transactions of one lock name run one after another, in every process: for rows that everybody changes at once, where
-   * trying again would cost more than waiting.
-   */
+  /** Serializes transactions across processes, for rows so contended that retries cost more. */
   readonly lock?: string;
 }
 
-/** A transaction whatever tables it knows: `$extendTables` makes another object over the same executor. */
+/** A transaction with any table types. `$extendTables` keeps the executor, which identifies it. */
 export interface AnyTransaction {
   getExecutor(): object;
 }
 
-/** A module's own tables in a transaction that somebody else began. */
+/** Types another module's transaction with this module's tables. */
 export function tablesOf<Tables extends Record<string, Record<string, unknown>>>(
   transaction: AnyTransaction,
 ): Transaction<Tables> {
@@ -50,17 +47,17 @@ export function tablesOf<Tables extends Record<string, Record<string, unknown>>>
   );
 }
 
-/** Whether this is PostgreSQL, for the few statements that cannot be the same everywhere. */
+/** For the few statements that differ between the engines. */
 export function isPostgres(db: Kysely<unknown>): boolean {
   return db.getExecutor().adapter instanceof PostgresAdapter;
 }
 
 export interface State {
-  /** Untyped on purpose: a module sees its own tables by `state.db.$extendTables<ItsTables>()`. */
+  /** Untyped on purpose: each module calls `state.db.$extendTables<ItsTables>()`. */
   readonly db: Kysely<unknown>;
   /**
-   * Runs `work` so that all of it happens or none. Inside it, statements must go through the transaction they are handed:
-   * one on `state.db` would wait for this very transaction until its deadline.
+   * Runs `work` atomically. Its statements must use the transaction that it receives: one on
+   * `state.db` would wait for this transaction until the deadline.
    */
   transaction<T>(
     work: (transaction: Transaction<unknown>) => Promise<T>,
@@ -95,7 +92,7 @@ export async function openState(options: StateOptions): Promise<State> {
 async function openEngine(options: StateOptions): Promise<Engine> {
   const { settings, clock, log, path, disk, commitLog } = options;
   if (settings.url === '') return sqliteEngine({ path, settings, disk, clock, commitLog });
-  // Only those who use it load its client.
+  // Loaded lazily, because it imports PostgreSQL's client.
   const { postgresEngine } = await import('./postgres/engine.ts');
   return postgresEngine({
     settings,

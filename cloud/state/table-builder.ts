@@ -1,7 +1,7 @@
 /**
- * The builder with which migrations create and alter tables, on both engines.
+ * The builder with which migrations create and alter tables, on both engines. Column lists are
+ * names separated by spaces. A column is `not null` unless its name ends in `?`.
  *
- * Column lists are names separated by spaces. A column is `not null` unless its name ends in `?`.
  * Invariant: released migrations use this builder, so the SQL that a call produces never changes.
  */
 import type {
@@ -24,7 +24,7 @@ interface ColumnOptions {
   readonly autoIncrement?: boolean;
   readonly unique?: true;
   readonly default?: string | number | Expression<unknown>;
-  /** `table.column` */
+  /** The referenced column, as `table.column`. */
   readonly references?: string;
   readonly onDelete?: 'cascade';
 }

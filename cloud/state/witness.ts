@@ -1,4 +1,4 @@
-/** Tells whoever asks which rows a piece of work inserts, within the transactions that insert them. */
+/** Reports the rows that a piece of work inserts, inside the inserting transactions. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import {
   InsertQueryNode,
@@ -11,10 +11,10 @@ import {
   ValuesNode,
 } from 'kysely';
 
-/** What a new row holds in its columns of text. */
+/** The text columns of a new row. */
 export type InsertedRow = Readonly<Record<string, string>>;
 
-/** Called before a transaction that has inserted rows commits; when it fails, so does the transaction. */
+/** Called before a transaction with inserts commits. If it fails, so does the transaction. */
 export type Witness = (
   transaction: Transaction<unknown>,
   rows: readonly InsertedRow[],
@@ -27,18 +27,18 @@ interface Watch {
 const watches = new AsyncLocalStorage<Watch>();
 const inserted = new AsyncLocalStorage<InsertedRow[]>();
 
-/** Runs `work`; `witness` hears of what its transactions insert until it ends. */
+/** Runs `work`, and reports the inserts of its transactions to the observer until it ends. */
 export async function witnessed<T>(witness: Witness, work: () => Promise<T>): Promise<T> {
   const watch: Watch = { witness };
   try {
     return await watches.run(watch, work);
   } finally {
-    // What was begun in it and goes on by itself is nobody's business any more.
+    // Asynchronous work that outlives `work` is not observed.
     watch.witness = undefined;
   }
 }
 
-/** Runs what only keeps the books of such work, and is none of it. */
+/** Runs bookkeeping whose own inserts must not be reported. */
 export const unwitnessed = <T>(work: () => Promise<T>): Promise<T> =>
   watches.run({ witness: undefined }, work);
 
@@ -53,7 +53,7 @@ export const witnessing =
     return result;
   };
 
-/** Sees every statement; costs a look at an empty place when nobody asks. */
+/** Sees every statement. Without an observer it costs one `AsyncLocalStorage` lookup. */
 export const witnessPlugin: KyselyPlugin = {
   transformQuery: ({ node }) => {
     if (InsertQueryNode.is(node)) inserted.getStore()?.push(...rowsOf(node));

@@ -5,7 +5,7 @@ export type OpenSpanRow = {
   kind: string;
   resource_id: string;
   project_id: string;
-  /** JSON with sorted names: what decides about the price of it. */
+  /** JSON with sorted keys: the attributes that determine the price. */
   facts: string;
   from_us: number;
 };
@@ -21,11 +21,11 @@ export type LabelRow = {
 };
 
 export type UsageTables = {
-  /** What lasts, one row a resource: it comes, changes in place and goes, so that transactions on other resources are in nobody's way. */
+  /** Open spans. One row per resource, so that transactions on different ones never conflict. */
   usage_open: OpenSpanRow;
-  /** What has ended: only ever added to, but for the days of what is counted. */
+  /** Closed spans. Append-only, except for the daily rows of counted usage. */
   usage_span: SpanRow;
-  /** Since when a kind is written down. */
+  /** The time since which each kind has been recorded. */
   usage_kind: { kind: string; since_us: number };
   usage_label: LabelRow;
 };

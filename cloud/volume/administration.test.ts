@@ -1,4 +1,4 @@
-/** What is around volumes: types, QoS, quotas, transfers, backups, groups, services. */
+/** Volume types, QoS, quotas, transfers, backups, groups and services. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { projects, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
 
@@ -8,7 +8,7 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.close());
 
-/** Fails unless the answer has this status; returns its body. */
+/** Asserts the response's status, and returns its body. */
 async function ok(
   status: number,
   token: string,
@@ -31,7 +31,7 @@ async function makeVolume(wanted: object = {}, token = 'member') {
 const showVolume = async (id: string) => (await ok(200, 'admin', 'GET', `/volumes/${id}`)).volume;
 
 describe('types', () => {
-  it('are made, granted, specified and refused deletion while in use', async () => {
+  it('can be created, granted and given specs, but not deleted while in use', async () => {
     const made = await ok(200, 'admin', 'POST', '/types', {
       volume_type: {
         name: 'fast',
@@ -49,7 +49,7 @@ describe('types', () => {
     await ok(409, 'admin', 'POST', `/types/${id}/action`, {
       addProjectAccess: { project: projects.one },
     });
-    // A tenant sees what concerns a tenant.
+    // A tenant sees only the user-visible specs.
     const seen = await ok(200, 'member', 'GET', `/types/${id}`);
     expect(seen.volume_type).toMatchObject({
       name: 'fast',
@@ -77,7 +77,7 @@ describe('types', () => {
     await ok(202, 'admin', 'DELETE', `/types/${id}`);
   });
 
-  it('have a default for all, and one for a project', async () => {
+  it('have a default for the cloud and one per project', async () => {
     const byDefault = await ok(200, 'member', 'GET', '/types/default');
     expect(byDefault.volume_type.name).toBe('__DEFAULT__');
     const { volume_type: type } = await ok(200, 'admin', 'POST', '/types', {
@@ -95,7 +95,7 @@ describe('types', () => {
     });
   });
 
-  it('give their volumes QoS, also by retype', async () => {
+  it('apply their QoS to volumes, also after a retype', async () => {
     const { qos_specs: qos } = await ok(200, 'admin', 'POST', '/qos-specs', {
       qos_specs: { name: 'slow', consumer: 'front-end', total_iops_sec: '100' },
     });
@@ -127,7 +127,7 @@ describe('types', () => {
 });
 
 describe('encryption', () => {
-  it('gives each volume of the type a key, and their copies keys of their own', async () => {
+  it('gives each volume of the type a key, and each clone a new one', async () => {
     const { volume_type: type } = await ok(200, 'admin', 'POST', '/types', {
       volume_type: { name: 'secret' },
     });
@@ -156,7 +156,7 @@ describe('encryption', () => {
   });
 });
 
-it('an encryption keeps what clients send: no provider, a cipher of theirs', async () => {
+it("an encryption type stores the client's fields, with any cipher and no provider", async () => {
   const { volume_type: type } = await ok(200, 'admin', 'POST', '/types', {
     volume_type: { name: 'theirs' },
   });
@@ -168,7 +168,7 @@ it('an encryption keeps what clients send: no provider, a cipher of theirs', asy
   expect(await ok(200, 'admin', 'GET', path)).toMatchObject({ ...wanted, ...change });
 });
 
-it('an attachment is complete when its owner says so, without a connector too', async () => {
+it('an attachment can be completed without a connector', async () => {
   const { id } = await makeVolume();
   const wanted = { volume_uuid: id, instance_uuid: '44444444-0000-4000-8000-000000000002' };
   const { attachment } = await ok(200, 'member', 'POST', '/attachments', { attachment: wanted });
@@ -178,7 +178,7 @@ it('an attachment is complete when its owner says so, without a connector too', 
   expect((await showVolume(id)).status).toBe('available');
 });
 
-it('a volume is detaching for as long as its server says', async () => {
+it('a volume is detaching until its server finishes or abandons the detach', async () => {
   const { id } = await makeVolume();
   const { forServers } = cloud;
   const attachmentId = '33333333-0000-4000-8000-000000000001';
@@ -196,7 +196,7 @@ it('a volume is detaching for as long as its server says', async () => {
 });
 
 describe('quotas', () => {
-  it('are exact, whoever asks at once', async () => {
+  it('are exact under concurrent requests', async () => {
     await ok(200, 'admin', 'PUT', `/os-quota-sets/${projects.two}`, {
       quota_set: { volumes: 5, gigabytes: 100 },
     });
@@ -239,7 +239,7 @@ describe('quotas', () => {
 });
 
 describe('transfers', () => {
-  it('move a volume, its snapshots and what they count to who has the key', async () => {
+  it('move a volume, its snapshots and their quota to the holder of the auth key', async () => {
     const volume = await makeVolume({ size: 2 });
     await ok(202, 'member', 'POST', '/snapshots', { snapshot: { volume_id: volume.id } });
     await cloud.settled();
@@ -269,8 +269,8 @@ describe('transfers', () => {
   });
 });
 
-describe('what a volume’s giver keeps', () => {
-  it('is nothing: not a copy that is still to be made, not the key', async () => {
+describe('after a transfer, the previous owner', () => {
+  it('keeps neither a pending clone nor the encryption key', async () => {
     const type = (await ok(200, 'admin', 'POST', '/types', { volume_type: { name: 'sealed' } }))
       .volume_type;
     await ok(200, 'admin', 'POST', `/types/${type.id}/encryption`, {
@@ -281,7 +281,7 @@ describe('what a volume’s giver keeps', () => {
     await ok(400, 'member', 'POST', '/volume-transfers', offer, '3.69');
     await ok(400, 'member', 'POST', '/os-volume-transfer', offer);
     const plain = await makeVolume();
-    // The copy waits until it was looked at.
+    // The clone is blocked until the assertions have run.
     const copying = Promise.withResolvers<void>();
     const { create } = cloud.engine;
     Object.assign(cloud.engine, {
@@ -307,7 +307,7 @@ describe('what a volume’s giver keeps', () => {
 });
 
 describe('attachments', () => {
-  it('tell how to connect to who may, not to who may look', async () => {
+  it('show connection info to members, but not to readers', async () => {
     const volume = await makeVolume();
     const { attachment } = await ok(200, 'member', 'POST', '/attachments', {
       attachment: { volume_uuid: volume.id, connector: { host: 'h' } },
@@ -326,7 +326,7 @@ describe('attachments', () => {
 });
 
 describe('backups', () => {
-  it('go nowhere but where their project may, and when imported take nothing with them', async () => {
+  it('go only to permitted containers, and deleting an imported one leaves the original intact', async () => {
     const volume = await makeVolume();
     await ok(400, 'member', 'POST', '/backups', {
       backup: { volume_id: volume.id, container: 'nowhere:bucket' },
@@ -363,9 +363,9 @@ describe('backups', () => {
     await ok(201, 'admin', 'POST', '/backups/import_record', forged({ id }));
     await ok(202, 'admin', 'DELETE', `/backups/${id}`);
     await cloud.settled();
-    // The snapshot is its owner's, and is what the record names.
+    // The snapshot that the imported record names still belongs to its owner.
     expect(cloud.engine.kept.get(volume.id)?.snapshots.has(snapshot.id)).toBe(true);
-    // What it was imported from is the same objects, and they are still needed.
+    // The original backup shares these objects, so they must still exist.
     const { restore } = await ok(202, 'member', 'POST', `/backups/${backup.id}/restore`, {
       restore: null,
     });
@@ -384,7 +384,7 @@ describe('backups', () => {
     await cloud.settled();
   });
 
-  it('full, incremental, restored, exported, imported', async () => {
+  it('can be full or incremental, and be restored, exported and imported', async () => {
     const volume = await makeVolume({ name: 'precious', metadata: { colour: 'red' } });
     const make = async (wanted: object) => {
       const { backup } = await ok(202, 'member', 'POST', '/backups', {
@@ -423,7 +423,7 @@ describe('backups', () => {
       'os-reset_status': { status: 'available' },
     });
     expect((await showVolume(restore.volume_id)).status).toBe('available');
-    // What is said counts, until something happens or the facts are asked for again.
+    // A reset status lasts until the next operation, or a reset to `available`.
     await ok(202, 'admin', 'POST', `/volumes/${restore.volume_id}/action`, {
       'os-reset_status': { status: 'Maintenance' },
     });
@@ -460,7 +460,7 @@ describe('backups', () => {
   });
 });
 
-describe('what the engine has already', () => {
+describe('an unmanaged volume of the engine', () => {
   const host = 'here@pileus#pileus';
   const engineVolume = (id: string, more: object = {}) =>
     cloud.engine.create({
@@ -471,7 +471,7 @@ describe('what the engine has already', () => {
       ...more,
     });
 
-  it('is listed, taken over under its id, and given up again', async () => {
+  it('is listed, managed under its ID, and unmanaged again', async () => {
     const [id, disk] = [
       '9f0b7a64-2a52-4a0e-9b3e-7f2f0d9f4c21',
       '9f0b7a64-2a52-4a0e-9b3e-7f2f0d9f4c22',
@@ -532,7 +532,7 @@ describe('what the engine has already', () => {
     expect(cloud.engine.kept.get(id)?.snapshots.size).toBe(1);
   });
 
-  it('is never another project’s, nor given up by a tenant', async () => {
+  it('cannot be managed from another project, or unmanaged by a tenant', async () => {
     const id = '9f0b7a64-2a52-4a0e-9b3e-7f2f0d9f4c24';
     await engineVolume(id, { project: projects.two });
     const ref = { 'source-id': id };
@@ -545,7 +545,7 @@ describe('what the engine has already', () => {
 });
 
 describe('images', () => {
-  it('are made of a volume’s snapshot', async () => {
+  it('are created from a snapshot of the volume', async () => {
     const volume = await makeVolume();
     const answer = await ok(202, 'member', 'POST', `/volumes/${volume.id}/action`, {
       'os-volume_upload_image': { image_name: 'golden' },
@@ -563,7 +563,7 @@ describe('images', () => {
 });
 
 describe('an image', () => {
-  it('takes the place of what is in a volume whose server stands still', async () => {
+  it('replaces the content of a volume whose server is stopped', async () => {
     const id = '11111111-2222-3333-4444-666666666666';
     const image = {
       id,
@@ -610,7 +610,7 @@ describe('an image', () => {
 });
 
 describe('groups', () => {
-  it('hold volumes, are snapshot and copied as a whole', async () => {
+  it('hold volumes, and are snapshotted and cloned as a whole', async () => {
     const { group_type: groupType } = await ok(202, 'admin', 'POST', '/group_types', {
       group_type: { name: 'pair' },
     });

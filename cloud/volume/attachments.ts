@@ -1,6 +1,6 @@
 /**
- * Attachments: who may reach a volume, in three stages (reserved, connected, in use). A connection is an attachment of the engine with the
- * same id, so it can be made again after a crash and ends for good with the row.
+ * Attachments, in three stages: reserved, connected and in use. The engine's attachment has the ID
+ * of the row, so connecting is idempotent and the connection ends with the row.
  */
 
 import { deleteRows, findRows, insertRows, updateRows } from '#cloud/state';
@@ -23,15 +23,15 @@ export interface Connector {
 }
 
 export interface Reservation {
-  /** Made up when left out. */
+  /** Generated if absent. */
   readonly id?: string;
   readonly serverId: string | null;
   readonly mode: 'rw' | 'ro';
-  /** `attaching` for who goes step by step and connects next. */
+  /** `attaching` is for the older actions, which connect in a separate step. */
   readonly stage?: 'reserved' | 'attaching';
 }
 
-/** Inside a transaction: the volume is free, or may be shared, and nobody is taking it just now. */
+/** Requires a volume that is free or multiattach, and has no running operation. */
 export async function reserve(
   core: VolumeCore,
   transaction: Tx,
@@ -69,7 +69,7 @@ export async function reserve(
     attached_at_us: null,
   };
   await insertRows(transaction, 'volume_attachment', row);
-  // Two reservations in the same instant have both seen a free volume: the row that is locked last sees both.
+  // Two concurrent reservations have both seen a free volume. The later one sees both rows.
   const rivals = await findRows(transaction, 'volume_attachment', { volume_id: volume.id }, ['id']);
   if (volume.multiattach === 0 && rivals.length > 1)
     throw volumeFailure('invalid-volume', {
@@ -111,7 +111,7 @@ export async function connect(
     .where('id', '=', row.id)
     .executeTakeFirst();
   if (written.numUpdatedRows === 1n) return after;
-  // It was deleted meanwhile: nothing may be left that lets anybody in.
+  // The row was deleted meanwhile, so revoke the new credentials.
   await missingIsDone(() => core.engine.detach(row.volume_id, row.id, { force: true }));
   throw volumeFailure('not-found', { what: 'Volume attachment', id: row.id });
 }
@@ -121,7 +121,7 @@ export interface ConnectionInfo {
   readonly data?: Readonly<Record<string, unknown>>;
 }
 
-/** How a client reaches the volume, always including NBD; empty while it is only reserved. */
+/** Always includes NBD. Empty while the attachment is only reserved. */
 export async function connectionInfo(
   core: VolumeCore,
   row: AttachmentRow,
@@ -150,7 +150,7 @@ export async function connectionInfo(
   };
 }
 
-/** For whoever limits on its own host as well; the gateway keeps to them in any case. */
+/** For clients that also throttle on their own host. The gateway enforces them regardless. */
 async function frontEndSpecs(
   core: VolumeCore,
   typeId: string,
@@ -164,7 +164,7 @@ async function frontEndSpecs(
   return qos === undefined || qos.consumer === 'back-end' ? null : parseMap(qos.specs_json);
 }
 
-/** The same for the engine's credentials alone. */
+/** Builds the connection data from the engine's credentials. */
 export function connectionData(
   core: VolumeCore,
   credentials: EngineCredentials,
@@ -194,7 +194,7 @@ async function findCredentials(
   }
 }
 
-/** Ends the connection, then the row: a crash in between leaves a row that is disconnected again. */
+/** Ends the connection before deleting the row, so that a retry after a crash finds the row. */
 export async function disconnect(
   core: VolumeCore,
   row: AttachmentRow,
@@ -203,7 +203,7 @@ export async function disconnect(
   await endConnection(core, row, options);
   await core.change(async (transaction) => {
     await deleteRows(transaction, 'volume_attachment', { id: row.id });
-    // It shows that the volume was used (`for-servers.ts`).
+    // Records that the volume was used, for `isUnused` in `for-servers.ts`.
     await transaction
       .updateTable('volume')
       .set({ updated_at_us: core.clock.nowUs() })
@@ -212,7 +212,7 @@ export async function disconnect(
   });
 }
 
-/** Whoever was connected is no longer; the volume stays attached until that is said. */
+/** Disconnects the client. The volume stays attached until the row is deleted. */
 export async function endConnection(
   core: VolumeCore,
   row: AttachmentRow,

@@ -1,4 +1,4 @@
-/** What a backup keeps of its volume beside the bytes, so that what is restored is known by the same words and boots. */
+/** The volume attributes that a backup stores, so that a restore keeps names and bootability. */
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import { closedObject } from '#cloud/api';
@@ -31,7 +31,7 @@ export function keptOf(volume: VolumeRow): string {
   return JSON.stringify(attributes);
 }
 
-/** Columns of a volume that is restored from it; of backups that kept nothing, none. */
+/** The columns of a restored volume. Empty for a backup that stored no attributes. */
 export function restoredColumns(
   stored: string,
 ): Partial<Pick<VolumeRow, 'bootable' | 'metadata_json' | 'image_metadata_json'>> {
@@ -43,7 +43,7 @@ export function restoredColumns(
   };
 }
 
-/** Names of one that nobody named: its own, as upstream has it. */
+/** As in Cinder, a restored volume without a requested name gets that of the original. */
 export function restoredNames(stored: string): Partial<Pick<VolumeRow, 'name' | 'description'>> {
   const { name, description } = parse(stored);
   return name ? { name, description: description ?? null } : {};

@@ -1,4 +1,4 @@
-/** The caller of the volume API, the versions it speaks, and routes that exist with and without a project in their path. */
+/** The volume API's caller and microversion, and routes with and without a project ID. */
 import type { Static, TSchema } from 'typebox';
 import {
   type ApiReply,
@@ -20,11 +20,10 @@ export { callerOf, parameter, projectOf } from '#cloud/api';
 
 export interface VolumeCaller extends Caller {
   readonly token: string;
-  /** May see and change what belongs to any project. */
+  /** May see and change the resources of all projects. */
   readonly isAdmin: boolean;
 }
 
-/** `3.44` as numbers. */
 export interface Version {
   readonly major: number;
   readonly minor: number;
@@ -40,19 +39,19 @@ export type BodyOf<S extends TSchema | undefined> = S extends TSchema ? Static<S
 
 interface Declaration<S extends TSchema | undefined> {
   readonly method: Method;
-  /** Behind `/v3` or `/v3/{project_id}`. */
+  /** Relative to `/v3` or `/v3/{project_id}`. */
   readonly path: string;
   readonly policy: string;
   readonly body?: S;
-  /** Microversions that have it; outside of them it is not there. */
+  /** Earlier microversions get 404. */
   readonly versions?: { readonly from: string };
   target?(request: Request): PolicyTarget | Promise<PolicyTarget>;
   handle(request: Request<BodyOf<S>>): ApiReply | Promise<ApiReply>;
 }
 
 /**
- * An operation under both of its paths: `/v3/{project_id}/volumes`, where the project must be the token's own, and since 3.67
- * `/v3/volumes`. Without a `target` the rule is asked about the caller's own project.
+ * Declares a route under `/v3/{project_id}`, where the project must be the token's, and under `/v3`
+ * (since 3.67). Without a `target`, the policy is checked against the caller's project.
  */
 function declare<const S extends TSchema | undefined = undefined>(
   declaration: Declaration<S>,
@@ -72,7 +71,7 @@ function declare<const S extends TSchema | undefined = undefined>(
       return target(versioned);
     },
     handle: (request: ApiRequest<VolumeCaller, unknown>) =>
-      // The server has checked the body against this very schema.
+      // The server has validated the body against this schema.
       declaration.handle(withVersion(request) as Request<BodyOf<S>>),
   };
   return [
@@ -96,7 +95,7 @@ export const unscoped = route;
 export const collection = collectionsFor<Request, Route<VolumeCaller>[]>();
 
 function checkProject(request: Request): void {
-  // `/volumes/` is a volume whose id was left out, never the list.
+  // `/volumes/` is a volume with an empty ID, and never the list.
   if (request.url.split('?', 1)[0]?.endsWith('/') === true) throw volumeFailure('route-missing');
   const named = request.params.project_id;
   if (named === undefined || named === callerOf(request).projectId) return;
@@ -107,13 +106,13 @@ export interface Owned {
   readonly project_id: string;
 }
 
-/** Whether the caller may know that this is there at all: administrators everything, others what is their project's. */
+/** Administrators see all resources, and other callers those of their project. */
 export function isVisible(request: Request, row: Owned): boolean {
   const caller = callerOf(request);
   return caller.isAdmin || row.project_id === caller.projectId;
 }
 
-/** A flag as clients write them, in bodies and queries alike. */
+/** Parses a boolean in a body or a query. */
 export const flagOf = (value: unknown, name: string, absent = false): boolean =>
   readFlag(value, absent, (text) =>
     volumeFailure('invalid-input', { why: `${name}=${text} is not a boolean` }),

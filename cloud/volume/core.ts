@@ -1,4 +1,4 @@
-/** What every part of the volume service shares. */
+/** The volume service's shared state and dependencies. */
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts, type VolumeKeys } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
@@ -27,7 +27,7 @@ export interface VolumeCoreOptions extends ServiceParts {
   readonly keys: VolumeKeys;
   readonly objects: VolumeObjects;
   readonly backups: BackupStores;
-  /** Without it, a restored database cannot find the backups that were made after its own. */
+  /** Without it, a restored database cannot find the backups that are newer than itself. */
   readonly backupCatalog?: BackupCatalog;
   readonly projects: Projects;
   /** Without it, no volume can be replicated. */
@@ -35,11 +35,11 @@ export interface VolumeCoreOptions extends ServiceParts {
   readonly settings: VolumeSettings;
   /** The host that serves volumes, as administrators see it. */
   readonly host: string;
-  /** Space on the devices, for whoever looks at pools. */
+  /** The devices' capacity, for the pool statistics. */
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
-  /** Where clients of NBD connect. */
+  /** The address of the NBD server. */
   readonly nbd: { readonly host: string; readonly port: number; readonly socketPath: string };
-  /** Serves an attachment over iSCSI at NBD's host, for as long as the attachment exists. Idempotent. */
+  /** Serves an attachment over iSCSI at NBD's host until it is deleted. Idempotent. */
   readonly exportIscsi?: (
     volume: string,
     attachment: string,
@@ -63,7 +63,7 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly nbd: VolumeCoreOptions['nbd'];
   readonly exportIscsi: VolumeCoreOptions['exportIscsi'];
   readonly space: VolumeCoreOptions['space'];
-  /** Told of each volume that has grown, before its growing counts as done: whoever has it attached is to see it. */
+  /** Called before an extension completes, so that attached guests see the new size. */
   readonly onGrown: OnGrown[] = [];
   readonly regions: MirrorLink | undefined;
   /** Starts the mirrors at its first call. */
@@ -92,7 +92,7 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
     this.space = options.space;
   }
 
-  /** Quotas by volume type come with the type: they are without limit until an administrator sets one. */
+  /** A volume type's quotas are unlimited until an administrator sets them. */
   declareQuota(name: string): void {
     const resource = resourceOf(name);
     if (this.declared.has(resource)) return;
@@ -100,7 +100,7 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
     this.quotas.add([{ resource, defaultLimit: unlimited }]);
   }
 
-  /** A change that touches a project's quotas; such changes run one at a time. */
+  /** A transaction that affects a project's quotas. These run one at a time per project. */
   changeOf<T>(projectId: string, work: (transaction: Tx) => Promise<T>): Promise<T> {
     return this.change(work, this.quotas.lockOf(projectId));
   }

@@ -1,6 +1,6 @@
 /**
- * What the volume service asks of its neighbours; `server/` hands them in. The block gateway's volume service has the shape of
- * `VolumeEngine`, whose calls may be repeated with the same id.
+ * The volume service's interfaces to other modules, which `server/` supplies. The block gateway
+ * implements `VolumeEngine`, whose calls are idempotent for the same ID.
  */
 
 import type { ImageSource, NewImage, SourceObject, SourceReader } from '#cloud/api';
@@ -17,7 +17,7 @@ export interface EngineQos {
   readonly bytesPerSPerGib?: number;
 }
 
-/** Bytes that the gateway shares where it can, and reads otherwise; only handed through. */
+/** Data that the gateway shares if it can, and otherwise reads. This service only passes it on. */
 export interface EngineBytes {
   readonly sizeBytes: number;
   hold(
@@ -32,12 +32,12 @@ export type EngineSource =
   | { readonly volume: string; readonly atMs: number }
   | { readonly bytes: EngineBytes };
 
-/** What of a volume's type the gateway keeps to. */
+/** The settings of a volume type that the gateway enforces. */
 export interface EngineTerms {
   readonly qos: EngineQos;
-  /** For how long any instant of it is kept; 0 for not at all. */
+  /** How far back point-in-time reads go. 0 disables them. */
   readonly retentionS: number;
-  /** What a flush waits for; the gateway's own choice when left out. */
+  /** What a flush waits for. If absent, the gateway chooses. */
   readonly durability?: 'local' | 'replicated';
 }
 
@@ -45,15 +45,15 @@ export interface EngineVolume {
   readonly id: string;
   readonly name: string;
   readonly sizeBytes: number;
-  /** `ready`, or what is being done to it. */
+  /** `ready`, or the change that is in progress. */
   readonly state: string;
-  /** It is the disk of an image, and only read. */
+  /** The read-only disk of an image. */
   readonly sealed: boolean;
-  /** Clients can only read it. */
+  /** A mirror, which clients can only read. */
   readonly mirror?: boolean;
   readonly durabilityChosen?: boolean;
   readonly encryption?: EngineEncryption;
-  /** The oldest instant that it can be read as of, in milliseconds since 1970; absent when it keeps no past. */
+  /** The oldest readable point in time, in milliseconds since 1970. Absent without retention. */
   readonly oldestMs?: number;
 }
 
@@ -67,7 +67,7 @@ export interface EngineSnapshot {
   readonly sizeBytes: number;
 }
 
-/** What a client of NBD needs. */
+/** An NBD client's credentials. */
 export interface EngineCredentials {
   readonly id: string;
   readonly volume: string;
@@ -107,18 +107,18 @@ export interface EngineEncryption {
   readonly cipher: 'aes-256-xts';
 }
 
-/** New content for a volume that exists: built beside the old one, then swapped in. `settleReplacement` must follow, also after a failure. */
+/** New content that is built and then swapped in. Always follow with `settleReplacement`. */
 export interface EngineReplacement {
   readonly id: string;
-  /** The snapshots that may be deleted with the old content; any other one refuses the replacement. */
+  /** The snapshots that may be deleted with the old content. Any other prevents the swap. */
   readonly snapshots: readonly string[];
-  /** The snapshot that the new content is a copy of; writes since then refuse the replacement. */
+  /** The snapshot of which the new content is a copy. Later writes prevent the swap. */
   readonly copyOf?: string;
 }
 
 export interface VolumeEngine {
   get(id: string): Promise<EngineVolume>;
-  /** A project's volumes by id, a page of them behind the marker. */
+  /** One page of a project's volumes, ordered by ID. */
   list(
     project: string,
     page: { readonly marker?: string },
@@ -147,7 +147,7 @@ export interface VolumeEngine {
       readonly cascade?: boolean;
     },
   ): Promise<void>;
-  /** Those of the volumes that have an NBD client other than a guest, or an iSCSI target. */
+  /** Returns the volumes that have an NBD client other than a guest, or an iSCSI target. */
   connected(ids: readonly string[]): Promise<readonly string[]>;
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   change(
@@ -158,19 +158,18 @@ export interface VolumeEngine {
       readonly mirror?: boolean;
     },
   ): Promise<EngineVolume>;
-  /** Another key for what is encrypted; no data is written again. */
+  /** Rewraps the data keys without rewriting any data. */
   rekey(id: string, keyId: string): Promise<EngineVolume>;
   snapshot(
     volume: string,
     spec: { readonly id?: string; readonly name?: string; readonly atMs?: number },
   ): Promise<EngineSnapshot>;
-  /** Of several volumes as they are at one instant, by volume the id of its snapshot; all or none. */
+  /** Snapshots several volumes atomically. The map is from volume ID to snapshot ID. */
   snapshotTogether(snapshotIds: ReadonlyMap<string, string>): Promise<readonly EngineSnapshot[]>;
   listSnapshots(volume: string): Promise<readonly EngineSnapshot[]>;
   deleteSnapshot(volume: string, snapshot: string): Promise<void>;
-  /** The bytes of a snapshot, for a volume that is to share nothing with it. */
+  /** A snapshot's data, for a volume that must share no blobs with it. */
   contents(volume: string, snapshot: string): Promise<EngineBytes>;
-  /** Repeated with the same `id` it changes nothing. */
   revert(volume: string, to: { readonly snapshot: string }, id: string): Promise<EngineVolume>;
   attach(request: {
     readonly id?: string;
@@ -184,7 +183,7 @@ export interface VolumeEngine {
     readonly id: string;
     readonly volume: string;
     readonly snapshot: string;
-    /** If this one can no longer be restored, the backup is a full one, and `onFull` is told why. */
+    /** If the parent cannot be restored, the backup is a full one, and `onFull` gets the reason. */
     readonly parent?: EngineBackupRecord;
     readonly onFull?: (reason: string) => void;
     readonly store: EngineBackupStore;
@@ -198,7 +197,7 @@ export interface VolumeEngine {
     readonly store: EngineBackupStore;
     readonly signal?: AbortSignal;
   }): Promise<void>;
-  /** Removes a backup's objects; what later backups of its chain need is refused (`conflict`). */
+  /** Fails with `conflict` if later backups of the chain need its objects. */
   deleteBackup(request: {
     readonly record: EngineBackupRecord;
     readonly store: EngineBackupStore;
@@ -211,34 +210,34 @@ export interface VolumeEngine {
     readonly name: string;
     readonly project: string;
     readonly sizeBytes?: number;
-    /** The key that it must be encrypted with, null for none. */
+    /** The key that the backup must be encrypted with, or null if it must be unencrypted. */
     readonly keyId: string | null;
     readonly onProgress?: (progress: EngineProgress) => void;
     readonly signal?: AbortSignal;
   }): Promise<EngineVolume>;
 }
 
-/** The objects of the cloud's users. */
+/** Users' objects in this cloud's object store. */
 export interface VolumeObjects {
   /**
-   * The object that a URI means, when it is one of this cloud's; undefined for every other URI. Fails `missing` for what is not there or the reader may not
-   * read, without telling which.
+   * Resolves a URI of this cloud, and returns undefined for any other. Fails with `missing` both
+   * for a missing object and for one that the reader may not read.
    */
   find(uri: string, reader: SourceReader): Promise<SourceObject | undefined>;
-  /** Its first bytes. */
+  /** Reads the object's first bytes. */
   head(source: SourceObject): Promise<Buffer>;
   bytes(source: SourceObject): EngineBytes;
 }
 
-/** The image service, as far as volumes need it. */
+/** The part of the image service that volumes use. */
 export interface VolumeImages {
-  /** Fails `missing` when the caller may not see it, `conflict` when it is not active. */
+  /** Fails with `missing` if the caller may not see it, and `conflict` if it is not active. */
   find(imageId: string, token: string): Promise<ImageSource>;
-  /** The read-only volume that holds its bytes; undefined while it is being made. */
+  /** The read-only volume with the image's disk. Undefined while it is being created. */
   volumeOf(imageId: string): Promise<string | undefined>;
-  /** Registers a queued image; its bytes come by `fill`. Returns its id. */
+  /** Creates a queued image for `fill`, and returns its ID. */
   create(image: NewImage, token: string): Promise<string>;
-  /** The content of the image is that of the volume's snapshot, by reference. */
+  /** Gives the image the content of the snapshot, by reference. */
   fill(
     imageId: string,
     source: { readonly volume: string; readonly snapshot: string },
@@ -247,19 +246,19 @@ export interface VolumeImages {
       progress(done: number, total: number, unit: string): void;
     },
   ): Promise<void>;
-  /** The bytes will not come: the image is deleted, or says why it has none. */
+  /** Deletes an image that will not be filled. */
   abandon(imageId: string): Promise<void>;
 }
 
-/** Where backups of a project go: a container of the object store, as that project, or a bucket elsewhere. */
+/** Backup destinations: a project's container in the object store, or an external bucket. */
 export interface BackupStores {
-  /** Throws `invalid` when no new backup of the project may go there, or be found there. */
+  /** Throws `invalid` if the project may not create or import backups there. */
   check(project: string, container: string): void;
-  /** What is there goes on being read and deleted when `check` would refuse a new one. */
+  /** Existing backups can be read and deleted even where `check` refuses new ones. */
   open(project: string, container: string): EngineBackupStore;
 }
 
-/** Names and ids of identity, for tenants that a request names. */
+/** Checks the projects that a request names. */
 export interface Projects {
   exists(projectId: string): Promise<boolean>;
 }

@@ -1,4 +1,4 @@
-/** Every failure the volume API can answer with, in Cinder's words and status codes. */
+/** The volume API's failures, with Cinder's messages and status codes. */
 
 import { type FailureTable, failing, faultDialect, stated, usualFailures } from '#cloud/api';
 import type { Facts, Failure } from '#common';
@@ -8,7 +8,7 @@ const reason = (facts: Facts) => String(facts.why ?? '');
 export const volumeFailures = {
   ...usualFailures,
   unauthorized: { kind: 'denied', status: 401, say: () => 'Authentication required' },
-  // Upstream's router knows no other methods of a path: to it such a request leads nowhere.
+  // Cinder's router returns 404 for an unsupported method.
   'method-not-allowed': {
     kind: 'missing',
     status: 404,

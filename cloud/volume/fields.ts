@@ -36,7 +36,7 @@ export const specs = Type.Record(
   { additionalProperties: false },
 );
 
-/** A name as it is kept: without the spaces around it, and nothing for an empty one. */
+/** Trims a name for storage. An empty name becomes null. */
 export function trimmed(value: string | null | undefined): string | null {
   return value === undefined || value === null ? null : value.trim();
 }
@@ -66,7 +66,7 @@ export function parseDictionary(text: string): Record<string, string> {
       return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, String(each)]));
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
-      // Not in this notation: the next one is tried, and being in none of them is an error.
+      // Try the next notation. It is an error only if none matches.
     }
   }
   throw volumeFailure('invalid-input', {

@@ -1,4 +1,4 @@
-/** Volumes as servers use them: reserved, reached, in use, given back. Every call may be repeated with the same attachment id. */
+/** Implements `ServerVolumes`, the interface through which servers attach and release volumes. */
 import type { ServerVolumes, VolumeForServer, VolumeTermination } from '#cloud/api';
 import { tablesOf } from '#cloud/state';
 import { connect, disconnect, endConnection, reserve, setStage } from './attachments.ts';
@@ -80,7 +80,7 @@ async function viewOf(core: VolumeCore, row: VolumeRow): Promise<VolumeForServer
   };
 }
 
-/** The attachment is deleted in the transaction that begins the volume's deletion: a repeat cannot delete a volume that has been used since. */
+/** One transaction detaches and begins the deletion, so a retry cannot delete a reused volume. */
 async function releaseAndDelete(core: VolumeCore, ending: VolumeTermination): Promise<void> {
   const { attachmentId, volumeId } = ending;
   const attachment = await findRow(core.db, 'volume_attachment', attachmentId);

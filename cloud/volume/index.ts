@@ -1,4 +1,4 @@
-/** Block storage over OpenStack's volume API (Cinder v3). */
+/** The block storage service (Cinder v3). */
 export type { VolumeKeys } from '#cloud/api';
 export type { VolumeCaller } from './caller.ts';
 export type {

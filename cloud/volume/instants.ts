@@ -1,11 +1,11 @@
-/** Instants that a request names: of a volume whose type keeps its past (`pileus:retention`). */
+/** Points in time in requests, for volumes whose type has `pileus:retention`. */
 
 import { parseIsoTime } from '#common';
 import type { VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
 import { timeOf } from './fields.ts';
 
-/** In scheduler hints when a volume is made of a volume, and in metadata when a snapshot is taken. */
+/** A scheduler hint when cloning a volume, and a metadata key when taking a snapshot. */
 export const asOfName = 'pileus:as-of';
 
 export function parseInstant(text: string): number {
@@ -16,7 +16,7 @@ export function parseInstant(text: string): number {
   });
 }
 
-/** Refuses an instant that is not kept; a later look by the engine decides. */
+/** Rejects a time outside the retention period. The engine checks it again later. */
 export async function keptInstant(
   core: VolumeCore,
   volumeId: string,

@@ -1,10 +1,10 @@
-/** The keys of encrypted volumes: made before their first use, held by all that need them, released when those are gone. */
+/** Volume keys: created before their first use, and deleted with their last consumer. */
 import type { KeyHolder } from '#cloud/api';
 import { Failure } from '#common';
 import type { VolumeCore } from './core.ts';
 import type { VolumeRow } from './tables.ts';
 
-/** The key of a volume, there and held by it. */
+/** Creates the volume's key if necessary, and registers the volume as its consumer. */
 export async function ensureVolumeKey(core: VolumeCore, row: VolumeRow): Promise<void> {
   const { encryption_key_id: keyId } = row;
   if (keyId === null) return;
@@ -17,7 +17,7 @@ export async function ensureVolumeKey(core: VolumeCore, row: VolumeRow): Promise
   await core.keys.hold(keyId, { kind: 'volumes', id: row.id });
 }
 
-/** A volume that is restored has the key that its backup was encrypted with: no new one would open it, and nobody else's may. */
+/** A restored volume needs its backup's key, which must exist and belong to the project. */
 export async function holdBackupKey(core: VolumeCore, row: VolumeRow): Promise<void> {
   const { encryption_key_id: keyId } = row;
   if (keyId === null) return;

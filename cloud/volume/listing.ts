@@ -12,7 +12,7 @@ export type { Page };
 interface ListingRules {
   /** Compared exactly, or as a substring with `~` after the name. */
   readonly filters?: readonly string[];
-  /** Besides `id` and `created_at`. */
+  /** In addition to `id` and `created_at`. */
   readonly sortKeys: readonly string[];
   /** The table has no creation time, and sorts by name instead. */
   readonly undated?: true;
@@ -66,7 +66,7 @@ export function listRows<T extends keyof VolumeTables, R extends object = Volume
   });
 }
 
-/** The caller's project. An administrator may ask for another one, or for all (null). */
+/** The caller's project. An administrator may request another one, or all (null). */
 function projectIn(request: Request): string | null {
   const { isAdmin, projectId = '' } = callerOf(request);
   const every = isAdmin && flagOf(request.query.get('all_tenants'), 'all_tenants');

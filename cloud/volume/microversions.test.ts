@@ -1,10 +1,10 @@
-/** What each microversion brought, by the version history of Cinder's reference: not there in the one before, there from it on. */
+/** Each feature appears exactly at the microversion that Cinder's version history gives. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Answer, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
 import { versionMax } from './versions.ts';
 
 let cloud: VolumeCloud;
-/** Kind → id. */
+/** The ID of one resource of each kind. */
 const ids: Record<string, string> = {};
 
 async function made(kind: string, path: string, body: object): Promise<void> {
@@ -38,7 +38,7 @@ afterAll(() => cloud.close());
 
 type Seen = (call: (method: string, path: string, body?: object) => Promise<Answer>) => unknown;
 
-/** There is such a path. */
+/** Checks that the route exists. */
 const there =
   (path: string): Seen =>
   async (call) =>
@@ -49,13 +49,13 @@ const there =
       )
     ).status === 200;
 
-/** What is shown has such a field. */
+/** Checks that the response has the field. */
 const shows =
   (kind: string, field: string, id = kind): Seen =>
   async (call) =>
     field in (await call('GET', `/${kind}s/${ids[id]}`)).body[kind];
 
-/** A filter that nothing matches leaves nothing. */
+/** Checks that a filter without matches returns an empty list. */
 const filters =
   (kind: string, query: string): Seen =>
   async (call) =>
@@ -163,13 +163,13 @@ const history: readonly (readonly [minor: number, what: string, seen: Seen])[] =
   ],
 ];
 
-it.each(history)('3.%i brought %s', async (minor, _what, seen) => {
+it.each(history)('3.%i adds %s', async (minor, _what, seen) => {
   const at = (version: number) =>
     seen((method, path, body) => cloud.call('admin', method, path, body, `3.${version}`));
   expect([await at(minor - 1), await at(minor)]).toEqual([false, true]);
 });
 
-it('answers nothing beyond the newest, and says which that is', async () => {
+it('rejects a microversion above the maximum, and reports the maximum', async () => {
   const { status, body } = await cloud.call('admin', 'GET', '', undefined, versionMax);
   expect([status, body.versions[0].version]).toEqual([200, versionMax]);
   const next = `3.${Number(versionMax.slice(2)) + 1}`;

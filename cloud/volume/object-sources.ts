@@ -1,4 +1,4 @@
-/** Objects that volumes are made of: found as the caller would read them, and only with the bytes of a disk in them. */
+/** Source objects for volumes: resolved with the caller's rights, and required to be raw. */
 
 import type { SourceObject } from '#cloud/api';
 import { isFailure } from '#common';
@@ -6,10 +6,10 @@ import { callerOf, type Request } from './caller.ts';
 import type { VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
 
-/** In scheduler hints: the URL of an object of this cloud, or `swift://CONTAINER/OBJECT`, `s3://BUCKET/KEY`. */
+/** A scheduler hint: a URL of this cloud, `swift://CONTAINER/OBJECT` or `s3://BUCKET/KEY`. */
 export const fromObjectName = 'pileus:from-object';
 
-/** How the files of images begin that a guest could not read as its disk. */
+/** The signatures of image formats that a guest could not use as a raw disk. */
 const marks: readonly (readonly [format: string, at: number, mark: string])[] = [
   ['qcow2', 0, 'QFI\xfb'],
   ['vmdk', 0, 'KDMV'],
@@ -44,7 +44,7 @@ export async function findObject(
   });
 }
 
-/** Not there, or not for the caller to read: which of them is not told. A 404 would say that the volume is not. */
+/** Missing and forbidden objects fail alike. A 404 would suggest that the volume is missing. */
 function rethrowMissing(error: unknown): never {
   if (!isFailure(error) || error.kind === 'bug' || error.kind === 'unreachable') throw error;
   throw volumeFailure('invalid-input', { why: `${error.message}.` }, error);

@@ -1,4 +1,4 @@
-/** Who may do what: upstream's defaults (readers look, members change what is their project's, administrators everything). */
+/** Cinder's default policy: readers read, members change their project, administrators do all. */
 import type { PolicyRules } from '#cloud/api';
 
 const reader = 'role:admin or (role:reader and project_id:%(project_id)s)';

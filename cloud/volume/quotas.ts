@@ -1,10 +1,10 @@
-/** What volumes, snapshots, backups and groups count towards a project's quotas, and what is said when there is no more. */
+/** Project quotas for volumes, snapshots, backups and groups, and their error messages. */
 import { type Facts, isFailure } from '#common';
 import type { Tx, VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
 import type { VolumeSettings } from './settings.ts';
 
-/** Quota name → how much. */
+/** Amounts by quota name. */
 export type Amounts = Readonly<Record<string, number>>;
 
 const service = 'volume';
@@ -27,12 +27,12 @@ export function quotaDeclarations(settings: VolumeSettings) {
 
 export const resourceOf = (name: string): string => `${service}.${name}`;
 
-/** What a volume type of this name is counted by; unlimited unless an administrator says otherwise. */
+/** The names of a volume type's quotas, which are unlimited by default. */
 export function typeQuotas(typeName: string): readonly string[] {
   return ['volumes', 'gigabytes', 'snapshots'].map((what) => `${what}_${typeName}`);
 }
 
-/** A volume counts on the whole and towards its type. */
+/** A volume counts against both the overall quotas and those of its type. */
 export function volumeAmounts(typeName: string, gib: number): Amounts {
   return {
     volumes: 1,
@@ -55,7 +55,7 @@ export function backupAmounts(gib: number): Amounts {
   return { backups: 1, backup_gigabytes: gib };
 }
 
-/** Makes what `holder` (a volume, snapshot …) counts these amounts; refused in Cinder's words when the quota is exceeded. */
+/** Sets the amounts reserved for `holder`. Fails with Cinder's message above the quota. */
 export async function hold(
   core: VolumeCore,
   transaction: Tx,
@@ -68,7 +68,7 @@ export async function hold(
   );
 }
 
-/** The same for what exists already, also beyond the limit. */
+/** Like `hold`, for a resource that exists already. It may exceed the quota. */
 export const countExisting: typeof hold = (core, transaction, projectId, holder, amounts) =>
   core.quotas.record(transaction, { scope: projectId, holder }, declared(core, amounts));
 

@@ -1,4 +1,4 @@
-/** A volume that is there gets the content of an image, by reference, and loses its own. */
+/** Reimaging: replacing an existing volume's content with an image's, by reference. */
 import type { ImageSource, ReimageOptions } from '#cloud/api';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from './core.ts';
@@ -9,7 +9,7 @@ import { failureMessage } from './status/operation-failure.ts';
 import { take } from './status/operations.ts';
 import type { VolumeRow } from './tables.ts';
 
-/** What a volume remembers of its image. */
+/** The `volume_image_metadata` of a volume that is created from the image. */
 export function imageMetadata(image: ImageSource): Record<string, string> {
   return {
     ...image.properties,
@@ -24,7 +24,7 @@ export function imageMetadata(image: ImageSource): Record<string, string> {
   };
 }
 
-/** Fails `invalid` when the volume cannot become the image's. */
+/** Fails with `invalid` if the image cannot replace the volume's content. */
 export async function refuseReimage(
   transaction: Pick<Tx, 'selectFrom'>,
   volume: VolumeRow,
@@ -52,7 +52,7 @@ export const reimageInput = (volumeId: string, image: ImageSource) => ({
   imageMetadata: imageMetadata(image),
 });
 
-/** For a server that has the volume and does not run: resolves when the image is in it. Begun again, it waits for what is at work already. */
+/** Reimages a stopped server's volume and waits. A retry waits for the running operation. */
 export async function reimageForServer(
   core: VolumeCore,
   { volumeId, image }: { readonly volumeId: string; readonly image: ImageSource },

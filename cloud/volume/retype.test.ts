@@ -1,10 +1,10 @@
-/** Volumes that get another type or another key: what is refused, what becomes of them, and what when the process dies at any point of it. */
+/** Retype and key rotation: refusals, results, and a crash at each point. */
 // @slow
 import { expect, it } from 'vitest';
 import { examineWorkflow } from '../operations/testing/examine.ts';
 import { newRemains, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
 
-it('seals a volume, gives it another key, and unseals it', async () => {
+it('encrypts a volume, rotates its key, and decrypts it', async () => {
   const cloud = await startVolumeCloud();
   const call = async (status: number, method: string, path: string, body?: object) => {
     const answer = await cloud.call('member', method, path, body, '3.70');
@@ -66,7 +66,7 @@ it.each([
     before: 'safe',
     action: { 'pileus:rotate-key': {} },
   },
-])('$what is there afterwards, once, with one key', async ({ before, action }) => {
+])('$what survives a crash with one copy and one key', async ({ before, action }) => {
   const { points } = await examineWorkflow(async () => {
     const remains = newRemains();
     let volume = '';

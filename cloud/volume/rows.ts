@@ -1,4 +1,4 @@
-/** Finding rows for requests: what a caller may not know of is not there. */
+/** Row lookups for requests. A row that the caller may not see is reported as missing. */
 import { isVisible, parameter, type Request } from './caller.ts';
 import type { Db, Tx } from './core.ts';
 import { notFound } from './failures.ts';
@@ -32,13 +32,13 @@ const labels: Readonly<Record<keyof Owned, string>> = {
   volume_group_snapshot: 'GroupSnapshot',
 };
 
-/** The row of this id, whosoever it is. */
+/** Ignores the caller's project. */
 export async function findRow<T extends keyof Owned>(
   db: Reader,
   table: T,
   id: string,
 ): Promise<Owned[T] | undefined> {
-  // Kysely cannot see that a table chosen by a type parameter has the columns that all six have.
+  // Kysely cannot infer that a generic table has the columns that all six share.
   const query = (db as Db)
     .selectFrom(table as 'volume')
     .selectAll()
@@ -46,7 +46,7 @@ export async function findRow<T extends keyof Owned>(
   return (await query.executeTakeFirst()) as Owned[T] | undefined;
 }
 
-/** The row, when the caller may see it; the same 404 for what is not there and for what is another project's. */
+/** A missing row and another project's row return the same 404. */
 export async function visibleRow<T extends keyof Owned>(
   db: Reader,
   request: Request,
@@ -58,7 +58,7 @@ export async function visibleRow<T extends keyof Owned>(
   return row;
 }
 
-/** What policy rules see of a row named in the path. */
+/** The policy target of the row that the path names. */
 export function targetOf<T extends keyof Owned>(db: Db, table: T, name: string) {
   return async (request: Request) => {
     const row = await visibleRow(db, request, table, parameter(request, name));
@@ -73,7 +73,7 @@ export type WorkedTable =
   | 'volume_group'
   | 'volume_group_snapshot';
 
-/** Changes columns that all rows with operations have; with `operationId` only while that one is at work. */
+/** Updates the operation columns. With `operationId`, only if that operation holds the row. */
 export async function setWorked(
   transaction: Tx,
   table: WorkedTable,

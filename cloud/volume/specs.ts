@@ -1,13 +1,13 @@
-/** What extra specs and QoS specs of a volume type mean to the engine. */
+/** Translates a volume type's extra specs and QoS specs for the engine. */
 import type { EngineQos, EngineTerms } from './engine.ts';
 import { volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
 import type { QosRow, TypeRow } from './tables.ts';
 
-/** Extra specs that everybody may see; the others are for administrators. */
+/** The extra specs that all users may see. The others are for administrators. */
 export const visibleSpecs = ['RESKEY:availability_zones', 'multiattach', 'replication_enabled'];
 
-/** `<is> True`, as extra specs spell a flag. */
+/** Extra specs write a flag as `<is> True`. */
 export function isTrue(spec: string | undefined): boolean {
   return spec !== undefined && /^<is>\s*true$/i.test(spec.trim());
 }
@@ -28,7 +28,7 @@ const qosFields: Readonly<Record<string, keyof EngineQos>> = {
   total_bytes_sec_per_gb: 'bytesPerSPerGib',
 };
 
-/** Limits that hold wherever the specs say "front-end" or "back-end": one place enforces both. */
+/** The gateway enforces the limits for both the front-end and the back-end consumer. */
 export function engineQos(qos: QosRow | undefined): EngineQos {
   if (qos === undefined) return {};
   const limits: Partial<Record<keyof EngineQos, number>> = {};
@@ -40,7 +40,7 @@ export function engineQos(qos: QosRow | undefined): EngineQos {
   return limits;
 }
 
-/** Extra specs that the gateway keeps to: for how long any instant is kept (`3600`, `90m`, `12h`, `7d`), and what a flush waits for. */
+/** The point-in-time retention of a type's volumes: `3600`, `90m`, `12h` or `7d`. */
 export const retentionSpec = 'pileus:retention';
 export const durabilitySpec = 'pileus:durability';
 /** The region that a replicated type's volumes are mirrored to; by default the first other one. */
@@ -49,7 +49,7 @@ export const regionSpec = 'pileus:replication_region';
 const unitS: Readonly<Record<string, number>> = { '': 1, s: 1, m: 60, h: 3_600, d: 86_400 };
 const retentionSMax = 366 * 86_400;
 
-/** Seconds; undefined when it is no such time. */
+/** In seconds. Undefined for an invalid duration. */
 export function retentionOf(text: string): number | undefined {
   const [, count = '', unit = ''] = /^(\d{1,9})([smhd]?)$/.exec(text.trim()) ?? [];
   const seconds = count === '' ? Number.NaN : Number(count) * (unitS[unit] ?? Number.NaN);
@@ -60,7 +60,7 @@ export function isDurability(text: string): text is 'local' | 'replicated' {
   return text === 'local' || text === 'replicated';
 }
 
-/** Why an extra spec of ours cannot be kept to; undefined when it can, or is somebody else's. */
+/** Why a `pileus:` spec is invalid. Undefined for a valid spec or another prefix. */
 function badSpec(name: string, value: string): string | undefined {
   if (name === retentionSpec && retentionOf(value) === undefined)
     return `${retentionSpec} must be a time of at most 366 days such as 90m, 12h or 7d.`;
@@ -71,7 +71,7 @@ function badSpec(name: string, value: string): string | undefined {
   return undefined;
 }
 
-/** Ours are kept to, so they have to be such as can be. */
+/** `pileus:` specs are enforced, so they must be valid. */
 export function refuseBadSpecs(specs: Readonly<Record<string, string | null>>): void {
   for (const [name, value] of Object.entries(specs)) {
     const why = badSpec(name, value ?? '');
@@ -88,7 +88,7 @@ export function engineTerms(specsJson: string): Omit<EngineTerms, 'qos'> {
   };
 }
 
-/** What the back end says of itself; extra specs without a scope, or of scope `capabilities`, are held against it. */
+/** Extra specs without a scope, or with the scope `capabilities`, must match these. */
 export const capabilities: Readonly<Record<string, string>> = {
   volume_backend_name: 'pileus',
   vendor_name: 'Pileus',
@@ -104,7 +104,7 @@ export const capabilities: Readonly<Record<string, string>> = {
   replication_enabled: 'False',
 };
 
-/** The first extra spec that the back end does not meet. With a region to replicate to, it meets the replication specs either way. */
+/** The first extra spec that the backend does not meet. `canReplicate` meets replication specs. */
 export function unfitSpec(specsJson: string, canReplicate = false): string | undefined {
   for (const [name, requirement] of Object.entries(parseMap(specsJson))) {
     const key = name.startsWith('capabilities:') ? name.slice('capabilities:'.length) : name;

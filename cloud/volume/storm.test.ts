@@ -1,4 +1,4 @@
-/** A storm of random calls at once, on both engines of the state: afterwards everything is settled, counted, and nothing is left over. */
+/** Random concurrent calls on both databases leave no stuck resource, wrong quota or leak. */
 // @also postgresql
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { casesOf } from '../../common/testing/cases.ts';
@@ -9,7 +9,7 @@ import { settledRows, storm } from './testing/storm.ts';
 const limit = 30;
 const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
 
-describe.each(engines)('a storm of calls on %s', (engine) => {
+describe.each(engines)('random concurrent calls on %s', (engine) => {
   let cloud: VolumeCloud;
   beforeAll(async () => {
     cloud = await startVolumeCloud(
@@ -19,7 +19,7 @@ describe.each(engines)('a storm of calls on %s', (engine) => {
   });
   afterAll(() => cloud.close());
 
-  it(`ends with everything settled and counted (seed ${seed})`, async () => {
+  it(`end with stable statuses and exact quotas (seed ${seed})`, async () => {
     await storm(cloud, { seed, calls: casesOf({ usual: 200, all: 2_000 }), atOnce: 25 });
     const { volumes, snapshots, attachments } = await settledRows(cloud);
     const idsOf = (rows: readonly { id: string }[]) => rows.map(({ id }) => id).sort();

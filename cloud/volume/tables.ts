@@ -1,21 +1,21 @@
 /**
- * The volume service's tables as rows. Times are microseconds since 1970, flags 0 or 1, `…_json` columns JSON text.
+ * The volume tables. Times are microseconds since 1970, flags 0 or 1, and `…_json` columns JSON.
  *
- * Invariant: no row holds a status. What a volume, snapshot, backup or group *is* follows from `made`, `failure`, the operation that
- * works on it and its attachments (`status.ts`), so that no word is left behind by whoever died before changing it.
+ * Invariant: a status is computed from `made`, `failure`, the running operation and the attachments
+ * (`status/status.ts`), so that a crash cannot leave a stale one.
  */
 
-/** What a row that operations work on has in common. */
+/** The columns of every row that operations act on. */
 export type Worked = {
   readonly id: string;
-  /** 1 once it was made; 0 while its first operation has not finished. */
+  /** 1 once the resource exists, and 0 until its first operation has finished. */
   readonly made: number;
-  /** The operation at work on it, and what kind; null when none is. */
+  /** The running operation and its kind, or null. */
   readonly operation_id: string | null;
   readonly operation_kind: string | null;
-  /** Why the last operation did not succeed; null when it did. */
+  /** Why the last operation failed, or null if it succeeded. */
   readonly failure: string | null;
-  /** What an administrator says its status is; null when nobody does. */
+  /** An administrator's status override, or null. */
   readonly said_status?: string | null | undefined;
 };
 
@@ -29,7 +29,7 @@ export type VolumeRow = Worked & {
   readonly zone: string;
   readonly bootable: number;
   readonly multiattach: number;
-  /** 1: read-only; 2: somebody said that it is not; 0: nobody said anything. */
+  /** 0 if never set, 1 for read-only, and 2 for explicitly writable. */
   readonly readonly: number;
   readonly metadata_json: string;
   readonly image_metadata_json: string;
@@ -37,9 +37,9 @@ export type VolumeRow = Worked & {
   readonly source_volid: string | null;
   readonly group_id: string | null;
   readonly encryption_key_id: string | null;
-  /** Follows the volume's row in `volume_mirror`, so that listings need no further query. */
+  /** Derived from the row in `volume_mirror`, so that listings need no further query. */
   readonly replication_status?: string | null | undefined;
-  /** Likewise: the region that has the primary, or is about to. Such a volume cannot be used here. */
+  /** Also derived: the region that has or is taking the primary. The volume is unusable here. */
   readonly mirror_of?: string | null | undefined;
   readonly created_at_us: number;
   readonly updated_at_us: number;
@@ -54,13 +54,12 @@ export type SnapshotRow = Worked & {
   readonly size_gib: number;
   readonly metadata_json: string;
   readonly group_snapshot_id: string | null;
-  /** How far whoever makes it says that it is. */
+  /** The progress that a hypervisor has reported. */
   readonly said_progress?: string | null | undefined;
   readonly created_at_us: number;
   readonly updated_at_us: number;
 };
 
-/** How far an attachment has come: asked for, connected, in use, leaving. */
 export type AttachmentStage = 'reserved' | 'attaching' | 'attached' | 'detaching';
 
 export type AttachmentRow = {
@@ -73,7 +72,7 @@ export type AttachmentRow = {
   readonly mode: string;
   readonly stage: string;
   readonly connector_json: string;
-  /** Whether the engine has an attachment of this id. */
+  /** 1 if the engine has an attachment with this ID. */
   readonly connected: number;
   readonly created_at_us: number;
   readonly attached_at_us: number | null;
@@ -87,18 +86,18 @@ export type BackupRow = Worked & {
   readonly description: string | null;
   readonly size_gib: number;
   readonly container: string;
-  /** Whose container it is, when that is another project's. */
+  /** The project that owns the container, if it is not the backup's own. */
   readonly place_project_id?: string | null | undefined;
   readonly parent_id: string | null;
   readonly snapshot_id: string | null;
-  /** The engine's snapshot that the next incremental backup compares with; empty once it is gone. */
+  /** The engine's snapshot on which the next incremental backup builds. Empty once deleted. */
   readonly pin_id: string;
   readonly metadata_json: string;
-  /** The engine's record; null until it was made. */
+  /** The engine's record. Null until the backup is complete. */
   readonly record_json: string | null;
-  /** What opens its data; null when it is not encrypted. */
+  /** Null if the backup is not encrypted. */
   readonly encryption_key_id: string | null;
-  /** What was known of the volume (`backed-up-volume.ts`). */
+  /** The volume's attributes (`backed-up-volume.ts`). */
   readonly volume_json: string;
   readonly zone: string;
   readonly data_at_us: number;
@@ -113,7 +112,7 @@ export type TypeRow = {
   readonly is_public: number;
   readonly specs_json: string;
   readonly qos_id: string | null;
-  /** Encryption of volumes of this type; null for none. */
+  /** Null if the type's volumes are not encrypted. */
   readonly encryption_json: string | null;
   readonly created_at_us: number;
   readonly updated_at_us: number;
@@ -194,7 +193,7 @@ export type MessageRow = {
   readonly forget_at_us: number;
 };
 
-/** Services an administrator has taken out of use; one that is absent is enabled. */
+/** The services that an administrator has disabled. */
 export type DisabledServiceRow = {
   readonly id: string;
   readonly reason: string | null;
@@ -216,7 +215,7 @@ export type MirrorRow = {
   /** The newest snapshot that is known to be in both regions, and its time at the primary. */
   readonly pin: string | null;
   readonly pin_at_us: number;
-  /** The snapshot that is being transferred, its time, and the offset up to which the secondary has it. */
+  /** The snapshot in transfer, its time, and the offset up to which the secondary has it. */
   readonly next_pin: string | null;
   readonly next_at_us: number;
   readonly next_offset: number;

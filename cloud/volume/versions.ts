@@ -1,10 +1,9 @@
-/** Microversions: the newest is what is implemented honestly; what came with which. */
+/** The supported microversions, and the features that each one added. */
 import type { Request } from './caller.ts';
 
 export const versionMin = '3.0';
 export const versionMax = '3.70';
 
-/** Minor versions at which something changed for clients. */
 export const since = {
   messages: 3,
   imageMetadataFilter: 4,

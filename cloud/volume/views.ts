@@ -5,7 +5,7 @@ import type { Page } from './listing.ts';
 
 export type View = Record<string, unknown>;
 
-/** `self` and `bookmark` of a resource, with the project in the path when the request had it there. */
+/** The `self` and `bookmark` links. They include the project if the request's path did. */
 export function linksOf(request: Request, collection: string, id: string): View[] {
   const project = request.params.project_id;
   const path = `${project === undefined ? '' : `/${project}`}/${collection}/${id}`;
@@ -15,7 +15,7 @@ export function linksOf(request: Request, collection: string, id: string): View[
   ];
 }
 
-/** What stands beside a page: the link to the next one, and the count if it was requested. */
+/** The link to the next page, and the count if it was requested. */
 export function pageLinks(
   request: Request,
   collection: string,

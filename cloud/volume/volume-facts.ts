@@ -1,9 +1,9 @@
-/** Volumes with what their status and view need beside the row: attachments, type, transfer. */
+/** Volume rows with the attachments, type and transfer that their status and view need. */
 import type { Db, Tx } from './core.ts';
 import { volumeStatus } from './status/status.ts';
 import type { AttachmentRow, TypeRow, VolumeRow } from './tables.ts';
 
-/** The name that upstream gives the type of what once was a consistency group. */
+/** Cinder's name for the group type of consistency groups. */
 export const consistentType = 'default_cgsnapshot_type';
 
 export interface VolumeFacts {
@@ -11,12 +11,12 @@ export interface VolumeFacts {
   readonly attachments: readonly AttachmentRow[];
   readonly type: TypeRow | undefined;
   readonly transferring: boolean;
-  /** Its group is a consistency group, which older clients look for under another name. */
+  /** The volume is in a consistency group, which older clients expect in another field. */
   readonly consistent: boolean;
   readonly status: string;
 }
 
-/** As many queries however many volumes there are. */
+/** The number of queries is independent of the number of volumes. */
 export async function volumeFacts(
   db: Db | Tx,
   rows: readonly VolumeRow[],

@@ -1,4 +1,4 @@
-/** The volume service as the rest of the program sees it. */
+/** The entry point of the volume service. */
 import type { MountableService, ServerVolumes } from '#cloud/api';
 import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
 import { volumeFailure } from './failures.ts';
@@ -25,18 +25,17 @@ export interface BlockStorageOptions extends VolumeCoreOptions {
 }
 
 export interface BlockStorage {
-  /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
   readonly forServers: ServerVolumes;
   readonly recovery: VolumeRecovery;
-  /** Calls for each volume that has grown, before its growing counts as done. */
+  /** The listener is called for each extended volume, before the extension completes. */
   onGrown(listener: OnGrown): void;
   /** Starts the mirrors at its first call. Fails in a cloud that has joined no region. */
   mirrors(): Promise<VolumeMirrors>;
   close(): Promise<void>;
 }
 
-/** Adds its workflows and quotas to what it was handed, and makes the types that are always there. */
+/** Registers the workflows and quotas, and creates the built-in types. */
 export async function createBlockStorage(options: BlockStorageOptions): Promise<BlockStorage> {
   const { regions } = options;
   let mirrors: Promise<VolumeMirrors> | undefined;
@@ -76,7 +75,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
 
 async function ensureDefaultType(core: VolumeCore): Promise<void> {
   const now = core.clock.nowUs();
-  // Two controllers may start at once: whoever is second finds the name taken, and nothing is to be done.
+  // If two controllers start at once, the second insert conflicts and does nothing.
   await core.db
     .insertInto('volume_type')
     .values({

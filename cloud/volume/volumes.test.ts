@@ -1,4 +1,4 @@
-/** Volumes over the API: made, changed, attached, deleted; what is refused, and how it is said. */
+/** The life cycle of volumes through the API, and its error messages. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Failure } from '#common';
 import { projects, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
@@ -36,7 +36,7 @@ const action = (id: string, name: string, body: unknown, token = 'member', versi
   cloud.call(token, 'POST', `/volumes/${id}/action`, { [name]: body }, version);
 
 describe('a volume', () => {
-  it('is made of the default type, and shown as Cinder shows it', async () => {
+  it('gets the default type, and is shown as in Cinder', async () => {
     const { id } = await make({ name: ' disk ', description: 'd', metadata: { a: 'b' } });
     const volume = await show(id);
     expect(volume).toMatchObject({
@@ -58,7 +58,7 @@ describe('a volume', () => {
     expect(cloud.engine.kept.get(id)?.sizeBytes).toBe(2 ** 30);
   });
 
-  it('is made of a volume, a snapshot, an image', async () => {
+  it('is created from a volume, a snapshot or an image', async () => {
     const { id } = await make({ size: 2 });
     const copy = await make({ size: undefined, source_volid: id });
     expect(cloud.engine.kept.get(copy.id)).toMatchObject({
@@ -100,7 +100,7 @@ describe('a volume', () => {
     });
   });
 
-  it('is refused in Cinder’s words', async () => {
+  it('with invalid fields is refused with Cinder’s messages', async () => {
     const bad: [object, number, RegExp][] = [
       [{ size: 0 }, 400, /size/],
       [{ size: 'x' }, 400, /size/],
@@ -131,7 +131,7 @@ describe('a volume', () => {
     }
   });
 
-  it('that the engine could not make is in error, says why to its project, and can be deleted', async () => {
+  it('that the engine failed to create is in error, has a user message, and can be deleted', async () => {
     cloud.engine.failing = {
       call: 'create',
       failure: new Failure('invalid', 'bad-volume', 'No such luck'),
@@ -154,7 +154,7 @@ describe('a volume', () => {
     expect((await cloud.call('member', 'GET', `/volumes/${id}`)).status).toBe(404);
   });
 
-  it('grows, and never shrinks', async () => {
+  it('can be extended, but not shrunk', async () => {
     const { id } = await make();
     expect((await action(id, 'os-extend', { new_size: 1 })).status).toBe(400);
     expect((await action(id, 'os-extend', { new_size: 5 })).status).toBe(202);
@@ -165,11 +165,11 @@ describe('a volume', () => {
     expect((await action(id, 'os-extend', { new_size: 9 })).status).toBe(202);
     await cloud.settled();
     cloud.engine.failing = undefined;
-    // It is as usable as before, and counts what it is.
+    // The volume stays usable, and its quota matches its size.
     expect(await show(id)).toMatchObject({ size: 5, status: 'available' });
   });
 
-  it('goes with its snapshots when told so', async () => {
+  it('is deleted with its snapshots on request', async () => {
     const { id } = await make();
     await cloud.call('member', 'POST', '/snapshots', { snapshot: { volume_id: id } }, '3.70');
     await cloud.settled();
@@ -206,7 +206,7 @@ describe('a volume', () => {
 });
 
 describe('attachments', () => {
-  it('reserve, connect, complete, end; the volume’s status follows', async () => {
+  it('are reserved, connected, completed and deleted, and the volume’s status follows', async () => {
     const { id } = await make();
     const server = 'aaaaaaaa-bbbb-cccc-dddd-eeeeeeeeeeee';
     const made = await cloud.call(
@@ -265,7 +265,7 @@ describe('attachments', () => {
     expect(cloud.engine.kept.get(id)?.attachments.size).toBe(0);
   });
 
-  it('one of many at once gets the volume', async () => {
+  it('admit only one of several concurrent requests', async () => {
     const { id } = await make();
     const tries = Array.from({ length: 20 }, () =>
       cloud.call('member', 'POST', '/attachments', { attachment: { volume_uuid: id } }, '3.54'),
@@ -274,7 +274,7 @@ describe('attachments', () => {
     expect(statuses.filter((status) => status === 200)).toHaveLength(1);
   });
 
-  it('the old way works too', async () => {
+  it('also work through the older attach actions', async () => {
     const { id } = await make();
     expect((await action(id, 'os-reserve', null)).status).toBe(202);
     const info = await action(id, 'os-initialize_connection', { connector: { host: 'h' } });
@@ -297,8 +297,8 @@ describe('attachments', () => {
   });
 });
 
-describe('who may', () => {
-  it('see nothing of another project, and change nothing as a reader', async () => {
+describe('access control', () => {
+  it('hides other projects’ volumes, and refuses changes by readers', async () => {
     const { id } = await make();
     for (const [method, path, body] of [
       ['GET', `/volumes/${id}`, undefined],
@@ -341,7 +341,7 @@ describe('who may', () => {
   });
 });
 
-describe('a volume that was deleted so that it can be restored', () => {
+describe('a restorable deleted volume', () => {
   const remove = (id: string, query = '?restorable=true', of = cloud) =>
     of.call('member', 'DELETE', `/volumes/${id}${query}`, undefined, '3.70');
   const listed = async (query = '') => {
@@ -349,7 +349,7 @@ describe('a volume that was deleted so that it can be restored', () => {
     return (body as { volumes: Thing[] }).volumes.map(({ id }) => id);
   };
 
-  it('is out of sight, and comes back as it was', async () => {
+  it('is hidden, and is restored unchanged', async () => {
     const { id } = await make();
     await cloud.call('member', 'POST', '/snapshots', { snapshot: { volume_id: id } }, '3.70');
     await cloud.settled();
@@ -386,7 +386,7 @@ describe('a volume that was deleted so that it can be restored', () => {
     expect([cloud.engine.kept.has(id), await used()]).toEqual([false, before - 1]);
   });
 
-  it('goes at once when it is deleted again, and else when its time is up', async () => {
+  it('is purged by a second deletion, or when its time is up', async () => {
     const { id } = await make();
     await remove(id);
     expect((await remove(id, '')).status).toBe(202);

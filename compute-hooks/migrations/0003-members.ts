@@ -1,4 +1,4 @@
-/** Compute hosts in other processes, recorded so that every controller can reach them. */
+/** Compute hosts in other processes, recorded for all controllers. */
 import { createTable, type MigrationDb } from '#cloud/state';
 
 export async function addMembers(db: MigrationDb): Promise<void> {

@@ -3,19 +3,19 @@ import { addColumns, createTable, type MigrationDb, type ModuleMigrations } from
 
 export type CreationTables = {
   api_creation: {
-    /** Hash of who asked, for what, under which key. */
+    /** A hash of the caller, the requested operation and the idempotency key. */
     id: string;
-    /** Sealed hash of the body: another one under the same key is refused. */
+    /** The encrypted hash of the body. A different body with the same key is refused. */
     request: string;
-    /** The process that works on it, until when it surely does, and how often it was begun. */
+    /** The lease: its owning process, its expiry, and the number of attempts. */
     owner: string;
     until_us: number;
     epoch: number;
-    /** JSON: which rows its transactions have inserted so far. */
+    /** JSON: the rows that the request's transactions have inserted so far. */
     inserted: string;
-    /** Sealed JSON, since answers may hold passwords; null until there is one. */
+    /** The response as encrypted JSON, because it may contain passwords. Null until it exists. */
     answer: string | null;
-    /** What the keys of things that it has made elsewhere derive from; another one after a refusal. */
+    /** The seed of the keys of nested requests to other services. It changes after a refusal. */
     word: string;
     begun_at_us: number;
   };

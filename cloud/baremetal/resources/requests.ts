@@ -1,4 +1,4 @@
-/** What the routes share: Ironic's listings, field selection and JSON Patch. */
+/** Ironic's listings, field selection and JSON Patch, shared by all routes. */
 import { type RawBuilder, type SelectQueryBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
 import {

@@ -20,7 +20,7 @@ export const softTimeoutSMax = 3600;
 const Input = Type.Object({
   nodeId: Type.String(),
   target: PowerTarget,
-  /** How long the operating system has to shut down. After that a soft target fails, and another cuts the power. */
+  /** The time allowed for a clean shutdown. Then a soft target fails, and others cut the power. */
   graceMs: Type.Number(),
 });
 export type PowerChange = Static<typeof Input>;

@@ -110,7 +110,7 @@ async function release({ core, node, bmc, input, operation, write }: Context): R
   const preempted = input.preempted === null ? undefined : await operations.find(input.preempted);
   if (preempted !== undefined && !hasEnded(preempted)) {
     await operations.cancel(preempted.id).catch((error: unknown) => {
-      // It has just ended.
+      // The operation has just ended.
       if (!isFailure(error, 'conflict')) throw error;
     });
     return askAgain(operation, core.clock);
@@ -182,7 +182,7 @@ async function wait(context: Context): Result {
       `Timeout while waiting for the ramdisk of node ${labelOf(node)}. Check the machine's console, and the address and local_link_connection of its port.`,
     );
   const pollAgain = askAgain(operation, core.clock);
-  // Firmware asks for the boot script only once, and the controller may have been down then.
+  // Firmware requests the boot script only once, and the controller may have been down then.
   if (node.heartbeat_at_us === null && bootedUs < core.startedUs) {
     await boot(context);
     return pollAgain;

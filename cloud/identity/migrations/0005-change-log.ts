@@ -1,14 +1,14 @@
 /**
- * `identity_change` names the keys whose rows each epoch has changed. Triggers fill it, so it also has what a
- * cascade deleted and what an API node of an earlier release wrote.
+ * `identity_change` lists the keys whose rows each epoch has changed. Triggers fill it, so it
+ * includes cascaded deletes and the writes of API nodes of earlier releases.
  *
- * A change raises the epoch with its last statement, so its triggers write the stored epoch plus one. Two changes
- * cannot both commit with one number: they update the same row of `identity_epoch`.
+ * A change raises the epoch with its last statement, so its triggers write the stored epoch plus
+ * one. Two changes cannot commit with the same epoch, because both update `identity_epoch`.
  */
 import { sql } from 'kysely';
 import { createIndex, createTable, isPostgres, type MigrationDb } from '#cloud/state';
 
-/** Kind, key column, and for tables that a log-in writes to, the columns whose updates count. */
+/** The kind, the key column and, for tables that a login updates, the columns that matter. */
 const watched: readonly (readonly [kind: string, key: string, columns?: string])[] = [
   ['project', 'id'],
   ['user', 'id', 'id, name, domain_id, enabled'],

@@ -1,6 +1,7 @@
 /**
- * The last time at which all tokens of a user were revoked. Revocations are deleted when the tokens that they cover
- * have expired, but delegations do not expire. Where the revocation is gone already, the password's age stands in.
+ * The last time at which all tokens of a user were revoked. A revocation is deleted when its tokens
+ * have expired, but delegations do not expire. Where it is already deleted, the password's creation
+ * time is used instead.
  */
 import { sql } from 'kysely';
 import { createTable, type MigrationDb } from '#cloud/state';

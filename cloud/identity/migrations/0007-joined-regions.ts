@@ -1,4 +1,4 @@
-/** Tables that stay empty until the cloud joins a region. `regions/journal.ts` adds the triggers. */
+/** Tables that stay empty until a region join. `regions/journal.ts` adds the triggers. */
 import { createTable, type MigrationDb } from '#cloud/state';
 
 export async function createRegionTables(db: MigrationDb): Promise<void> {

@@ -1,4 +1,4 @@
-/** Pulls `docker://REGISTRY/NAME:TAG` as a Docker archive, from the registries that the operator allows. */
+/** Pulls `docker://REGISTRY/NAME:TAG` from an allowed registry, as a Docker archive. */
 
 import { spawn } from 'node:child_process';
 import { hash } from 'node:crypto';
@@ -69,7 +69,7 @@ async function resolve(
   const keys = new Set<string>();
   // Go matches JSON keys without regard to case.
   const manifest: unknown = JSON.parse(text, (key, value) => keys.add(key.toUpperCase()) && value);
-  // They would make this host fetch from addresses that the image's author chose.
+  // `urls` would make this host fetch from addresses that the image's author chose.
   if (keys.has('URLS')) throw pullFailure('it has layers outside the registry');
   if (!keys.has('MANIFESTS')) return `sha256:${hash('sha256', text)}`;
   const entries = !isNested && Value.Check(Index, manifest) ? manifest.manifests : [];

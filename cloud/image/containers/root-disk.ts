@@ -69,7 +69,7 @@ sandbox sh -c '[ ! -f config.json ] || cat config.json' | head -c 262144 >disk/c
 sync -f disk
 umount disk`;
 
-/** Mounts, loop devices and processes end with these namespaces, also when this process is killed. */
+/** Mounts, loop devices and processes end with these namespaces, even if this process is killed. */
 const contained = [
   'setpriv',
   '--pdeathsig=KILL',

@@ -8,7 +8,7 @@ import { newRemains, openWorld, removeRemains } from '../testing/world.ts';
 
 const ann = 'alpha/member,reader/ann';
 
-it('keeps its data during a recovery, while deleted images are still cleared away', async () => {
+it('keeps its data during a recovery, while deleted images are still cleaned up', async () => {
   const remains = await newRemains();
   const stored = Promise.withResolvers<string>();
   const settings = { volumes: false, sweepMs: 20 };
@@ -18,7 +18,7 @@ it('keeps its data during a recovery, while deleted images are still cleared awa
       if (what !== 'put') return;
       remains.files.set(name, Buffer.alloc(512, 1));
       stored.resolve(name);
-      // The database never learns that the upload has finished.
+      // The end of the upload is never recorded in the database.
       await new Promise(() => {});
     },
   });

@@ -1,4 +1,4 @@
-/** Images against the store, after a restore of the database. */
+/** Compares the images with the store after a database restore. */
 import {
   type Adoption,
   type Difference,
@@ -19,7 +19,7 @@ import type { StoredContent } from './interfaces.ts';
 export interface ImageComparison {
   /** The names of image data in the store, as an object or as a volume. */
   readonly storedIds: AsyncIterable<string>;
-  /** Who gets adopted images when no project is named. */
+  /** The owner of adopted images if no project is specified. */
   readonly defaultOwner: string | null;
 }
 
@@ -64,7 +64,7 @@ async function* compareImage(core: ImageCore, image: ImageRow): Differences {
   };
 }
 
-/** The content is released too: a new upload of the same bytes would otherwise be dropped in its favour. */
+/** Also releases the content, or a new upload of the same data would be deduplicated to it. */
 async function markKilled(core: ImageCore, image: ImageRow, contentId: string): Promise<string> {
   await core.change(async (tx) => {
     const { numUpdatedRows } = await tx

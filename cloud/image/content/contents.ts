@@ -1,8 +1,8 @@
 /**
- * Contents: bytes in the object store that images refer to.
+ * Contents: the stored data that images refer to.
  *
- * Invariant: the bytes of a content are deleted only in the state `dropping`, which it enters in a transaction that has
- * locked its row and then seen that no image and no transfer refers to it; from there it never comes back.
+ * Invariant: a content's data is deleted only in the final state `dropping`. A transaction sets
+ * that state after locking the row and finding that no image or transfer refers to it.
  */
 
 import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
@@ -11,7 +11,7 @@ import type { ImageCore, Tx } from '../core.ts';
 import type { ContentRow } from '../tables.ts';
 import type { StoredContent } from './interfaces.ts';
 
-/** The bytes of a content, wherever they are: an object of the store, or a volume that was made an image. */
+/** Opens a content's data, which is either an object or a volume. */
 export async function openContent(core: ImageCore, contentId: string): Promise<StoredContent> {
   const row = await findRow(core.db, 'image_content', { id: contentId }, ['source']);
   if (row?.source === null || row === undefined || core.volumes === undefined)
@@ -29,9 +29,9 @@ export async function hasObject(core: ImageCore, contentId: string): Promise<boo
   }
 }
 
-/** Called after a reference was taken away: drops the content if that was the last one. */
+/** Call this after removing a reference. It drops the content if that was the last one. */
 export async function releaseContent(tx: Tx, contentId: string): Promise<void> {
-  // Locks the row first; who wants to refer to it locks it as well.
+  // Lock the row first. A transaction that adds a reference locks it too.
   const { numUpdatedRows } = await tx
     .updateTable('image_content')
     .set({ state: 'stored' })
@@ -51,7 +51,7 @@ export async function releaseContent(tx: Tx, contentId: string): Promise<void> {
   await updateRows(tx, 'image_content', { id: contentId }, { state: 'dropping' });
 }
 
-/** A content that takes the place of another with the same bytes: the one stored first stays. */
+/** Deduplicates: if an identical content exists, the one that was stored first is used. */
 export async function settleContent(
   tx: Tx,
   filled: {
@@ -112,7 +112,7 @@ export async function insertFilling(core: ImageCore, tx: Tx): Promise<string> {
   return id;
 }
 
-/** Deletes the bytes of dropped contents, then their rows. */
+/** Deletes the data of dropped contents, and then their rows. */
 export async function deleteDropped(core: ImageCore): Promise<number> {
   const { restore } = core.operations;
   if (!restore.isChecked) return 0;
@@ -121,7 +121,7 @@ export async function deleteDropped(core: ImageCore): Promise<number> {
     .selectFrom('image_content')
     .select(['id', 'volume_state'])
     .where('state', '=', 'dropping')
-    // While one is being made its operation has to end first, or the volume would outlive its content.
+    // Wait for an operation that is creating the volume, or the volume would outlive its content.
     .where('volume_state', '<>', 'wanted')
     // An upload that is unfinished in a restored database may have finished after the backup.
     .where((where) =>
@@ -136,7 +136,7 @@ export async function deleteDropped(core: ImageCore): Promise<number> {
       reportSuccess(core.log, work);
     } catch (error) {
       reportFailure(core.log, work, error);
-      // The next sweep tries again; the others do not have to wait for this one.
+      // The next sweep retries this one, so continue with the others.
       core.log.warn({ err: error, contentId: row.id }, 'could not delete image data; will retry');
     }
   }

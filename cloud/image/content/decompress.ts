@@ -1,4 +1,4 @@
-/** Images that come compressed by gzip, unpacked on their way in: what is stored, hashed and looked at is the image itself. */
+/** Decompresses gzip images on import, before they are stored, hashed and inspected. */
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { messageOf } from '#common';
@@ -17,7 +17,7 @@ export async function startsPacked(stored: StoredContent): Promise<boolean> {
   return isGzip(Buffer.concat(head));
 }
 
-/** The bytes as they are, unless they are gzip's. How much may come out is for whoever takes them in to bound. */
+/** Passes other data through unchanged. The caller must limit the size of the output. */
 export async function* decompressed(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const source = body[Symbol.asyncIterator]();
   let head = Buffer.alloc(0);
@@ -41,7 +41,7 @@ export async function* decompressed(body: AsyncIterable<Uint8Array>): AsyncGener
 async function* unpacked(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const packed = Readable.from(body, { objectMode: false });
   const gunzip = createGunzip();
-  // A source that fails is what went wrong, not the cut it leaves.
+  // Report the source's error, and not the truncation that it causes.
   packed.on('error', (error) => gunzip.destroy(error));
   packed.pipe(gunzip);
   try {

@@ -1,8 +1,8 @@
-/** What `digests.ts` has done in a thread: hashes the buffers that come by the port, and gives them back. */
+/** The thread of `digests.ts`: hashes the buffers that arrive on a port, and returns them. */
 import { createHash } from 'node:crypto';
 import type { Bytes, Found, Task } from './digests.ts';
 
-/** Undefined when the port is closed before the last of the bytes. */
+/** Returns undefined if the port is closed before the end of the data. */
 export function digest({ algorithms, port }: Task): Promise<Found | undefined> {
   const hashes = algorithms.map((name) => [name, createHash(name)] as const);
   return new Promise((resolve) => {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { Digests } from './digests.ts';
 
-/** The same buffer each time, as who lends them does, in uneven parts. */
+/** Yields uneven chunks in one reused buffer, as a real source does. */
 async function* lent(parts: number, seed: number): AsyncGenerator<Buffer> {
   const buffer = Buffer.alloc(700_001);
   for (let part = 0; part < parts; part++) yield buffer.fill((seed + part) % 251).subarray(part);
@@ -17,7 +17,7 @@ async function plainly(source: AsyncIterable<Buffer>) {
   return { md5: md5.digest('hex'), sha512: sha512.digest('hex') };
 }
 
-it('hashes several at once as they are read, whatever became of others', async () => {
+it('hashes several streams concurrently, even if others are abandoned', async () => {
   const digests = new Digests();
   const hashed = async (parts: number, seed: number) => {
     let found: object = {};

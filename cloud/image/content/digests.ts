@@ -1,6 +1,7 @@
 /**
- * Hashes of whole images, made beside whoever serves requests: one thread hashes for all, and ends when nobody has anything to hash. Bytes are copied
- * into a few buffers that go there and come back, so that what was lent can be given back at once, and a reader that is faster waits.
+ * Hashes whole images in one shared worker thread, which exits when idle. Data is copied into a few
+ * buffers that travel to the thread and back, so the caller can reuse its own buffer at once, and a
+ * fast reader gets backpressure.
  */
 import { hash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +13,7 @@ export type Algorithm = 'md5' | 'sha512';
 export type Found = Readonly<Record<Algorithm, string>>;
 export type Bytes = Uint8Array<ArrayBuffer>;
 
-/** What the thread is told of one image; its bytes come by the port. */
+/** One hashing job. The data arrives on the port. */
 export interface Task {
   readonly algorithms: readonly Algorithm[];
   readonly port: MessagePort;
@@ -20,13 +21,13 @@ export interface Task {
 
 const bufferBytes = 1024 * 1024;
 const buffersMax = 3;
-/** More than are ever hashed at once: whoever waits for a place would keep a client waiting. */
+/** High enough that no task is ever queued, because that would stall a client. */
 const tasksMax = 4_096;
 
 export class Digests {
   private threads: Piscina<Task, Found | undefined> | undefined;
 
-  /** Passes on what `bytes` yields, and tells its hashes behind the last of it. */
+  /** Passes `bytes` through, and reports the hashes after the last chunk. */
   async *of(
     bytes: AsyncIterable<Buffer>,
     algorithms: readonly Algorithm[],
@@ -51,7 +52,7 @@ export class Digests {
       minThreads: 0,
       maxThreads: 1,
       concurrentTasksPerWorker: tasksMax,
-      // Buffers come as messages, which a thread that waits for tasks alone would not see.
+      // Buffers arrive as messages, which a thread blocked in `Atomics.wait` would miss.
       atomics: 'disabled',
       execArgv: [],
     });
@@ -79,7 +80,7 @@ class Digest {
     this.begin = begin;
   }
 
-  /** The bytes are the caller's again when this resolves. */
+  /** The caller may reuse `bytes` when this resolves. */
   async update(bytes: Buffer): Promise<void> {
     for (let done = 0; done < bytes.length; ) {
       this.filling ??= await this.buffer();
@@ -93,7 +94,7 @@ class Digest {
 
   async finish(): Promise<Found> {
     const last = this.filling?.subarray(0, this.filled) ?? new Uint8Array();
-    // What fits into one buffer is not worth a thread.
+    // Data that fits into one buffer is not worth a thread.
     if (this.port === undefined)
       return Object.fromEntries(
         this.algorithms.map((name) => [name, hash(name, last, 'hex')]),
@@ -104,7 +105,7 @@ class Digest {
     return this.digests;
   }
 
-  /** The thread drops what is not finished. */
+  /** The thread discards an unfinished job. */
   close(): void {
     this.port?.close();
   }

@@ -25,7 +25,7 @@ export interface VolumeSnapshot {
 export interface FillOptions {
   /** Computes the checksums of a raw image before it becomes active. */
   readonly checksums?: boolean;
-  /** The volume is the root disk of a container. Such content has no checksums, and is therefore never shared. */
+  /** The volume is a container's root disk. It gets no checksums, so it is never deduplicated. */
   readonly isContainer?: boolean;
   progress?(done: number, total: number, unit: string): void;
 }

@@ -1,7 +1,4 @@
-/**
- * Takes the bytes of an image in, once, as they come: hashed, inspected and stored on the way. Nothing refers to them yet; that is the
- * caller's transaction.
- */
+/** Hashes, inspects and stores image data in one pass. The caller then adds the reference. */
 import { createHash } from 'node:crypto';
 import type { ImageCore } from '../core.ts';
 import { imageFailure } from '../failures.ts';
@@ -25,9 +22,8 @@ export interface Intake {
   readonly contentId: string;
   readonly body: AsyncIterable<Uint8Array>;
   readonly lengthBytes?: number;
-  /** What the image says it is; left out, anything well-formed is taken. */
+  /** The declared formats. If absent, any well-formed image is accepted. */
   readonly declared?: Declared;
-  /** Called now and then while bytes come. */
   onProgress?(bytes: number): Promise<void>;
   readonly bytesMax: number;
 }
@@ -39,7 +35,7 @@ export async function takeIn(core: ImageCore, intake: Intake): Promise<TakenCont
   let inspection: Inspection | undefined;
   const pass = async function* (): AsyncGenerator<Buffer> {
     for await (const bytes of intake.body) {
-      // The very buffer where it is one: who lent it takes no other view back.
+      // Keep the same Buffer object: a lent buffer cannot be returned as a different view.
       const chunk = Buffer.isBuffer(bytes)
         ? bytes
         : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -50,7 +46,7 @@ export async function takeIn(core: ImageCore, intake: Intake): Promise<TakenCont
       await intake.onProgress?.(size);
       if (chunk.length > 0) yield chunk;
     }
-    // Before the store makes it whole: a refused file never was one.
+    // Runs before the store completes the object, so a rejected file is never stored.
     inspection = inspector.finish();
     checkDeclared(core, intake.declared, inspection);
   };
@@ -62,7 +58,7 @@ export async function takeIn(core: ImageCore, intake: Intake): Promise<TakenCont
   return { size, md5, sha512: sha512.digest('hex'), inspection };
 }
 
-/** The same of bytes that are stored under this name already: they are read once and written nowhere. */
+/** Hashes and inspects data that is already stored, in one pass. */
 export async function lookOver(
   core: ImageCore,
   intake: Omit<Intake, 'body' | 'lengthBytes'>,

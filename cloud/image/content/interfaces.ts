@@ -1,4 +1,4 @@
-/** What the image service needs of storage; `server/` hands it in. */
+/** The image service's interfaces to storage. `server/` supplies them. */
 import type { SourceObject, SourceReader } from '#cloud/api';
 import type { SparseBytes } from '#common/system/sparse';
 
@@ -8,17 +8,17 @@ export interface StoredContent {
   read(offset: number, length: number): AsyncIterable<Buffer>;
 }
 
-/** Whole files by name, kept under a service account. */
+/** Image files by name, stored in a service account. */
 export interface ContentStore {
-  /** An error thrown by `body` ends it with nothing stored. Returns the MD5 (hex) when the store computes one anyway. */
+  /** Stores nothing if `body` throws. Returns the hex MD5, which the store computes anyway. */
   put(
     name: string,
     body: AsyncIterable<Buffer>,
     lengthBytes?: number,
   ): Promise<{ readonly md5: string }>;
-  /** Fails `missing`. */
+  /** Fails with `missing` if there is no such file. */
   open(name: string): Promise<StoredContent>;
-  /** May be repeated: what is not there is deleted already. */
+  /** Idempotent. */
   delete(name: string): Promise<void>;
 }
 
@@ -29,33 +29,31 @@ export interface NewImageVolume {
 }
 
 export interface VolumeContent extends StoredContent {
-  /** The whole volume. */
   readSparse(): SparseBytes;
 }
 
-/** Volumes that hold what a guest sees of an image. */
+/** Volumes that hold an image's disk as a guest sees it. */
 export interface ImageVolumes {
-  /** Makes the volume, or says it is there from an earlier attempt; returns its id. */
+  /** Creates the volume unless an earlier attempt did, and returns its ID. */
   ensure(volume: NewImageVolume): Promise<string>;
-  /** A read-only clone of a snapshot under this id, made or found; returns its volume's id. */
+  /** Creates a read-only clone of a snapshot unless it exists, and returns the volume's ID. */
   clone(
     id: string,
     source: { readonly volume: string; readonly snapshot: string },
   ): Promise<string>;
-  /** The content of the volume under this id. */
   open(id: string): Promise<VolumeContent>;
-  /** The volume that `ensure` or `clone` made under this id, if they did; may be repeated. */
+  /** Deletes the volume that `ensure` or `clone` created for this ID. Idempotent. */
   delete(id: string): Promise<void>;
 }
 
-/** The objects of the cloud's users. */
+/** Users' objects in this cloud's object store. */
 export interface UserObjects {
   /**
-   * The object that a URI means, when it is one of this cloud's own; undefined for every other URI. Fails `missing` for what is not
-   * there or the reader may not read, without telling which.
+   * Resolves a URI of this cloud, and returns undefined for any other. Fails with `missing` both
+   * for a missing object and for one that the reader may not read.
    */
   find(uri: string, reader: SourceReader): Promise<SourceObject | undefined>;
-  /** Makes the content of this name of the object's bytes, by reference; false where they can only be copied. */
+  /** Creates the content `name` from the object's blobs. False if they must be copied. */
   share(source: SourceObject, name: string): Promise<boolean>;
   open(source: SourceObject): Promise<StoredContent>;
 }

@@ -1,10 +1,10 @@
 /**
- * `qemu-img` makes a raw disk of an image that was inspected before, or an image of a raw disk. It runs as a child that may do little: no rights of
- * this process, no network, a bounded address space, CPU time and file size, and no file but the two that are open for it.
+ * Converts an inspected image to a raw disk, or the reverse, with `qemu-img`. The child has no
+ * privileges and no network, and its address space, CPU time and file size are limited.
  *
- *  1. What comes is written to a scratch file; an empty one is made beside it, for a raw disk as long as that.
- *  2. The child gets both as open descriptors (`/dev/fd/3`, `/dev/fd/4`): it never learns a path, and needs no folder.
- *  3. The other file is handed on as a stream, and both files go, whatever happened.
+ *  1. The input is written to a scratch file, and an empty output file is created.
+ *  2. The child gets both as open descriptors (`/dev/fd/3`, `/dev/fd/4`), and never a path.
+ *  3. The output is streamed to the caller. Both files are removed, also after a failure.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -24,7 +24,7 @@ export type ConverterSettings = Pick<
 
 export type Tool = 'qcow2' | 'vdi' | 'vpc' | 'vhdx' | 'vmdk';
 
-/** The formats of images that `qemu-img` reads and writes, and its words for them. */
+/** Maps Glance's disk formats to `qemu-img`'s names for them. */
 export const tools: Readonly<Partial<Record<string, Tool>>> = {
   qcow2: 'qcow2',
   vdi: 'vdi',
@@ -33,7 +33,7 @@ export const tools: Readonly<Partial<Record<string, Tool>>> = {
   vmdk: 'vmdk',
 };
 
-/** As their own programs write them; a VHD would else be rounded up to whole cylinders. */
+/** Matches each format's native tools. A VHD would otherwise be rounded up to cylinders. */
 const written: Readonly<Record<Tool, readonly string[]>> = {
   qcow2: [],
   vdi: [],
@@ -45,7 +45,7 @@ const written: Readonly<Record<Tool, readonly string[]>> = {
 export interface Conversion {
   /** Names the scratch files. */
   readonly id: string;
-  /** `qemu-img`'s word for the format; it is never guessed. */
+  /** Always explicit, so that `qemu-img` never probes the format. */
   readonly format: Tool;
   readonly bytes: SparseBytes;
   readonly diskBytes: number;
@@ -55,13 +55,13 @@ export interface Conversion {
 type Use<T, Result = AsyncIterable<Buffer>> = (result: Result) => Promise<T>;
 
 export interface Converter {
-  /** The raw disk that an image holds. */
+  /** Converts an image to a raw disk. */
   convert<T>(conversion: Conversion, use: Use<T, SparseBytes>): Promise<T>;
-  /** The other way: an image that holds the raw disk which comes. */
+  /** Converts a raw disk to an image. */
   wrap<T>(conversion: Conversion, use: Use<T>): Promise<T>;
 }
 
-/** Whoever the child is when this process could make it anybody. */
+/** The user and group `nobody`, as which the child runs if this process is root. */
 const nobodyId = 65_534;
 
 export function qemuImgConverter(folder: string, settings: ConverterSettings): Converter {
@@ -111,7 +111,7 @@ interface Extent {
   readonly zero: boolean;
 }
 
-/** Node cannot seek to holes, so `qemu-img` lists them. With `-f raw` it does not interpret the content. */
+/** Node cannot seek to holes, so `qemu-img` lists them. With `-f raw` it parses nothing. */
 export async function* readSparse(path: string, sizeBytes: number): SparseBytes {
   for (let at = 0; at < sizeBytes; at += mapWindowBytes) {
     const window = [
@@ -131,11 +131,11 @@ export async function* readSparse(path: string, sizeBytes: number): SparseBytes 
 
 interface Way {
   readonly options: readonly string[];
-  /** The size of the file that is written, where it is known before. */
+  /** The size of the output file, if it is known in advance. */
   readonly outBytes: number | undefined;
 }
 
-/** Scratch files of a process that is gone. */
+/** Removes the scratch files that an earlier process left. */
 export async function clearScratch(folder: string): Promise<void> {
   for (const name of await readdir(folder).catch(() => []))
     if (/\.(image|raw|container)$/.test(name))
@@ -151,7 +151,7 @@ async function writeFile(path: string, bytes: SparseBytes, bytesMax: number): Pr
         throw refused(
           `its file is larger than ${bytesMax} bytes. Use the raw format, or raise image.convertBytesMax`,
         );
-      // What a disk does not hold takes no space here either.
+      // Zeros are left as holes.
       if (typeof chunk !== 'number' && !isZero(chunk)) await file.write(chunk, 0, chunk.length, at);
       at += lengthOfRun(chunk);
     }
@@ -181,7 +181,7 @@ async function run({ source, target, conversion, settings, way }: Run): Promise<
   try {
     output = await open(target, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC, 0o600);
     await output.truncate(way.outBytes ?? 0);
-    // The child opens them again through its descriptors, as whoever it is then.
+    // The child reopens them through `/dev/fd`, as the unprivileged user.
     if (root) for (const file of [input, output]) await file.chown(nobodyId, nobodyId);
     const [program, ...args] = await jailed(settings, root, [
       ...['/usr/bin/qemu-img', 'convert', ...way.options, '/dev/fd/3', '/dev/fd/4'],
@@ -201,7 +201,7 @@ async function run({ source, target, conversion, settings, way }: Run): Promise<
   }
 }
 
-/** The command inside what takes its rights away; each layer execs the next. */
+/** Wraps the command in tools that drop its privileges. Each one execs the next. */
 async function jailed(
   settings: ConverterSettings,
   root: boolean,
@@ -212,7 +212,7 @@ async function jailed(
     `--as=${settings.convertMemoryBytesMax}`,
     `--cpu=${Math.ceil(settings.convertTimeoutMs / 1000)}`,
     `--fsize=${settings.convertBytesMax}`,
-    // A thread reserves a stack of the limit's size, whatever it uses of it.
+    // Each thread reserves the whole stack limit as address space.
     ...['--nofile=64', '--core=0', '--stack=2097152'],
     ...command,
   ];
@@ -227,7 +227,7 @@ async function jailed(
 
 const known = new Map<string, Promise<boolean>>();
 
-/** Not every kernel and container lets a process have namespaces of its own: tried once. */
+/** Some kernels and containers forbid new namespaces. The result is cached. */
 function mayUnshare(apart: readonly string[]): Promise<boolean> {
   const key = apart.join(' ');
   const answer =
@@ -253,7 +253,7 @@ async function endOf(child: ChildProcess): Promise<void> {
       if (code === 0) resolve();
       else if (code === 127 || /qemu-img: No such file/.test(complaint)) reject(toolMissing());
       else if (signal === 'SIGABRT')
-        // It gives up so when the machine has no thread or memory for it just now: nothing the image did.
+        // `qemu-img` aborts when it cannot get a thread or memory. The image is not at fault.
         reject(
           new Failure(
             'busy',

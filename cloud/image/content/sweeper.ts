@@ -1,4 +1,4 @@
-/** Clears up, now and then, what nobody is working on any more: transfers whose lease ran out, bytes that nothing refers to, old tasks. */
+/** Periodic cleanup of expired transfers, unreferenced data and old tasks. */
 import { reportFailure, reportSuccess, type Timer } from '#common';
 import type { ImageCore } from '../core.ts';
 import { removeExpiredTasks } from '../tasks/task-rows.ts';
@@ -15,7 +15,7 @@ export class Sweeper {
     this.core = core;
   }
 
-  /** This process was restarted: whoever sent it bytes before has to begin again. */
+  /** Ends the transfers that this process held before its restart. */
   async open(): Promise<void> {
     await this.core.change((tx) => endTransfers(this.core, tx, { heldBefore: true }));
     this.schedule(0);

@@ -1,10 +1,11 @@
 /**
- * Transfers: somebody sends an image's bytes to this process. The row is made before the first byte and goes with the last one; a
- * transfer whose lease ran out has ended, whoever finds it.
+ * Transfers: uploads of image data that are in progress. A transfer whose lease has expired is
+ * over, and any process may clean it up.
  *
- *  begin: a transfer row and a `filling` content → bytes → settle: the content is `stored` (or one with the same bytes is taken), the
- *  image refers to it, the transfer row goes; all in one transaction. Whatever fails before it: the content is dropped and
- *  the image is what it was.
+ *  1. `beginTransfer` creates the transfer and a `filling` content before the first byte.
+ *  2. The data is stored. After a failure the content is dropped, and the image is unchanged.
+ *  3. One transaction marks the content `stored` or picks an identical one, makes the image refer
+ *     to it, and deletes the transfer.
  */
 
 import { findRow, updateRows } from '#cloud/state';
@@ -25,8 +26,8 @@ export interface Transfer {
 }
 
 /**
- * `again`: the caller is an operation, of which there is one at a time, and none but itself can have begun a transfer of this image: what
- * an earlier attempt left ends at once, though the process that made it may have been killed a moment ago.
+ * With `again`, the transfer of an earlier attempt ends at once, even if its lease is still valid.
+ * This is safe for an operation, because no other can have begun a transfer of its image.
  */
 export async function beginTransfer(
   core: ImageCore,
@@ -56,7 +57,7 @@ export async function beginTransfer(
   });
 }
 
-/** Asked for again in the transaction: an import that began since has the image to itself. */
+/** Checked again in the transaction, because an import may have begun since. */
 async function refuseImporting(tx: Tx, image: ImageRecord, kind: string): Promise<void> {
   const task = await tx
     .selectFrom('image_task')
@@ -70,7 +71,7 @@ async function refuseImporting(tx: Tx, image: ImageRecord, kind: string): Promis
 
 const leaseEnd = (core: ImageCore) => core.nowUs() + core.settings.transferLeaseMs * 1000;
 
-/** Keeps the lease alive while bytes come, at a third of its length. */
+/** Returns a function that renews the lease once a third of it has passed. */
 export function renewal(core: ImageCore, transfer: Transfer): () => Promise<void> {
   let nextMs = core.clock.monotonicMs() + core.settings.transferLeaseMs / 3;
   return async () => {
@@ -90,7 +91,7 @@ export interface Received {
   readonly lengthBytes?: number;
 }
 
-/** Takes the bytes of a transfer in and makes the image `active` with them. */
+/** Receives the data and makes the image `active`. */
 export async function receiveData(
   core: ImageCore,
   image: ImageRecord,
@@ -115,7 +116,7 @@ export async function receiveData(
   });
 }
 
-/** Takes the bytes in beside the image, for a later import. */
+/** Receives the data and stages it for a later import. */
 export async function stageData(
   core: ImageCore,
   image: ImageRecord,
@@ -142,7 +143,7 @@ export async function stageData(
   });
 }
 
-/** Runs what fills a transfer; when that fails, nothing of it stays. */
+/** Runs the work that fills a transfer, and discards the transfer if that fails. */
 export async function carry(
   core: ImageCore,
   transfer: Transfer,
@@ -157,7 +158,7 @@ export async function carry(
   }
 }
 
-/** Another process took this one for dead and deleted what there was: bytes that were stored after that are ours to delete. */
+/** Deletes data that was stored after another process expired the transfer and cleaned up. */
 async function deleteUnknown(core: ImageCore, contentId: string): Promise<void> {
   const row = await findRow(core.db, 'image_content', { id: contentId }, ['id']);
   if (row === undefined) await core.store.delete(contentId);
@@ -177,7 +178,7 @@ export async function abandon(
     .execute();
 }
 
-/** The transfer is whole; fails when the image was deleted, or another process took it for dead, meanwhile. */
+/** Completes the transfer. Fails if it has expired or the image was deleted meanwhile. */
 export async function settleTransfer(core: ImageCore, tx: Tx, transfer: Transfer): Promise<void> {
   if (!(await removeTransfer(core, tx, transfer))) throw deletedMeanwhile(transfer.imageId);
 }
@@ -208,7 +209,7 @@ function deletedMeanwhile(id: string) {
   });
 }
 
-/** The same bytes as a raw image have another volume, so a container image must not share their content. */
+/** A container image must not share content with an identical raw image: their volumes differ. */
 const containerMark = 'container:';
 
 export async function settle(tx: Tx, contentId: string, taken: TakenContent): Promise<string> {
@@ -224,7 +225,7 @@ export async function settle(tx: Tx, contentId: string, taken: TakenContent): Pr
   });
 }
 
-/** Gives the image its data: from here on it is `active`. */
+/** Assigns the data to the image and makes it `active`. */
 export async function activate(
   core: ImageCore,
   tx: Tx,
@@ -239,10 +240,10 @@ export async function activate(
   await refer(core, tx, input.imageId, contentId, input.volume);
 }
 
-/** When a volume is made of the content: at once, so that servers start without waiting for it, or when one is asked for. */
+/** Whether the volume is created at once, so that servers need not wait, or at first use. */
 export type VolumeTiming = 'now' | 'later';
 
-/** Lets the image refer to a stored content. */
+/** Makes the image refer to a stored content. */
 export async function refer(
   core: ImageCore,
   tx: Tx,
@@ -280,7 +281,7 @@ export async function refer(
     await releaseContent(tx, image.staged_id);
 }
 
-/** Ends transfers whose lease ran out, those this process held before it was restarted, and `alive` ones of an image. */
+/** Ends expired transfers. `heldBefore` selects this process's instead, and `alive` any. */
 export async function endTransfers(
   core: ImageCore,
   tx: Tx,
@@ -295,7 +296,7 @@ export async function endTransfers(
   return rows.length;
 }
 
-/** Contents that are being filled by nobody: their transfer went with its image. */
+/** Drops `filling` contents whose transfer was deleted with its image. */
 export async function dropUnfilled(tx: Tx): Promise<void> {
   await tx
     .updateTable('image_content')

@@ -1,11 +1,11 @@
-/** Objects of users as they are named in requests. */
+/** Resolves the object URIs in requests. */
 import type { SourceObject } from '#cloud/api';
 import { isFailure } from '#common';
 import { callerOf, type Request } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { invalid } from '../failures.ts';
 
-/** The object of this cloud that a URI means; undefined when it means none. What the caller may not read is not there. */
+/** Undefined for a URI outside this cloud. An unreadable object is reported as missing. */
 export async function objectAt(
   core: ImageCore,
   request: Request,

@@ -1,4 +1,4 @@
-/** What `web-download` will not fetch, however it is written, and wherever a redirect or a name leads. */
+/** The addresses that `web-download` refuses, in any notation and after redirects or DNS. */
 import { createServer, type Server } from 'node:http';
 import { networkInterfaces } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -37,7 +37,7 @@ async function fetched(uri: string, webDownloadHosts = ''): Promise<string> {
   }
 }
 
-test('an address that is private, local or reserved is refused in whatever way it is written', () => {
+test('refuses private, local and reserved addresses in any notation', () => {
   for (const host of [
     ...['127.0.0.1', '127.1', '2130706433', '0x7f.1', '017700000001', '0', '0.0.0.0', '127.0.0.1.'],
     ...['10.1.2.3', '172.31.0.1', '192.168.0.1', '169.254.169.254', '100.64.0.1', '198.18.0.1'],
@@ -50,7 +50,7 @@ test('an address that is private, local or reserved is refused in whatever way i
     expect(isInside(address), address).toBe(false);
 });
 
-test('neither other schemes, nor credentials, nor ports that are not named', () => {
+test('refuses other schemes, credentials and unlisted ports', () => {
   for (const uri of [
     ...['file:///etc/passwd', 'ftp://example.org/x', 'gopher://example.org/x', 'data:,x'],
     ...['http://user:secret@example.org/x', 'http://user@example.org/x', 'http://', 'example.org'],
@@ -60,7 +60,7 @@ test('neither other schemes, nor credentials, nor ports that are not named', () 
     expect(() => checkUri({ ...settings, webDownloadPorts: '80' }, uri), uri).toThrow();
 });
 
-test('this machine is not asked, by no name and by none of its own addresses', async () => {
+test('never connects to this machine, by name or by address', async () => {
   const own = Object.values(networkInterfaces())
     .flat()
     .flatMap((one) => (one?.family === 'IPv4' ? [one.address] : []));
@@ -70,7 +70,7 @@ test('this machine is not asked, by no name and by none of its own addresses', a
   }
 });
 
-test('a redirect is looked at like the first address, each time', async () => {
+test('checks every redirect like the first address', async () => {
   const from = (to: string) => `http://127.0.0.1:${port}/to/${encodeURIComponent(to)}`;
   for (const to of [
     ...[`http://127.0.0.2:${port}/x`, `http://localhost:${port}/x`, 'file:///etc/passwd'],
@@ -83,7 +83,7 @@ test('a redirect is looked at like the first address, each time', async () => {
   expect(await fetched(from('/x'), '127.0.0.1')).toBe('bytes from inside');
 });
 
-test('what the operator named is fetched', async () => {
+test('downloads from a host that the operator has allowed', async () => {
   expect(await fetched(`http://localhost:${port}/x`, 'localhost')).toBe('bytes from inside');
   expect(await fetched(`http://127.0.0.1:${port}/x`, '*')).toBe('bytes from inside');
 });

@@ -1,6 +1,7 @@
 /**
- * Downloads for `web-download`: HTTP and HTTPS only, allowed ports only, and never to an address that is this cloud's own or private unless
- * the operator named the host. The address that was checked is the one that is connected to, at every redirect anew.
+ * Downloads for `web-download`: only HTTP and HTTPS on allowed ports, and never from a private
+ * address or this cloud's own unless the operator has allowed the host. Each connection, also after
+ * a redirect, goes to the very address that was checked.
  */
 import { lookup as resolveName } from 'node:dns';
 import { BlockList, isIP, type LookupFunction } from 'node:net';
@@ -31,7 +32,7 @@ type WebSettings = Pick<
 const redirectsMax = 5;
 const uriLengthMax = 4_096;
 
-/** What is said of a URI before anything is asked of the network; throws `invalid`. */
+/** The checks that need no network access. Throws `invalid`. */
 export function checkUri(settings: WebSettings, text: string): URL {
   const refused = invalid(`URI for web-download does not pass filtering: ${text.slice(0, 255)}`);
   if (text.length > uriLengthMax || !URL.canParse(text)) throw refused;
@@ -56,7 +57,7 @@ export async function download(
   uri: string,
   signal: AbortSignal,
 ): Promise<Download> {
-  // Loaded at the first download: most clouds never see one.
+  // Loaded lazily, because most clouds never download an image.
   const undici = await import('undici');
   const agent = new undici.Agent({
     connect: { ...systemTrust(), lookup: guardedLookup(settings), timeout: 10_000 },
@@ -74,7 +75,7 @@ export async function download(
   }
 }
 
-/** Sends a message to where a download could come from; returns the response's status and `Retry-After`. */
+/** Sends a POST under the same address rules. Returns the status and `Retry-After`. */
 export async function postOut(
   settings: WebSettings,
   uri: string,
@@ -105,10 +106,10 @@ async function follow(
   let at = checkUri(settings, uri);
   const { request } = await import('undici');
   for (let redirects = 0; ; redirects++) {
-    // The bytes as they are: one that is compressed on the way would be another file.
+    // Content encoding would change the bytes of the file.
     const headers = { 'accept-encoding': 'identity', 'user-agent': 'pileus-image' };
     const answer = await request(at.href, { dispatcher: agent, signal, headers });
-    // Whoever reads it is told; when nobody does any more, an end that comes late is no news.
+    // A reader gets the error from the stream. Without a reader it must not crash the process.
     answer.body.on('error', () => undefined);
     const { statusCode } = answer;
     if (statusCode === 200) {
@@ -155,7 +156,7 @@ function downloadFailure(uri: string, error: unknown): Error {
 
 const interruptions = /^(ECONNRESET|ETIMEDOUT|EAI_AGAIN|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
 
-/** An operation retries a failure that names a delay. */
+/** An operation retries a failure that specifies a delay. */
 const transient = (reason: string, retryAfterMs = 0): Failure =>
   imageFailure('invalid', {
     why: `${reason} Try again later.`,
@@ -182,7 +183,7 @@ function guardedLookup(settings: WebSettings): LookupFunction {
   };
 }
 
-/** Inside, or one of this machine's own, public as it may be: what listens there trusts who is near. */
+/** Includes this machine's public addresses, because its listeners trust local callers. */
 const isForbidden = (address: string): boolean => isInside(address) || isOwn(address);
 
 function isOwn(address: string): boolean {
@@ -192,8 +193,8 @@ function isOwn(address: string): boolean {
   return own.check(address, isIP(address) === 4 ? 'ipv4' : 'ipv6');
 }
 
-// RFC 6890 and its registry: nothing of these is the public Internet.
-// Two lists: one would take every IPv4 address for what `::ffff:0:0/96` covers.
+// The special-purpose ranges of RFC 6890. IPv4 has its own list, because in a shared one
+// `::ffff:0:0/96` would match every IPv4 address.
 const inside4 = new BlockList();
 const inside6 = new BlockList();
 for (const [network, prefix] of [
@@ -220,7 +221,7 @@ for (const [network, prefix] of [
   ['64:ff9b::', 96],
   ['64:ff9b:1::', 48],
   ['100::', 64],
-  // Teredo, ORCHID and what else is no host's own address.
+  // Teredo, ORCHID and other protocol assignments.
   ['2001::', 23],
   ['2001:db8::', 32],
   ['2002::', 16],
@@ -233,6 +234,6 @@ for (const [network, prefix] of [
 ] as const)
   inside6.addSubnet(network, prefix, 'ipv6');
 
-/** Loopback, link-local, private, reserved, or an IPv4 address in IPv6's clothes. */
+/** Loopback, link-local, private, reserved, or an IPv4 address embedded in IPv6. */
 export const isInside = (address: string): boolean =>
   isIP(address) === 4 ? inside4.check(address, 'ipv4') : inside6.check(address, 'ipv6');

@@ -1,4 +1,4 @@
-/** An invariant of the inspectors; when one breaks the file is not trusted. */
+/** Asserts an invariant of the inspectors. If it fails, the file is not trusted. */
 import { Failure } from '#common';
 
 export function assertFact(fact: boolean): asserts fact {

@@ -1,9 +1,9 @@
-/** One format's check of a stream whose head said it may be that format. */
+/** Checks a stream whose header matches one format. */
 import type { Inspection } from './inspection.ts';
 
 export interface Checker {
-  /** Every byte, once, in order, from the first. */
+  /** Receives every byte exactly once, in order. */
   feed(chunk: Buffer): void;
-  /** The stream has ended after `totalBytes`; `tail` is its last kibibyte or two (all of it when it is shorter). */
+  /** `tail` is the last 1 to 2 KiB of the stream, or all of a shorter one. */
   finish(totalBytes: number, tail: Buffer): Inspection;
 }

@@ -1,4 +1,4 @@
-/** Every format as `qemu-img` makes it: recognised, sized as it says, and converted back to the same bytes. */
+/** Each format as `qemu-img` writes it is recognized, sized and converted back correctly. */
 // @needs images
 
 import { execFileSync } from 'node:child_process';
@@ -37,7 +37,7 @@ function inspect(name: string) {
   return inspector.finish();
 }
 
-/** Our word, `qemu-img`'s word, and its options. */
+/** Our name of the format, `qemu-img`'s name, and its options. */
 const made: readonly (readonly [string, 'qcow2' | 'vdi' | 'vpc' | 'vhdx' | 'vmdk', string])[] = [
   ['qcow2', 'qcow2', 'compat=1.1'],
   ['qcow2', 'qcow2', 'compat=0.10'],
@@ -54,7 +54,7 @@ const made: readonly (readonly [string, 'qcow2' | 'vdi' | 'vpc' | 'vhdx' | 'vmdk
 
 describe('images made by qemu-img', () => {
   for (const [format, tool, options] of made) {
-    it(`${tool} (${options}) is ${format}, and becomes the disk it was`, async () => {
+    it(`${tool} (${options}) is recognized as ${format} and converts back to the same disk`, async () => {
       qemuImg('convert', '-f', 'raw', '-O', tool, '-o', options, 'disk.raw', 'image');
       const found = inspect('image');
       expect(found.format).toBe(format);
@@ -76,7 +76,7 @@ describe('images made by qemu-img', () => {
   }
 
   for (const [format, tool] of Object.entries(tools))
-    it(`a disk becomes a ${format}`, async () => {
+    it(`a disk converts to ${format}`, async () => {
       if (tool === undefined) return;
       const converter = qemuImgConverter(join(folder, 'scratch'), defaultsOf(imageSettings));
       const bytes = fs.createReadStream(join(folder, 'disk.raw'));
@@ -97,7 +97,7 @@ describe('images made by qemu-img', () => {
     expect(() => inspect('flat.vmdk')).toThrow('its extents are other files');
   });
 
-  it('are not converted beyond what the operator allows', async () => {
+  it('are not converted beyond the configured limits', async () => {
     const small = { ...defaultsOf(imageSettings), convertBytesMax: MiB };
     const converter = qemuImgConverter(join(folder, 'scratch'), small);
     const signal = new AbortController().signal;

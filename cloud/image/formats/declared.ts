@@ -1,7 +1,7 @@
-/** Whether what an image says it is can be what its bytes are. */
+/** Checks an image's declared format against its detected one. */
 import type { ContentFormat, Inspection } from './inspection.ts';
 
-/** `disk_format` → what its content may be found to be. Kernels and ramdisks, and Amazon's machine images, are bytes. */
+/** The detected formats that each `disk_format` allows. AKI, ARI and AMI data is opaque. */
 const allowed: Readonly<Record<string, readonly ContentFormat[]>> = {
   raw: ['raw'],
   ami: ['raw'],
@@ -15,13 +15,13 @@ const allowed: Readonly<Record<string, readonly ContentFormat[]>> = {
   vmdk: ['vmdk'],
 };
 
-/** Why the content does not fit the declaration, or nothing. */
+/** Returns why the content does not match the declaration, or undefined. */
 export function mismatch(
   declared: { readonly diskFormat: string; readonly containerFormat: string },
   inspection: Inspection,
 ): string | undefined {
   const { diskFormat, containerFormat } = declared;
-  // A compressed file or an archive is opaque; what is in it is looked at when it is taken out.
+  // A compressed file or an archive is opaque. Its content is inspected on extraction.
   if (containerFormat === 'docker' || containerFormat === 'compressed') return undefined;
   const isArchive = inspection.format === 'ova' || inspection.format === 'ovf';
   if (isArchive && inspection.format === containerFormat) return undefined;

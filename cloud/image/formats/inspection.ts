@@ -1,4 +1,4 @@
-/** What an inspector says of a file, and how it refuses one. */
+/** The result of an inspection, and the failures that reject a file. */
 import { Failure } from '#common';
 
 export type ContentFormat =
@@ -11,7 +11,7 @@ export type ContentFormat =
   | 'vmdk'
   | 'ova'
   | 'ovf'
-  /** An archive that was declared a container image, or the snapshot of a container. Users cannot have written its volume's blocks. */
+  /** A container's archive or snapshot. Users cannot have written its volume's blocks. */
   | 'container'
   | 'luks';
 
@@ -19,7 +19,7 @@ export interface Inspection {
   readonly format: ContentFormat;
   /** The size of the disk that a guest would see. */
   readonly virtualBytes: number;
-  /** Of a VMDK, its kind; of an OVA, the name of the disk inside. */
+  /** The subformat of a VMDK, or the name of an OVA's disk. */
   readonly detail?: string;
 }
 
@@ -29,14 +29,14 @@ export interface InspectionLimits {
   readonly containerFormat?: string | undefined;
 }
 
-/** `reason` is shown to the client: it names what is wrong, never more than a short piece of the file. */
+/** `reason` is shown to the client, so it may quote only a short piece of the file. */
 export function refuse(format: ContentFormat | 'file', reason: string): Failure {
   return new Failure('invalid', 'image-refused', `${format}: ${reason}`, {
     facts: { format, reason },
   });
 }
 
-/** A size out of a header: refused when it is nonsense or beyond the limit. */
+/** Rejects a size from a header that is implausible or above the limit. */
 export function checkedSize(
   format: ContentFormat,
   bytes: bigint,

@@ -1,4 +1,4 @@
-/** What the inspectors take and refuse, and that no file, however bent, makes them do anything else. */
+/** The files that the inspectors accept and reject, including randomly corrupted ones. */
 import { describe, expect, it } from 'vitest';
 import { isFailure, seededRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
@@ -15,7 +15,7 @@ function inspect(file: Buffer, pieceBytes = 100_000) {
   return inspector.finish();
 }
 
-/** The format found, or the reason of the refusal. */
+/** The detected format, or the reason for the rejection. */
 function verdict(file: Buffer, pieceBytes?: number): string {
   try {
     const { format, virtualBytes } = inspect(file, pieceBytes);
@@ -156,19 +156,19 @@ describe('an image file', () => {
   for (const [what, file, expected] of cases) {
     it(`${what}: ${expected}`, () => {
       expect(verdict(file)).toBe(expected);
-      // In whatever pieces it comes.
+      // The chunk size makes no difference.
       expect(verdict(file, 511)).toBe(expected);
       expect(verdict(file, 37_001)).toBe(expected);
     });
   }
 
-  it('that could be two things is refused', () => {
+  it('that matches two formats is rejected', () => {
     const both = qcow2();
     both.write('CD001', 32_769);
     expect(verdict(both)).toBe('it has the signatures of both qcow2 and iso');
   });
 
-  it('is taken or refused, whatever is bent in it', () => {
+  it('is accepted or rejected cleanly, however it is corrupted', () => {
     const random = seededRandom(7);
     for (const sample of [qcow2(), vmdk(), ova(), ovf()]) {
       for (let round = 0; round < casesOf({ usual: 100, all: 400 }); round++) {
@@ -185,9 +185,9 @@ describe('an image file', () => {
   });
 });
 
-describe('what an image is said to be', () => {
+describe('the declared format', () => {
   const found = { format: 'qcow2', virtualBytes: 1 } as const;
-  it('has to be what it is', () => {
+  it('must match the detected one', () => {
     const bare = { containerFormat: 'bare' };
     expect(mismatch({ ...bare, diskFormat: 'qcow2' }, found)).toBeUndefined();
     expect(mismatch({ ...bare, diskFormat: 'raw' }, found)).toContain('its content is qcow2');

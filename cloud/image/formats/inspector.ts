@@ -1,11 +1,10 @@
 /**
- * Tells what a stream is by its content, checks it as it passes, and says at the end how large a disk it is. Nothing of
- * it is believed before: a name or a declared format plays no part.
+ * Detects and checks a stream's format and virtual size. It ignores names and declared formats.
  *
- *  1. The first 34 KiB are held back until they are there, or the stream ends. Every format that could be is looked for;
- *     two at once are refused, since another program might take the file for the other one.
- *  2. The format's checker sees every byte from then on, keeping only the regions it asked for.
- *  3. At the end it is given the last bytes, where some formats keep what counts.
+ *  1. The first 34 KiB are buffered and matched against all formats. A file that matches two is
+ *     rejected, because another program might choose the other one.
+ *  2. The format's checker sees every byte, and retains only the regions that it needs.
+ *  3. At the end it gets the last bytes, where some formats have a footer.
  */
 import type { Checker } from './checker.ts';
 import {
@@ -39,7 +38,7 @@ export class ImageInspector {
     this.limits = limits;
   }
 
-  /** Throws `invalid` as soon as the file can be refused. What is kept is a copy: the chunk's memory may be gone once it is stored. */
+  /** Throws `invalid` as early as possible. It copies what it retains, as `chunk` may be reused. */
   feed(chunk: Buffer): void {
     this.total += chunk.length;
     this.keepTail(chunk);
@@ -78,7 +77,7 @@ export class ImageInspector {
   }
 }
 
-/** Formats whose signs are in the head. A fixed VHD has none there; see `rawChecker`. */
+/** The formats whose signature is in the header. A fixed VHD has none: see `rawChecker`. */
 export function formatsOf(head: Buffer): ContentFormat[] {
   const starts = (text: string, at = 0) => head.toString('latin1', at, at + text.length) === text;
   const uint32At = (at: number) => (head.length >= at + 4 ? head.readUInt32BE(at) : 0);
@@ -101,12 +100,12 @@ export function formatsOf(head: Buffer): ContentFormat[] {
     )
   )
     formats.push('ovf');
-  // QEMU's other formats may name files too; nobody stores them as images.
+  // QEMU's other formats can refer to files too, and are not in use for images.
   if (starts('QED\0')) throw refuse('file', 'QED images are not supported');
   return formats;
 }
 
-/** A tar whose first member is called like an OVF description; other tars are bytes like any others. */
+/** An OVA is a tar file whose first member is an OVF description. Other tar files are raw. */
 function isOva(head: Buffer): boolean {
   if (head.toString('latin1', 257, 262) !== 'ustar') return false;
   const end = head.indexOf(0);

@@ -1,4 +1,4 @@
-/** ISO 9660: the primary volume descriptor at 32 KiB says how many blocks there are. */
+/** ISO 9660: the primary volume descriptor at 32 KiB has the block count. */
 import type { Checker } from './checker.ts';
 import { type InspectionLimits, refuse } from './inspection.ts';
 import { Regions } from './regions.ts';

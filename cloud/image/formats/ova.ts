@@ -1,7 +1,7 @@
 /**
- * OVA: a tar of an OVF description, its manifest, and the disks it names. Read as it comes, nothing is unpacked.
- * Refused: names that leave the folder, links and devices, members the description does not name, compressed disks,
- * more members or larger descriptions than anybody needs.
+ * OVA: a tar file with an OVF description, a manifest and disks, checked without unpacking.
+ * Rejected are paths that escape the folder, links, devices, unlisted members, compressed disks,
+ * too many members and oversized descriptions.
  */
 import type { Checker } from './checker.ts';
 import { fieldText, type Inspection, type InspectionLimits, refuse } from './inspection.ts';
@@ -17,7 +17,7 @@ export interface OvaMember {
   readonly bytes: number;
 }
 
-/** The members of a tar in order, from its headers as they pass. */
+/** Reads the tar headers as they stream past. */
 export class OvaChecker implements Checker {
   readonly members: OvaMember[] = [];
   private readonly limits: InspectionLimits;

@@ -1,4 +1,4 @@
-/** The OVF description: which files it names, which of them are disks, and how large those are. */
+/** Parses an OVF description for its files, its disks and their sizes. */
 import { XMLParser, XMLValidator } from 'fast-xml-parser';
 import {
   type ContentFormat,
@@ -15,7 +15,7 @@ export interface OvfDisk {
 
 type Node = Readonly<Record<string, unknown>>;
 
-// No entities: a description that defines its own could grow without bound.
+// Entities are disabled, because their expansion is unbounded.
 const parser = new XMLParser({
   ignoreAttributes: false,
   attributeNamePrefix: '@',
@@ -37,7 +37,7 @@ export function readOvf(bytes: Buffer, format: ContentFormat, limits: Inspection
   const files = filesOf(envelope, format);
   const disks = children(child(envelope, 'DiskSection'), 'Disk').flatMap((disk) => {
     const reference = attribute(disk, 'fileRef');
-    // A disk without a file is an empty one that a hypervisor would make.
+    // A disk without a file is an empty one that the hypervisor would create.
     if (reference === undefined) return [];
     const file = files.get(reference);
     if (file === undefined) throw refuse(format, 'a disk names a file that is not listed');
@@ -48,7 +48,7 @@ export function readOvf(bytes: Buffer, format: ContentFormat, limits: Inspection
   return disks;
 }
 
-/** The validator lets a little through that the parser then stumbles on. */
+/** The parser can throw on input that the validator has accepted. */
 function parse(text: string, format: ContentFormat): unknown {
   try {
     return parser.parse(text);
@@ -58,7 +58,7 @@ function parse(text: string, format: ContentFormat): unknown {
   }
 }
 
-/** An OVF alone: the description without its disks. */
+/** Inspects an OVF description that comes without its disks. */
 export function inspectOvf(bytes: Buffer, limits: InspectionLimits): Inspection {
   const disks = readOvf(bytes, 'ovf', limits);
   const virtualBytes = disks.reduce((sum, disk) => sum + disk.virtualBytes, 0);
@@ -94,7 +94,7 @@ function filesOf(envelope: Node, format: ContentFormat): Map<string, string> {
   return files;
 }
 
-/** `capacity` counts units such as `byte * 2^30`; without any, bytes. */
+/** `capacity` is in units such as `byte * 2^30`, by default in bytes. */
 function capacityOf(disk: Node, format: ContentFormat): bigint {
   const capacity = attribute(disk, 'capacity') ?? '';
   if (!/^\d{1,19}$/.test(capacity)) throw refuse(format, 'a disk has no capacity attribute');

@@ -1,6 +1,6 @@
 /**
- * qcow2, versions 2 and 3 (QEMU's docs/interop/qcow2.txt). Refused: a backing file, an external data file, encryption,
- * feature bits nobody told us about, tables that lie outside the file.
+ * qcow2, versions 2 and 3 (QEMU's docs/interop/qcow2.txt). Rejected are backing files, external
+ * data files, encryption, unknown feature bits and tables outside the file.
  */
 import type { Checker } from './checker.ts';
 import { checkedSize, type Inspection, type InspectionLimits, refuse } from './inspection.ts';
@@ -86,7 +86,7 @@ const dataFileName = 0x44415441;
 const backingFormat = 0xe2792aca;
 const endOfExtensions = 0;
 
-/** Header extensions: an image may name files here too. */
+/** Header extensions can refer to other files too. */
 function checkExtensions(first: Buffer, { headerBytes }: Header): void {
   for (let at = headerBytes, count = 0; at + 8 <= first.length; count++) {
     const type = first.readUInt32BE(at);

@@ -1,4 +1,4 @@
-/** Pieces of a stream that a format wants to look at: named by offset, kept as they pass, each bounded. */
+/** Captures bounded byte ranges of a stream for a format's checker. */
 import { assertFact } from './assert.ts';
 
 const regionBytesMax = 1024 * 1024;
@@ -13,12 +13,12 @@ export class Regions {
   private readonly regions = new Map<string, Region>();
   private at = 0;
 
-  /** Everything before this has passed. */
+  /** The offset of the next byte in the stream. */
   get position(): number {
     return this.at;
   }
 
-  /** Invariant: a region is asked for before its first byte has passed, or lies in `replay`, the bytes already kept. */
+  /** Invariant: the region has not begun yet, or its start is in `replay`, the retained bytes. */
   want(name: string, offset: number, length: number, replay?: Buffer): void {
     assertFact(length <= regionBytesMax && length >= 0 && !this.regions.has(name));
     const region = { offset, bytes: Buffer.alloc(length), filled: 0 };
@@ -39,13 +39,13 @@ export class Regions {
     this.at += chunk.length;
   }
 
-  /** The region once it is whole. */
+  /** Undefined until the region is complete. */
   find(name: string): Buffer | undefined {
     const region = this.regions.get(name);
     return region !== undefined && region.filled === region.bytes.length ? region.bytes : undefined;
   }
 
-  /** What has passed of the region: all of it, or what the file had. */
+  /** The part of the region that has been captured so far. */
   soFar(name: string): Buffer {
     const region = this.regions.get(name);
     return region === undefined ? Buffer.alloc(0) : region.bytes.subarray(0, region.filled);

@@ -17,7 +17,7 @@ export function vdiChecker(limits: InspectionLimits): Checker {
       if (head.readUInt32LE(0x44) !== 0x00010001)
         throw refuse('vdi', 'its version is not supported');
       const type = head.readUInt32LE(0x4c);
-      // 1 grows, 2 is fixed; 3 (undo) and 4 (differencing) need another file.
+      // 1 is dynamic and 2 is fixed. 3 (undo) and 4 (differencing) need another file.
       if (type !== 1 && type !== 2) throw refuse('vdi', 'it needs another file as its parent');
       const parent = head.subarray(0x1a8, 0x1b8);
       if (parent.some((byte) => byte !== 0)) throw refuse('vdi', 'it names a parent image');

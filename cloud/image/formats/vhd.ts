@@ -1,4 +1,4 @@
-/** Virtual PC's VHD: a footer of 512 bytes at the end, and of dynamic disks a copy of it at the start. */
+/** Virtual PC's VHD: a 512-byte footer, which dynamic disks repeat at the start. */
 import type { Checker } from './checker.ts';
 import { checkedSize, type Inspection, type InspectionLimits, refuse } from './inspection.ts';
 import { Regions } from './regions.ts';
@@ -50,7 +50,7 @@ function checkDynamic(header: Buffer): void {
     throw refuse('vhd', 'it names a parent image');
 }
 
-/** For disks that are all content with the footer behind it: only the end tells them from raw ones. */
+/** A fixed VHD is a raw disk followed by the footer, so only its end identifies it. */
 export function fixedVhd(
   tail: Buffer,
   totalBytes: number,

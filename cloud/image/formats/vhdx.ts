@@ -1,4 +1,4 @@
-/** Hyper-V's VHDX (MS-VHDX): a region table at 192 KiB says where the metadata are stored, and they say the size. */
+/** Hyper-V's VHDX (MS-VHDX): a region table at 192 KiB locates the metadata with the size. */
 import type { Checker } from './checker.ts';
 import { checkedSize, type InspectionLimits, refuse } from './inspection.ts';
 import { Regions } from './regions.ts';
@@ -20,9 +20,9 @@ export function vhdxChecker(limits: InspectionLimits): Checker {
       const table = regions.find('regions');
       if (table === undefined || regions.has('metadata')) return;
       const at = metadataAt(table);
-      // Behind us already: a layout that nobody writes, and that cannot be read as it comes.
+      // The metadata has already streamed past. No known tool writes this layout.
       if (at < regions.position) throw refuse('vhdx', 'its metadata region has an invalid offset');
-      // The table, and behind it the items it points to.
+      // The table, followed by the items that it points to.
       regions.want('metadata', at, tableBytes * 2);
     },
     finish: () => {

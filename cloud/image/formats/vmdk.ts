@@ -1,6 +1,6 @@
 /**
- * VMware's VMDK, in one file: `monolithicSparse` and `streamOptimized`. The descriptor inside names extents; one that names another
- * file (flat, split, raw device) would make a tool open it, so every extent must be this file's own sparse one.
+ * VMware's single-file VMDK: `monolithicSparse` and `streamOptimized`. Every extent must be this
+ * file's own sparse one, because a tool would open any other file that the descriptor lists.
  */
 import type { Checker } from './checker.ts';
 import { checkedSize, type Inspection, type InspectionLimits, refuse } from './inspection.ts';
@@ -19,7 +19,7 @@ export function vmdkChecker(limits: InspectionLimits): Checker {
   let retained: Buffer | undefined;
   return {
     feed: (chunk) => {
-      // The descriptor follows the header closely: what has passed of the first chunk still holds its start.
+      // The descriptor closely follows the header, so it may begin in the first chunk.
       retained ??= chunk;
       regions.feed(chunk);
       if (isText(regions.soFar('head')))
@@ -64,7 +64,7 @@ function checkDisk(
   const capacity = head.readBigUInt64LE(12) * BigInt(sector);
   const grains = head.readBigUInt64LE(56);
   const type = checkDescriptor(descriptor, capacity);
-  // A stream's header does not know where its directory will be; the footer, before the end marker, does.
+  // In a streamed VMDK, the offset of the grain directory is in the footer.
   if (grains === 0xffff_ffff_ffff_ffffn) checkStreamFooter(head, tail);
   return { format: 'vmdk', virtualBytes: checkedSize('vmdk', capacity, limits), detail: type };
 }
@@ -73,7 +73,7 @@ function checkStreamFooter(head: Buffer, tail: Buffer): void {
   const footer = tail.subarray(-2 * sector, -sector);
   if (footer.length < sector || footer.toString('latin1', 0, 4) !== vmdkMagic)
     throw refuse('vmdk', 'its footer is missing: the file is truncated');
-  // Up to the directory's place it repeats the header: one that differs would be read instead of what we checked.
+  // Tools read the footer instead of the header, so it must repeat the checked fields.
   if (!footer.subarray(0, 56).equals(head.subarray(0, 56)))
     throw refuse('vmdk', 'its header and footer differ');
 }
@@ -107,7 +107,7 @@ function checkExtents(lines: readonly string[], capacity: bigint): void {
     throw refuse('vmdk', `it has ${extents.length} extents instead of one`);
   const match = /^RW\s+(\d{1,18})\s+SPARSE\s+"([^"]{1,255})"$/i.exec(extent);
   if (match === null) throw refuse('vmdk', 'its extent is in another file');
-  // Tools take the name for a path; a name of this very file has no folders.
+  // Tools treat the name as a path, so it must have no folder part.
   if (/[/\\:]|^\.\.?$/.test(match[2] ?? '')) throw refuse('vmdk', 'its extent is in another file');
   if (BigInt(match[1] ?? 0) * BigInt(sector) !== capacity)
     throw refuse('vmdk', 'its extent and its header have different sizes');

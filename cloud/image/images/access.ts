@@ -1,4 +1,4 @@
-/** Finding an image for a caller: what he may not see is not there, what he may see but not change is forbidden. */
+/** Access checks: an invisible image returns 404, and a visible but forbidden one 403. */
 import type { PolicyTarget } from '#cloud/api';
 import { callerOf, parameter, type Request } from '../caller.ts';
 import type { Db, ImageCore } from '../core.ts';
@@ -14,14 +14,14 @@ export function targetOf(request: Request, image: ImageRecord): PolicyTarget {
   };
 }
 
-/** Invariant: whoever may not `get_image` learns no more than from an id that was never given out. */
+/** Invariant: a caller without `get_image` gets the same response as for an unknown ID. */
 export function enforce(request: Request, image: ImageRecord, rule: string): void {
   const target = targetOf(request, image);
   if (!request.may('get_image', target)) throw imageMissing(image.id);
   if (!request.may(rule, target)) throw imageFailure('forbidden-action', { action: rule });
 }
 
-/** The image of the path, which the caller may do `rule` to. */
+/** Returns the image in the request's path, after checking the policy `rule`. */
 export async function getImage(
   core: ImageCore,
   request: Request,

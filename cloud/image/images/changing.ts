@@ -1,4 +1,4 @@
-/** Making and changing images: rows of an image and of what belongs to it, inside a transaction. */
+/** Writes the rows of an image, its tags and its properties, in the caller's transaction. */
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid } from '../failures.ts';
 import type { ImageSettings } from '../settings.ts';
@@ -6,7 +6,7 @@ import type { ImageRow } from '../tables.ts';
 import type { Draft } from './patch.ts';
 import type { ImageRecord } from './records.ts';
 
-/** Base properties as columns; what is absent stays as it is. */
+/** Converts base properties to columns. Absent properties stay unchanged. */
 export function columnsOf(base: Readonly<Record<string, unknown>>): Partial<ImageRow> {
   const columns: Partial<ImageRow> = {};
   const text = (value: unknown) => (typeof value === 'string' ? value : null);
@@ -22,7 +22,7 @@ export function columnsOf(base: Readonly<Record<string, unknown>>): Partial<Imag
   return columns;
 }
 
-/** Formats say what the bytes are, so they are settled once the bytes are. */
+/** The formats describe the data, so they cannot change once the image has data. */
 export function checkFormatChange(
   image: ImageRecord,
   base: Readonly<Record<string, unknown>>,
@@ -99,7 +99,7 @@ export async function insertImage(
   if (taken.numInsertedOrUpdatedRows === 0n) throw conflict(`Image ID ${id} already exists!`);
 }
 
-/** Refuses a virtual size or minimum that contradicts what is known. */
+/** Rejects an invalid virtual size or minimum. */
 export function checkNumbers(base: Readonly<Record<string, unknown>>): void {
   for (const name of ['min_disk', 'min_ram'])
     if (name in base && Number(base[name]) < 0) throw invalid('Cannot be a negative value');

@@ -7,7 +7,7 @@ import { visibilities } from './schema.ts';
 
 type Condition = RawBuilder<boolean>;
 
-/** Parameters that are no filters. */
+/** Query parameters that are not filters. */
 const others = new Set(['limit', 'marker', 'sort', 'sort_key', 'sort_dir', 'member_status', 'tag']);
 
 const textColumns = new Set(['name', 'id', 'container_format', 'disk_format', 'status']);
@@ -23,7 +23,7 @@ export function filtersOf(query: URLSearchParams, nowUs: number): Condition[] {
       (tag) =>
         sql<boolean>`exists (select 1 from image_tag where image_tag.image_id = image_image.id and image_tag.value = ${tag.trim()})`,
     );
-  // Of a parameter that is repeated the last counts, as upstream.
+  // As in Glance, the last value of a repeated parameter applies.
   for (const [name, value] of new Map(query)) {
     const condition = others.has(name) ? undefined : filterOf(name, value, nowUs);
     if (condition !== undefined) conditions.push(condition);
@@ -43,7 +43,7 @@ function filterOf(name: string, value: string, nowUs: number): Condition | undef
   const bound = /^(.*)_(min|max)$/.exec(name);
   if (bound !== null && numbers.has(bound[1] ?? ''))
     return rangeFilter(bound[1] ?? '', bound[2] ?? '', value);
-  // Any other name is a property's, whatever is in it.
+  // Any other name filters by a property.
   const column = () => sql.ref(`image_image.${name}`);
   if (numbers.has(name)) return sql<boolean>`${column()} = ${wholeNumber(value)}`;
   if (plain.has(name)) return sql<boolean>`${column()} = ${value}`;
@@ -53,7 +53,7 @@ function filterOf(name: string, value: string, nowUs: number): Condition | undef
     and image_property.name = ${name} and image_property.value = ${value})`;
 }
 
-/** Beside Glance's filters, as Cinder's: a part of the name, whatever its case. Not `like`: it knows wildcards. */
+/** A case-insensitive substring match, as in Cinder. `like` would interpret wildcards. */
 const partFilter = (part: string): Condition =>
   sql<boolean>`replace(lower(image_image.name), ${part}, '') <> lower(image_image.name)`;
 
@@ -86,7 +86,7 @@ function textFilter(name: string, text: string, nowUs: number): Condition {
 
 const operators = new Set(['in', 'eq', 'neq', 'gt', 'gte', 'lt', 'lte']);
 
-/** `in:a,b` → in; what only looks like an operator (`host:x`) is a value. */
+/** Splits `in:a,b`. An unknown prefix, as in `host:x`, is part of the value. */
 function splitOperator(text: string): { operator: string; value: string } {
   const colon = text.indexOf(':');
   const operator = text.slice(0, Math.max(colon, 0));
@@ -94,7 +94,7 @@ function splitOperator(text: string): { operator: string; value: string } {
   return { operator: 'eq', value: text };
 }
 
-/** Values between commas; one in double quotes may hold commas, and `\"` for a quote. */
+/** Splits at commas. A value in double quotes may contain commas, and `\"` for a quote. */
 export function splitQuoted(text: string): string[] {
   const values: string[] = [];
   const pattern = /(?:"((?:[^"\\]|\\.)*)"|([^",]*))(,|$)/y;
@@ -130,7 +130,7 @@ function timeFilter(name: string, text: string): Condition {
   const us = parseIsoTime(text.slice(colon?.[0].length ?? 0));
   if (us === undefined)
     throw invalid(`Bad "${name}" query filter format. Use ISO 8601 DateTime notation.`);
-  // What clients see is cut to seconds, so that is what they compare.
+  // Clients see times truncated to seconds, so the comparison truncates too.
   const seconds = sql`(${sql.ref(`image_image.${name}_us`)} / 1000000)`;
   return sql<boolean>`${seconds} ${sql.raw(comparison)} ${Math.floor(us / 1_000_000)}`;
 }

@@ -32,8 +32,8 @@ export async function listImages(core: ImageCore, request: Request): Promise<Pag
 }
 
 /**
- * Everybody sees public images, his own, and shared ones whose membership has the status asked for; community images
- * of others only when they are asked for. Administrators see everything, but community images only when asked for too.
+ * A project sees public images, its own, and shared ones with the requested member status.
+ * Administrators see all. Other projects' community images are listed only on request.
  */
 function visibleTo(request: Request): RawBuilder<boolean>[] {
   const { projectId = '' } = callerOf(request);

@@ -1,14 +1,14 @@
-/** JSON patches on images: parsed and checked before the image is looked at, then applied to a draft. */
+/** JSON Patch for images: validated before the image is read, and then applied to a draft. */
 import { conflict, forbidden, imageFailure, invalid } from '../failures.ts';
 import { baseNames, checkImage, readOnlyNames, reserved } from './schema.ts';
 
 export interface Change {
   readonly op: 'add' | 'remove' | 'replace';
   readonly name: string;
-  /** `locations` alone may be addressed deeper. */
+  /** Only `locations` allows a second path segment. */
   readonly position: string | undefined;
   readonly value: unknown;
-  /** The older draft refuses to add what is there. */
+  /** The JSON Patch draft. In draft 4, `add` fails for an existing property. */
   readonly draft: 4 | 10;
 }
 
@@ -89,14 +89,14 @@ function checkChange({ op, name, value }: Change): void {
     checkImage({ [name]: name === 'locations' && op === 'add' ? [value] : value });
 }
 
-/** What may be changed of an image. */
+/** The changeable parts of an image. */
 export interface Draft {
   base: Record<string, unknown>;
   tags: readonly string[];
   properties: Map<string, string>;
 }
 
-/** Applies one change; whether the caller may make it was asked before. */
+/** The caller has already checked the permissions. */
 export function applyChange(draft: Draft, change: Change): void {
   const { op, name, value } = change;
   const isBase = baseNames.has(name);

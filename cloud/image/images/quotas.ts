@@ -1,4 +1,4 @@
-/** Quotas of images: what a project holds, reserved under each image's id in the transaction that changes it. */
+/** Image quotas, reserved under each image's ID in the transaction that changes the image. */
 import type { ImageCore, Tx } from '../core.ts';
 import { imageFailure } from '../failures.ts';
 import type { ImageSettings } from '../settings.ts';
@@ -6,12 +6,12 @@ import type { ImageSettings } from '../settings.ts';
 const MiB = 1024 * 1024;
 const unlimited = -1;
 
-/** Bytes are counted as bytes; clients are shown MiB. */
+/** Sizes are counted in bytes, and shown to clients in MiB. */
 export type Counted = 'size_total' | 'stage_total' | 'count_total' | 'count_uploading';
 
 const nameOf = (counted: Counted) => `image.${counted}`;
 
-/** 0 in the settings is "no limit". */
+/** A setting of 0 means unlimited. */
 const limit = (setting: number) => (setting === 0 ? unlimited : setting);
 
 export function declareQuotas(core: ImageCore): void {
@@ -30,7 +30,7 @@ export function declareQuotas(core: ImageCore): void {
   );
 }
 
-/** Images without an owner are the cloud's own and count for nobody. */
+/** Images without an owner belong to the cloud and count against no quota. */
 export async function reserve(
   core: ImageCore,
   tx: Tx,
@@ -49,7 +49,7 @@ export async function reserve(
   );
 }
 
-/** How many bytes one more image may have: what the quota leaves, at most the limit of one upload. */
+/** The maximum size of another image: the remaining quota, capped by the upload limit. */
 export async function quotaLeft(
   core: ImageCore,
   owner: string | null,
@@ -71,7 +71,7 @@ export async function quotaLeft(
   return Math.min(imageBytesMax, usage.limit - used);
 }
 
-/** Sizes in MiB and −1 for "no limit", as upstream's usage API has them. */
+/** Sizes are in MiB, and -1 means unlimited, as in Glance's usage API. */
 export async function usageView(core: ImageCore, owner: string | null) {
   const usage = owner === null ? {} : await core.quotas.usage(owner, 'image');
   const counted: Counted[] = ['size_total', 'stage_total', 'count_total', 'count_uploading'];

@@ -1,4 +1,4 @@
-/** Images as they are stored in the tables, with what belongs to them, and their status as it follows from that. */
+/** Reads images with their tags, properties and computed status. */
 import { type RawBuilder, sql } from 'kysely';
 import type { Db, ImageCore } from '../core.ts';
 import type { ImageRow } from '../tables.ts';
@@ -7,7 +7,7 @@ export type Status = ImageRow['state'] | 'saving' | 'uploading' | 'importing';
 
 export interface ImageRecord extends ImageRow {
   readonly status: Status;
-  /** Whether an import of its data was ever asked for. */
+  /** Whether an import was ever requested. */
   readonly wasImported: boolean;
   /** Whether the caller's project is a member of the (shared) image. */
   readonly isMember: boolean;
@@ -15,10 +15,7 @@ export interface ImageRecord extends ImageRow {
   readonly properties: ReadonlyMap<string, string>;
 }
 
-/**
- * The status is never stored: an upload that died with its process ends when its lease does, and the image is again
- * what is settled about it.
- */
+/** The status is computed, so an interrupted upload reverts it as soon as its lease expires. */
 export function statusOf(nowUs: number): RawBuilder<Status> {
   return sql<Status>`case
     when image_image.state = 'queued' and exists (select 1 from image_task
@@ -30,7 +27,6 @@ export function statusOf(nowUs: number): RawBuilder<Status> {
     else image_image.state end`;
 }
 
-/** Whether the project is a member of the shared image. */
 export function memberOf(projectId: string | undefined): RawBuilder<number> {
   return sql<number>`case when image_image.visibility = 'shared' and exists (select 1 from image_member
     where image_member.image_id = image_image.id and image_member.member_id = ${projectId ?? ''})
@@ -71,7 +67,7 @@ type SelectedRow = ImageRow & {
   readonly imported: number;
 };
 
-/** Adds tags and properties, in two questions for all of them. */
+/** Adds tags and properties, with two queries for all rows. */
 export async function withParts(db: Db, rows: readonly SelectedRow[]): Promise<ImageRecord[]> {
   const ids = rows.map(({ id }) => id);
   if (ids.length === 0) return [];

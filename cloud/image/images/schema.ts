@@ -1,4 +1,4 @@
-/** What an image is, as JSON schema: served under `/v2/schemas/`, and what bodies are checked against. */
+/** The JSON schema of an image, served under `/v2/schemas/` and used to validate bodies. */
 import type { TSchema } from 'typebox';
 import { compileSchema } from '#cloud/api';
 import { imageFailure } from '../failures.ts';
@@ -122,7 +122,7 @@ export const imageSchema = {
   ],
 };
 
-/** What a client may send: of the base properties their types, of every other one text. */
+/** Base properties have their own types, and all other properties are strings. */
 const check = compileSchema({
   type: 'object',
   properties: Object.fromEntries(
@@ -135,7 +135,7 @@ const check = compileSchema({
   additionalProperties: { type: 'string', maxLength: 65_535 },
 } as unknown as TSchema);
 
-// The checker is strict: it knows no `writeOnly`.
+// The validator is strict, and does not support `writeOnly`.
 function withoutWriteOnly(property: unknown): unknown {
   if (typeof property !== 'object' || property === null || Array.isArray(property)) return property;
   return Object.fromEntries(
@@ -145,7 +145,7 @@ function withoutWriteOnly(property: unknown): unknown {
   );
 }
 
-/** Refuses (400) what is no image, or part of one. */
+/** Validates a whole or partial image, and fails with 400. */
 export function checkImage(document: Readonly<Record<string, unknown>>): void {
   const detail = check(document);
   if (detail !== undefined) throw imageFailure('schema-invalid', { detail });
@@ -153,7 +153,7 @@ export function checkImage(document: Readonly<Record<string, unknown>>): void {
 
 export const baseNames: ReadonlySet<string> = new Set(Object.keys(imageProperties));
 
-/** Names that a client may neither set nor change; the words of the refusal differ. */
+/** Names that a client may not set or change. The sets differ in their error message. */
 export const readOnlyNames: ReadonlySet<string> = new Set([
   ...['created_at', 'updated_at', 'status', 'checksum', 'size', 'virtual_size', 'direct_url'],
   ...['self', 'file', 'schema', 'id', 'os_hash_algo', 'os_hash_value', 'stores'],

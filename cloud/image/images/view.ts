@@ -3,14 +3,14 @@
 import { isoSeconds } from '#common';
 import type { ImageRecord } from './records.ts';
 
-/** The one store there is: the cloud's own object storage. */
+/** The only store is the cloud's own object store. */
 export const storeId = 'pileus';
 
 export const hashAlgorithm = 'sha512';
 
 export type View = Readonly<Record<string, unknown>>;
 
-/** How an import goes, store by store, in the words that clients wait for. */
+/** The import's progress per store, in the properties that clients poll. */
 const importView = ({ status, reason }: ImageRecord): View => ({
   os_glance_importing_to_stores: status === 'importing' ? storeId : '',
   os_glance_failed_import: reason === '' ? '' : storeId,
@@ -21,7 +21,7 @@ export function imageView(image: ImageRecord): View {
   return {
     ...Object.fromEntries(image.properties),
     ...(image.wasImported ? importView(image) : {}),
-    // Why the last attempt to give it data failed; users of other clouds would have to ask an operator.
+    // Glance has no such property: its users must get the reason from an operator.
     ...(image.reason === '' ? {} : { os_glance_failed_reason: image.reason }),
     name: image.name,
     disk_format: image.disk_format,

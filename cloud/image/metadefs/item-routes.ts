@@ -1,4 +1,4 @@
-/** Objects, properties and tags of a namespace: one set of routes each, of the same making. */
+/** The routes for a namespace's objects, properties and tags, built from one pattern. */
 import type { Route } from '#cloud/api';
 import { deleteRows } from '#cloud/state';
 import { type ImageCaller, parameter, type Request, route } from '../caller.ts';
@@ -18,7 +18,7 @@ import { bodies } from './schemas.ts';
 
 interface Kind {
   readonly kind: 'object' | 'property' | 'tag';
-  /** In paths. */
+  /** The path segment. */
   readonly plural: 'objects' | 'properties' | 'tags';
   readonly removeRule: string;
 }
@@ -114,7 +114,7 @@ function createRoute(
   });
 }
 
-/** One tag by its path, or a list that replaces all (or, with a header, joins them). */
+/** Creates one tag, or a list that replaces all tags or, with a header, is appended. */
 function tagMakers(core: ImageCore, all: string, one: string): Route<ImageCaller>[] {
   const kind = 'tag' as const;
   return [

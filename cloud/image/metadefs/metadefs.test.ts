@@ -1,4 +1,4 @@
-/** Definitions of properties, written as Glance's files have them and asked for as dashboards do. */
+/** Metadata definitions, loaded in the form of Glance's files and queried as dashboards do. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   newRemains,
@@ -47,7 +47,7 @@ const call = async (who: string, method: string, to: string, body?: unknown) => 
   return [status, json] as const;
 };
 
-test('a whole file is taken at once, and shown by what it is about', async () => {
+test('accepts a whole definition file, and lists it by resource type', async () => {
   expect((await call(bob, 'POST', '', disks))[0]).toBe(403);
   expect(await call(admin, 'POST', '', disks)).toMatchObject([201, { ...disks, owner: 'alpha' }]);
   expect((await call(admin, 'POST', '', disks))[0]).toBe(409);
@@ -65,7 +65,7 @@ test('a whole file is taken at once, and shown by what it is about', async () =>
   expect((await call(admin, 'DELETE', one))[0]).toBe(403);
 });
 
-test('what is private is not there for others', async () => {
+test('hides a private namespace from other projects', async () => {
   const own = { ...disks, namespace: 'Own', visibility: 'private', protected: false };
   expect((await call(admin, 'POST', '', own))[0]).toBe(201);
   expect((await call(bob, 'GET', '/Own'))[0]).toBe(404);

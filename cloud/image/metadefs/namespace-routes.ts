@@ -1,4 +1,4 @@
-/** `/v2/metadefs/namespaces`. */
+/** The routes of `/v2/metadefs/namespaces`. */
 import type { Route } from '#cloud/api';
 import { deleteRows, findRow, updateRows } from '#cloud/state';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';

@@ -1,4 +1,4 @@
-/** Namespaces of metadata definitions: found for a caller, shown, made, changed. */
+/** Access checks, views and rows of metadata definition namespaces. */
 import { sql } from 'kysely';
 import { readPage } from '#cloud/api';
 import { findRow } from '#cloud/state';
@@ -23,7 +23,7 @@ export const targetOf = (row: NamespaceRow) => ({
   visibility: row.visibility,
 });
 
-/** The namespace of the path, which the caller may do `rule` to; 404 when he may not see it. */
+/** Returns the namespace in the path after checking `rule`. An invisible one returns 404. */
 export async function getNamespace(request: Request, rule: string, db: Db): Promise<NamespaceRow> {
   const name = parameter(request, 'namespace');
   const row = await findRow(db, 'image_metadef_namespace', { namespace: name });
@@ -60,7 +60,7 @@ export function itemView(row: MetadefRow, namespace: string): Body {
   return { ...document, ...at, self, schema: '/v2/schemas/metadefs/object' };
 }
 
-/** Of an object or namespace, properties as clients see them for one resource type. */
+/** Adds a resource type's prefix to the properties of an object or a namespace. */
 const prefixed = (prefix: string, properties: unknown): Body =>
   Object.fromEntries(
     Object.entries((properties ?? {}) as Body).map(([name, value]) => [prefix + name, value]),
@@ -148,7 +148,7 @@ export function rowOf(core: ImageCore, body: Body, owner: string): NamespaceRow 
   };
 }
 
-/** What a namespace is made with may hold everything that will be in it. */
+/** Inserts the items that are nested in the request that creates a namespace. */
 export async function insertNested(
   core: ImageCore,
   tx: Tx,

@@ -1,4 +1,4 @@
-/** Resource types: what kinds of resources the definitions of a namespace are about. */
+/** The resource types to which a namespace's definitions apply. */
 import type { Route } from '#cloud/api';
 import { isoSeconds } from '#common';
 import { callerOf, type ImageCaller, parameter, route } from '../caller.ts';
@@ -7,7 +7,7 @@ import { missing } from '../failures.ts';
 import { getNamespace, insertItem, itemsOf, itemView, refuseReadOnly } from './namespaces.ts';
 import { bodies } from './schemas.ts';
 
-/** The resource types that the services of this cloud have, associated with anything or not. */
+/** The resource types of this cloud's services, listed even without an association. */
 const known = [
   ...['OS::Cinder::Volume', 'OS::Glance::Image', 'OS::Nova::Aggregate', 'OS::Nova::Flavor'],
   'OS::Nova::Server',

@@ -1,4 +1,4 @@
-/** The schemas of metadata definitions: served, and what bodies are checked against. */
+/** The JSON schemas of metadata definitions, served to clients and used to validate bodies. */
 import Type, { type TSchema } from 'typebox';
 
 const text = { type: 'string' };
@@ -101,7 +101,7 @@ const collection = (called: string, of: object, asObject = false) => ({
   ],
 });
 
-/** By the last part of their path, `/v2/schemas/…`. */
+/** Keyed by the path below `/v2/schemas/`. */
 export const metadefSchemas: Readonly<Record<string, unknown>> = {
   'metadefs/namespace': namespace,
   'metadefs/namespaces': collection('namespaces', namespace),

@@ -1,4 +1,4 @@
-/** Deactivating an image and making it active again; deleting its data from a store. */
+/** Deactivating and reactivating an image, and deleting its data from a store. */
 import type { Route } from '#cloud/api';
 import { type ImageCaller, parameter, route } from '../caller.ts';
 import type { ImageCore } from '../core.ts';

@@ -1,4 +1,4 @@
-/** The image cache API of upstream's `glance-api` hosts: here image bytes are stored in the cloud's own store, and there is nothing to manage. */
+/** Glance's image cache API. There is no cache, because images are in the cloud's own store. */
 import type { Route } from '#cloud/api';
 import { type ImageCaller, route } from '../caller.ts';
 import { imageFailure } from '../failures.ts';

@@ -1,4 +1,4 @@
-/** An image's bytes: upload, stage, download. */
+/** Uploading, staging and downloading image data. */
 
 import type { Route } from '#cloud/api';
 import { lendForeign, parseSingleRange } from '#common';
@@ -54,7 +54,7 @@ function received(request: Request<AsyncIterable<Uint8Array>>) {
   };
 }
 
-/** The object store lets go of what it has stored, so that an upload leaves no garbage behind. */
+/** Lets the object store free each chunk once it is stored, so uploads create no garbage. */
 async function* lent(body: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
   for await (const { buffer, byteOffset, byteLength } of body)
     yield lendForeign(Buffer.from(buffer, byteOffset, byteLength));
@@ -71,7 +71,7 @@ function checkReady(image: ImageRecord, next: string): void {
     ...(image.disk_format === null ? ['disk_format'] : []),
     ...(image.container_format === null ? ['container_format'] : []),
   ];
-  // Staged data may come first and be described later; an import asks for both.
+  // Staging needs no formats yet. The import requires them.
   if (next === 'saving' && missingOnes.length > 0)
     throw invalid(`Properties ${missingOnes.join(', ')} must be set prior to saving data.`);
   if (image.status !== 'queued' && image.status !== 'killed')
@@ -102,7 +102,7 @@ async function download(core: ImageCore, request: Request) {
   };
 }
 
-/** `Range` as everybody sends it, and `Content-Range` as older clients of this API did. */
+/** Accepts `Range`, and the `Content-Range` that older Glance clients send. */
 function rangeOf(request: Request, size: number) {
   const { range } = request.headers;
   const older = /^bytes (\d{1,15})-(\d{1,15})\/(\d{1,15}|\*)$/.exec(

@@ -1,4 +1,4 @@
-/** Version discovery, and what this service can do: import methods, stores, a project's usage. */
+/** Discovery of versions, import methods, stores and a project's usage. */
 import type { Route } from '#cloud/api';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
@@ -6,7 +6,7 @@ import { usageView } from '../images/quotas.ts';
 import { storeId } from '../images/view.ts';
 import { importMethods } from '../tasks/methods.ts';
 
-/** 2.14 and 2.16 are those of the image cache, which is not here: bytes are stored beside the service already. */
+/** 2.14 and 2.16 are omitted, because they add only the image cache API. */
 const minors = [
   ...[
     '2.17',

@@ -1,4 +1,4 @@
-/** Images themselves: create, list, show, change, delete. */
+/** The routes that create, list, show, update and delete images. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { callerOf, type ImageCaller, isAdmin, projectOf, type Request, route } from '../caller.ts';
@@ -74,7 +74,7 @@ export function imageRoutes(core: ImageCore): Route<ImageCaller>[] {
   ];
 }
 
-/** The router takes `/v2/images/` for `/v2/images`; to this API the first is an image whose id is empty. */
+/** The router treats `/v2/images/` as `/v2/images`, but in Glance it is an empty image ID. */
 function refuseNoId(request: Request): void {
   if (request.url.split('?', 1)[0]?.endsWith('/') === true) throw imageMissing('');
 }

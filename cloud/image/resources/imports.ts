@@ -87,7 +87,7 @@ export function importRoutes(core: ImageCore): Route<ImageCaller>[] {
   ];
 }
 
-/** A URL of this cloud's own object store means the object itself; every other is asked for over the network. */
+/** A URL of this cloud's object store resolves to the object. Any other is downloaded. */
 async function sourceOf(
   core: ImageCore,
   request: Request,
@@ -145,7 +145,7 @@ function checkStores(
   const header = request.headers['x-image-meta-store'];
   for (const store of [...stores, ...(typeof header === 'string' ? [header] : [])])
     if (store !== storeId) throw conflict(`Unknown scheme '${store.slice(0, 64)}' found in URI`);
-  // With one store there is never anything to copy; `all_stores` has nothing left to do, which is no error.
+  // With one store there is nothing to copy, which is no error with `all_stores`.
   if (method === 'copy-image' && all_stores !== true)
     throw imageFailure('invalid', { why: `Image is already present at store '${storeId}'` });
 }

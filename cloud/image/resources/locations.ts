@@ -1,4 +1,4 @@
-/** Locations: an object of this cloud becomes an image's data without a copy; where the data is stored is for services to know. */
+/** Image locations: adding an object as image data, and showing the location to services. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
@@ -46,7 +46,7 @@ export function locationRoutes(core: ImageCore): Route<ImageCaller>[] {
   ];
 }
 
-/** Nobody but this service reads there; it tells which images share their bytes. */
+/** Only this service can read the location. It reveals which images share their data. */
 const locationsOf = ({ content_id: contentId }: ImageRecord) =>
   contentId === null ? [] : [{ url: `pileus://${contentId}`, metadata: { store: storeId } }];
 

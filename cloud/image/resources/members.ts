@@ -1,4 +1,4 @@
-/** Members: the projects that a shared image is shared with, and whether they want it. */
+/** Image members: the projects with which an image is shared, and their acceptance status. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { findRows, insertRows } from '#cloud/state';
@@ -67,7 +67,7 @@ async function sharedImage(
   return image;
 }
 
-/** The owner sees all members, a member itself. */
+/** The owner sees all members, and a member sees only itself. */
 async function membersFor(db: Db, request: Request, image: ImageRecord): Promise<MemberRow[]> {
   const { projectId = '' } = callerOf(request);
   const rows = db.selectFrom('image_member').selectAll().where('image_id', '=', image.id);
@@ -111,7 +111,7 @@ function addMember(core: ImageCore, request: Request, memberId: string) {
   });
 }
 
-/** Members answer for themselves: the owner cannot accept his own offer. */
+/** Only the member can set its status. The owner cannot accept on its behalf. */
 function answerMembership(core: ImageCore, request: Request, status: string) {
   return core.change(async (tx) => {
     const image = await getImage(core, request, 'get_image', tx);

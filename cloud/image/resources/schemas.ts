@@ -61,7 +61,6 @@ const taskSchema = {
   },
 };
 
-/** A collection of what `of` describes. */
 function collection(name: string, of: object) {
   return {
     name,

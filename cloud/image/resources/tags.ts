@@ -1,4 +1,4 @@
-/** Tags of an image, one at a time. */
+/** Adding and removing single image tags. */
 import type { Route } from '#cloud/api';
 import { deleteRows, updateRows } from '#cloud/state';
 import { type ImageCaller, parameter, route } from '../caller.ts';

@@ -1,4 +1,4 @@
-/** The tasks API, for administrators: what imports ran, and imports by task as older clients make them. */
+/** The administrators' tasks API: past imports, and the task-based import of older clients. */
 import Type from 'typebox';
 import { type Route, readPage } from '#cloud/api';
 import { findRow } from '#cloud/state';
@@ -107,7 +107,7 @@ async function listTasks(core: ImageCore, request: Request) {
   return { body: { tasks, ...pageLinks('tasks', new URLSearchParams(), next) } };
 }
 
-/** `import` makes an image of what it is given and downloads its data. */
+/** An `import` task creates the image and downloads its data. */
 async function createTask(
   core: ImageCore,
   request: Request,

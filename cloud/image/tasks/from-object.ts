@@ -1,4 +1,4 @@
-/** An object of a user's becomes an image's data: by reference, read once for its hashes and its format, copied only where it must be. */
+/** Imports a user's object, by reference if possible. It is read once, to hash and inspect it. */
 
 import type { SourceObject } from '#cloud/api';
 import { decompressed, startsPacked } from '../content/decompress.ts';
@@ -13,7 +13,7 @@ import { declaredBy, type ImportProgress, unpacks } from './import-progress.ts';
 
 export interface ObjectImport extends ImportProgress {
   readonly source: SourceObject;
-  /** What the SHA-512 of the bytes has to be. */
+  /** The expected SHA-512 of the data. */
   readonly sha512?: string | undefined;
 }
 
@@ -36,7 +36,7 @@ export async function fromObject(
       },
       bytesMax: await quotaLeft(core, image.owner, 'size_total'),
     };
-    // What is unpacked is other bytes than the object's.
+    // Decompressed data differs from the object, so it cannot be shared.
     const unpack = unpacks(core, image) && (await startsPacked(await objects.open(source)));
     const isShared = !unpack && (await objects.share(source, contentId));
     const taken = isShared
@@ -46,7 +46,7 @@ export async function fromObject(
       throw imageFailure('invalid', {
         why: `os_hash_value: (${sha512}) not matched with actual os_hash_value: (${taken.sha512})`,
       });
-    // A volume of raw bytes would be a copy of them: made when somebody wants it.
+    // The volume of a raw image would be a copy, so it is created at first use.
     const isRaw = taken.inspection.format === 'raw' || taken.inspection.format === 'iso';
     await core.change(async (tx) => {
       await settleTransfer(core, tx, transfer);

@@ -1,8 +1,8 @@
 /**
- * The operation `image.import`: staged bytes, bytes from the web or those of an object become an image's data.
+ * The operation `image.import`, for staged data, web downloads and users' objects.
  *
- * Its one step may be repeated: a download that was cut off is begun again and what it had stored is dropped; that the image
- * refers to its content is one transaction, after which there is nothing more to do.
+ * Its one step is idempotent: a retry drops the partial data and starts again, and a single
+ * transaction completes the import.
  */
 
 import Type, { type Static } from 'typebox';
@@ -52,7 +52,7 @@ const Input = Type.Object({
 });
 type Input = Static<typeof Input>;
 
-/** A day: what a download may take at the most is its own setting. */
+/** One day. Downloads have a separate setting for their timeout. */
 const timeoutMs = 86_400_000;
 
 export function importWorkflow(core: ImageCore): Workflow {
@@ -87,7 +87,7 @@ async function importData(core: ImageCore, input: Input, progress: ImportProgres
     throw imageFailure('gone', {
       why: 'The image was deleted before its import. Create the image again.',
     });
-  // Done already, by a process that was killed before it could say so.
+  // An earlier attempt finished, but was killed before the step was recorded.
   if (image.content_id !== null) return;
   const { object: source, sha512 } = input;
   try {
@@ -96,7 +96,7 @@ async function importData(core: ImageCore, input: Input, progress: ImportProgres
     else await fromStaged(core, image, progress);
   } catch (error) {
     if (!isFailure(error) || error.code !== 'gone') throw error;
-    // The sweeper or an attempt that woke late ended the transfer. Whether the image is gone too, the next attempt finds out.
+    // The sweeper or a stale attempt ended the transfer. The retry checks if the image exists.
     throw new Failure(
       'busy',
       'transfer-ended',
@@ -132,7 +132,7 @@ async function fromStaged(
     .where('id', '=', stagedId)
     .executeTakeFirstOrThrow();
   checkDeclared(core, declaredBy(image), {
-    // Written by our own inspector.
+    // The inspector wrote this column, so the cast is safe.
     format: (content.format ?? 'raw') as ContentFormat,
     virtualBytes: content.virtual_size ?? 0,
   });
@@ -156,7 +156,7 @@ async function fromWeb(
 
 type Incoming = Pick<Download, 'body' | 'lengthBytes'> & Partial<Pick<Download, 'close'>>;
 
-/** Bytes become the image's data as they come, unpacked where that is wished. */
+/** Streams data into the image, decompressing it if that is enabled. */
 async function receive(
   core: ImageCore,
   image: ImageRecord,
@@ -204,7 +204,9 @@ async function succeed(core: ImageCore, tx: Tx, input: Input): Promise<void> {
   });
 }
 
-/** The image says why. Staged data is deleted only when it was refused; after any other failure it can be imported again. */
+/**
+ * Records the reason. Staged data is deleted only if rejected, so other failures can be retried.
+ */
 async function failImport(
   core: ImageCore,
   tx: Tx,

@@ -1,4 +1,4 @@
-/** Properties that the operator gives every imported image. */
+/** Properties that the operator injects into every imported image. */
 import { Failure } from '#common';
 import type { Request } from '../caller.ts';
 import type { ImageCore, Tx } from '../core.ts';
@@ -13,7 +13,7 @@ const splitList = (text: string) =>
     .map((item) => item.trim())
     .filter((item) => item !== '');
 
-/** `name=value,name=value`; fails `invalid` when a name is none that users may set. */
+/** Parses `name=value,name=value`. Fails with `invalid` for a name that users may not set. */
 export function injectedProperties({
   injectProperties,
 }: Pick<ImageSettings, 'injectProperties'>): ReadonlyMap<string, string> {
@@ -32,7 +32,7 @@ export function injectedProperties({
   return properties;
 }
 
-/** Not for those whose roles are exempt. */
+/** Skips callers with an exempt role. */
 export async function inject(
   core: ImageCore,
   tx: Tx,

@@ -1,2 +1,2 @@
-/** The ways in which an image's data can be imported. */
+/** The supported import methods. */
 export const importMethods: readonly string[] = ['glance-direct', 'web-download', 'copy-image'];

@@ -1,4 +1,4 @@
-/** Failures in words for people: what an operation keeps of a failure is its sentence, without the facts behind it. */
+/** Puts a failure's details into its message, because an operation stores only the message. */
 import { Failure, isFailure } from '#common';
 import { imageFailures } from '../failures.ts';
 

@@ -1,4 +1,4 @@
-/** Tasks: what clients see of imports. The work itself is an operation, which writes here how it ended. */
+/** Tasks, the client's view of imports. An operation does the work and records the result. */
 import type { SourceObject } from '#cloud/api';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict } from '../failures.ts';
@@ -21,7 +21,7 @@ export interface NewTask {
   readonly source: ImportSource;
 }
 
-/** The task and the operation that does it come into being together. */
+/** Creates the task and its operation in one transaction. */
 export async function startTask(core: ImageCore, tx: Tx, task: NewTask): Promise<TaskRow> {
   await refuseSecond(tx, task.imageId);
   const nowUs = core.nowUs();
@@ -65,7 +65,7 @@ async function refuseSecond(tx: Tx, imageId: string): Promise<void> {
   if (present !== undefined) throw conflict('Image has active task');
 }
 
-/** What has ended stays as it ended: a cancel that comes after the success changes nothing. */
+/** A finished task never changes, so a cancellation after success has no effect. */
 export async function endTask(
   core: ImageCore,
   tx: Tx,

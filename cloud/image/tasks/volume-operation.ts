@@ -1,4 +1,4 @@
-/** The operation `image.volume`: makes the volume of a content, once, whoever uploaded it. */
+/** The operation `image.volume`, which creates the one volume of a content. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { findRow, tablesOf, updateRows } from '#cloud/state';
@@ -11,7 +11,7 @@ import { type MadeVolume, makeVolume } from './volume.ts';
 
 const Input = Type.Object({ contentId: Type.String() });
 
-/** Called when an image begins to refer to a content: it will have a volume, unless it has or cannot have one. */
+/** Starts the creation of a content's volume, unless it has one or cannot have one. */
 export async function wantVolume(
   core: ImageCore,
   tx: Tx,
@@ -74,7 +74,7 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
         },
       },
     ],
-    // The volume may be the only place of the bytes now.
+    // From here on, the volume may be the only copy of the data.
     pointOfNoReturn: 'release',
     ended: async (transaction, { state, error }, { contentId }) => {
       const tx = tablesOf<ImageTables>(transaction);
@@ -93,7 +93,7 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
   });
 }
 
-/** Whether the content's volume may be deleted: no later operation has made it, and the bytes are still in their object. */
+/** Whether the volume can be deleted: no later operation created it, and the object exists. */
 async function isSpare(core: ImageCore, contentId: string): Promise<boolean> {
   const row = await findRow(core.db, 'image_content', { id: contentId }, ['volume_state']);
   if (row === undefined) return true;
@@ -117,7 +117,7 @@ async function recordVolume(tx: Tx, contentId: string, created: MadeVolume): Pro
     .execute();
 }
 
-/** The content went while its turn came: there is no volume, and none is wanted. */
+/** The content was dropped while the operation was queued. */
 async function clearVolumeRequest(tx: Tx, contentId: string): Promise<void> {
   await tx
     .updateTable('image_content')
@@ -127,7 +127,7 @@ async function clearVolumeRequest(tx: Tx, contentId: string): Promise<void> {
     .execute();
 }
 
-/** Bytes that the volume holds as they are need no object beside it: a raw image is kept once, and its zeros not at all. */
+/** Deletes the object if the volume has the same bytes, so a raw image is stored once. */
 async function releaseObject(core: ImageCore, contentId: string): Promise<void> {
   const row = await findRow(core.db, 'image_content', { id: contentId }, ['source']);
   if (row !== undefined && row.source !== null) await core.store.delete(contentId);

@@ -1,4 +1,4 @@
-/** Makes a volume of a content: what a guest would see of the image, once for all images with the same bytes. */
+/** Creates a content's volume: the disk as a guest sees it, shared by identical images. */
 
 import { join } from 'node:path';
 import { findRow } from '#cloud/state';
@@ -19,13 +19,13 @@ const sectorBytes = 512;
 
 export interface MadeVolume {
   readonly volumeId: string;
-  /** The volume reads, from its start, as the very bytes of the image. */
+  /** The volume begins with exactly the bytes of the image. */
   readonly holdsBytes: boolean;
-  /** Set if only the conversion finds it out. */
+  /** Set if only the conversion can determine it. */
   readonly virtualBytes?: number;
 }
 
-/** Nothing when the content is gone or has its volume. May be repeated: a half-made volume is made again. */
+/** Undefined if the content is deleted or has its volume. A retry rebuilds a partial volume. */
 export async function makeVolume(
   core: ImageCore,
   converter: Converter,
@@ -34,7 +34,7 @@ export async function makeVolume(
 ): Promise<MadeVolume | undefined> {
   const content = await findRow(core.db, 'image_content', { id: contentId });
   if (content?.state !== 'stored' || content.volume_state !== 'wanted') return undefined;
-  // The database may have been restored from a backup that was taken before the object was deleted.
+  // The database may have been restored from a backup that predates the object's deletion.
   if (!(await hasObject(core, contentId)) && (await holds(core, content)))
     return { volumeId: contentId, holdsBytes: true };
   const stored = await openContent(core, contentId);
@@ -70,7 +70,7 @@ export async function makeVolume(
   return { volumeId, holdsBytes: false };
 }
 
-/** Read back and hashed before the object it was made of may go. */
+/** Verifies the volume's hash before the source object may be deleted. */
 async function holds(core: ImageCore, content: ContentRow): Promise<boolean> {
   if (content.format !== 'raw' && content.format !== 'iso') return false;
   const volume = await volumesOf(core).open(content.id);
@@ -78,7 +78,7 @@ async function holds(core: ImageCore, content: ContentRow): Promise<boolean> {
   const read = core.digests.of(volume.read(0, content.size ?? 0), ['sha512'], (digests) => {
     sha512 = digests.sha512;
   });
-  // Hashed as it is read.
+  // Reading computes the hash.
   for await (const _ of read);
   return sha512 === content.sha512;
 }
@@ -97,22 +97,22 @@ const roundUp = (bytes: number) => Math.ceil(bytes / sectorBytes) * sectorBytes;
 
 interface Disk {
   readonly format: ContentFormat;
-  /** What a guest sees. */
+  /** The virtual size. */
   readonly sizeBytes: number;
-  /** Where in the content the disk's file is stored. */
+  /** The position of the disk's file within the content. */
   readonly offset: number;
   readonly bytes: number;
 }
 
 async function diskOf(core: ImageCore, content: ContentRow, stored: StoredContent): Promise<Disk> {
-  // Written by our own inspector when the bytes came.
+  // The inspector wrote this column, so the cast is safe.
   const format = (content.format ?? 'raw') as ContentFormat;
   const sizeBytes = content.virtual_size ?? stored.sizeBytes;
   const whole = { format, sizeBytes, offset: 0, bytes: stored.sizeBytes };
   return format === 'ova' ? await diskInside(core, stored) : whole;
 }
 
-/** The one disk of an OVA, inspected for itself: the description only promised what it would be. */
+/** Inspects an OVA's only disk, because the OVF description is not trusted. */
 async function diskInside(core: ImageCore, stored: StoredContent): Promise<Disk> {
   const limits = { virtualBytesMax: core.settings.virtualBytesMax };
   const archive = new OvaChecker(limits);

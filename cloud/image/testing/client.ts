@@ -1,4 +1,4 @@
-/** A plain client of a test's image service. */
+/** A minimal client of the image API, for tests. */
 
 import type { Readable } from 'node:stream';
 import { request } from '#common/testing/http';
@@ -41,7 +41,6 @@ export async function send(
   return { status: answer.statusCode, headers: answer.headers, bytes, json };
 }
 
-/** Sends a JSON patch. */
 export const patch = (world: World, token: string, id: string, changes: unknown) =>
   world.call(token, 'PATCH', `/v2/images/${id}`, {
     body: changes,
@@ -53,7 +52,7 @@ export function textOf(value: JsonValue | undefined): string {
   return value;
 }
 
-/** Makes an image, with data when there is some; returns its id. */
+/** Creates an image, uploads any data, and returns its ID. */
 export async function newImage(
   world: World,
   token: string,

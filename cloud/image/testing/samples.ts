@@ -1,4 +1,4 @@
-/** Image files made by hand, byte by byte, so that tests can bend any field. */
+/** Image files that are built field by field, so that tests can corrupt any field. */
 
 export interface Qcow2Fields {
   readonly version?: number;
@@ -74,7 +74,7 @@ export interface TarMember {
   readonly name: string;
   readonly data: Buffer;
   readonly type?: string;
-  /** What the header says; the data may be shorter. */
+  /** The size in the header. The data may be shorter. */
   readonly bytes?: number;
 }
 

@@ -1,4 +1,4 @@
-/** Content and volumes in memory, which outlive the process that a test pretends to kill. */
+/** In-memory content and volume stores, which survive a simulated crash. */
 
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
@@ -67,7 +67,7 @@ export function memoryVolumes(volumes: Map<string, Buffer>, hook: Hook): ImageVo
   };
 }
 
-/** One object, `swift://box/disk`, that everybody may read; lending it is one map entry of the same bytes. */
+/** One public object, `swift://box/disk`. Sharing it adds a map entry for the same buffer. */
 export function memoryObjects(bytes: Buffer, files: Map<string, Buffer>): UserObjects {
   return {
     find: async (uri) =>

@@ -1,4 +1,4 @@
-/** An image service on a scratch folder and a random port, with tokens that say who bears them; for tests. */
+/** An image service for tests, on a scratch folder and a random port. Tokens name their user. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ import { imagesNow } from '../usage.ts';
 import { type Answer, type CallOptions, send } from './client.ts';
 import { type Hook, memoryObjects, memoryStore, memoryVolumes } from './stores.ts';
 
-/** What outlives a process: files of the store, volumes, and the folder of the database. */
+/** The state that survives a restart: files, volumes and the database folder. */
 export interface Remains {
   readonly folder: string;
   readonly files: Map<string, Buffer>;
@@ -45,7 +45,7 @@ export interface World {
   readonly local: Images['local'];
   readonly compare: Images['compare'];
   call(token: string, method: string, path: string, options?: CallOptions): Promise<Answer>;
-  /** Waits until no operation is in the works. */
+  /** Waits until no operation is running. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }
@@ -62,9 +62,9 @@ export async function openWorld(
   options: {
     readonly settings?: Partial<ImageSettings>;
     readonly hook?: Hook;
-    /** What the one object of the users holds. */
+    /** The data of the only user object. */
     readonly object?: Buffer;
-    /** Told where operations could die. */
+    /** Called at each point at which an operation could crash. */
     readonly reached?: (point: string) => void;
   } = {},
 ): Promise<World> {

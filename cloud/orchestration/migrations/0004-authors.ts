@@ -1,6 +1,7 @@
 /**
- * Content gets an author. Before this step a stack kept only the delegation of the user who touched it last, even by a check, so the author has to be
- * inferred. A delegation keeps all its roles only if it is the creator's, and the creator made the last change or the stack was never updated.
+ * Records the author of a stack's content. An existing stack has only the delegation of the last
+ * user who acted on it, even by a check, so the author is inferred. A delegation keeps all its
+ * roles only if it is the creator's, and the creator made the last change or there was no update.
  */
 import type { Transaction } from 'kysely';
 import { addColumns, type MigrationDb } from '#cloud/state';
@@ -85,7 +86,7 @@ async function attribute(db: Db, stack: Stack, isProven: boolean): Promise<void>
     .execute();
   for (const { id, physical_id: physicalId, action, delegation } of rows) {
     const author = authorOf(delegation);
-    // A nested stack has the id of its row, and its own resources.
+    // A nested stack has the ID of its row, and its own resources.
     const isGiven = physicalId !== null && physicalId !== id;
     const isAdopted = isGiven && (action === 'ADOPT' || adopted.has(physicalId));
     if (author !== delegation || isAdopted)

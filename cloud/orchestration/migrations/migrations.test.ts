@@ -7,7 +7,7 @@ import type { StackTables } from '../tables.ts';
 import { orchestrationMigrations as now } from './index.ts';
 
 test.each(engines)(
-  'an update that was under way can still be rolled back, on %s',
+  'an update that was in progress can still be rolled back, on %s',
   async (engine) => {
     const database = new TestDatabase(engine);
     try {

@@ -1,4 +1,4 @@
-/** Access lists: who beside the project may read a secret or container, and whether the project may. */
+/** ACLs: the users who may read a secret or container, and whether its project may. */
 import Type, { type Static } from 'typebox';
 import { type ApiReply, closedObject, type PolicyTarget, type Route } from '#cloud/api';
 import { json, type Request, route, type SecretCaller } from '../caller.ts';
@@ -88,7 +88,7 @@ const aclView = (acl: AclRow) => ({
   updated: timeOf(acl.updated_at_us),
 });
 
-/** PUT replaces the list, and what it does not say is as for a new one; PATCH changes what it names. */
+/** PUT replaces the ACL and resets omitted fields. PATCH changes only the fields it has. */
 async function writeAcl(
   core: SecretCore,
   owner: Owner,

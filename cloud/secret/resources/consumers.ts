@@ -1,4 +1,4 @@
-/** Who uses a secret (since 1.1) or a container: registered so that nobody deletes what is in use unknowingly. */
+/** Consumers of secrets (since 1.1) and containers, registered to show that these are in use. */
 import Type from 'typebox';
 import type { ApiReply, PolicyTarget, Route, VersionRange } from '#cloud/api';
 import { deleteRows, insertRows } from '#cloud/state';
@@ -43,7 +43,7 @@ interface Owner {
   row(request: Request): Promise<{ readonly id: string; readonly project_id: string }>;
   target(request: Request): Promise<PolicyTarget>;
   view(row: ConsumerRow): object;
-  /** The owner as it is afterwards. */
+  /** The view of the secret or container after the change. */
   whole(request: Request): Promise<object>;
 }
 
@@ -142,7 +142,7 @@ function readRoutes(core: SecretCore, owner: Owner): Route<SecretCaller>[] {
     route({
       ...common,
       path: `${path}/:consumer_id`,
-      // Upstream's rule for one of them knows containers only.
+      // Barbican's rule for a single consumer covers only containers.
       policy: owner.collection === 'secrets' ? `${rules}:get` : 'consumer:get',
       handle: async (request) => {
         const id = parameter(request, 'consumer_id');
@@ -167,7 +167,7 @@ async function listConsumers(core: SecretCore, owner: Owner, request: Request): 
   return pageReply(request, path, 'consumers', { ...page, total: all.length, entries });
 }
 
-/** Registering twice is registering once. */
+/** Idempotent. */
 export async function registerConsumer(
   core: SecretCore,
   owner: { readonly id: string; readonly projectId: string },

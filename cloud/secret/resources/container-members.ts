@@ -1,4 +1,4 @@
-/** Secrets in containers: which names a type has, and adding to and taking from generic ones. */
+/** The secrets of containers: the names that each type allows, and changes to generic ones. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { insertRows } from '#cloud/state';
@@ -9,12 +9,12 @@ import { containerOf, containerTarget, findSecret, idOfRef, membersOf } from '..
 import { refOf } from '../views.ts';
 
 export interface Member {
-  /** '' for one without a name. */
+  /** Empty if it has no name. */
   readonly name: string;
   readonly secretId: string;
 }
 
-/** Reference names by type: what there must be, and what there may be. */
+/** The required and the optional reference names of each container type. */
 const namesOf: Readonly<
   Record<string, { required: readonly string[]; optional: readonly string[] }>
 > = {

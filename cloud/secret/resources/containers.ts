@@ -1,4 +1,4 @@
-/** Containers: names for sets of secrets; those of type `rsa` and `certificate` have the members that these need. */
+/** Containers: named sets of secrets. The types `rsa` and `certificate` have fixed members. */
 import Type, { type Static } from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
 import { deleteRows, insertRows } from '#cloud/state';

@@ -1,4 +1,4 @@
-/** Which versions there are. Since 1.1 they are written as other services write theirs. */
+/** Version discovery. Since 1.1 it has the same format as in other services. */
 import type { Route } from '#cloud/api';
 import { type Request, route, type SecretCaller } from '../caller.ts';
 import { versionMax, versionMin } from '../versions.ts';

@@ -1,4 +1,4 @@
-/** Metadata that users give their secrets. Keys are lower case, whatever was written. */
+/** User metadata of secrets. Keys are converted to lower case. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { deleteRows, insertRows, sortedRows, updateRows } from '#cloud/state';

@@ -1,4 +1,4 @@
-/** Orders: keys that the service makes itself. */
+/** Orders: requests for the service to generate keys. */
 import Type, { type Static } from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
 import { callerOf, json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
@@ -68,7 +68,7 @@ export function orderRoutes(core: SecretCore): Route<SecretCaller>[] {
 const refuse = (why: string, property = 'meta') =>
   invalid(`Provided object does not match schema 'Order': ${why}. Invalid property: '${property}'`);
 
-/** What a passphrase would protect is encrypted already, and orders are shown: none is kept in one. */
+/** A passphrase is refused: payloads are encrypted anyway, and the order would reveal it. */
 function checkedMeta(core: SecretCore, type: string, meta: OrderBody['meta']) {
   if (type === 'certificate')
     throw secretFailure('not-implemented', {
@@ -135,7 +135,7 @@ async function createOrder(
       tx,
     );
   });
-  // Barbican without a queue, its default, has made the key when it answers, and clients read the order at once.
+  // Barbican by default generates the key before it responds, and clients rely on that.
   await core.operations.outcome(operation.id);
   return row;
 }

@@ -1,4 +1,4 @@
-/** Quotas: a project's own as they are in force, and what administrators have set for projects. */
+/** A project's effective quotas, and the overrides that administrators set. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { json, parameter, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
@@ -7,7 +7,7 @@ import { invalid, missing } from '../failures.ts';
 import { pageReply, pagingOf } from '../paging.ts';
 import { counted, quotaService, resourceOf } from '../quotas.ts';
 
-// Upstream counts certificate authorities too, of which there are none here: their limit can be kept, and limits nothing.
+// Barbican also has a quota for CAs. It can be set here, but limits nothing.
 const names = [...counted] as const;
 const amount = Type.Optional(
   Type.Integer({ minimum: Number.MIN_SAFE_INTEGER, maximum: Number.MAX_SAFE_INTEGER }),
@@ -53,8 +53,7 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
         const { cas, ...requested } = request.body.project_quotas;
         if (cas !== undefined && cas >= 0)
           throw invalid('CA quotas are not implemented. Set cas to -1.');
-        // What is not named goes back to the default.
-        // As in Barbican, any negative value means unlimited.
+        // Omitted quotas return to the default. As in Barbican, any negative value means unlimited.
         const limits = names.map((name) => [
           resourceOf(name),
           requested[name] && Math.max(-1, requested[name]),
@@ -76,7 +75,7 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
   ];
 }
 
-/** What was set for a project, null where the default counts; undefined when nothing was. */
+/** A project's overrides, with null for a default. Undefined if it has none. */
 async function quotasOf(core: SecretCore, projectId: string) {
   const limits = (await core.quotas.listLimits(quotaService)).get(projectId);
   if (limits === undefined) return undefined;

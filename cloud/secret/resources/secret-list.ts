@@ -64,13 +64,13 @@ function equalities(query: URLSearchParams) {
     const value = query.get(parameter);
     if (value !== null && value !== '') conditions.push([column, value]);
   }
-  // What is no number counts as not given, as upstream has it.
+  // As in Barbican, a value that is not a number is ignored.
   const bits = query.get('bits') ?? '';
   if (/^[1-9]\d{0,5}$/.test(bits)) conditions.push(['bit_length', Number(bits)]);
   return conditions;
 }
 
-/** Beside upstream's filters, as Cinder's: `name~=web` for a part of the name, whatever its case. */
+/** An extension as in Cinder: `name~=web` matches a case-insensitive substring. */
 function partOfName(query: URLSearchParams) {
   const part = query.get('name~')?.toLowerCase();
   if (part === undefined || part === '') return [];
@@ -78,7 +78,7 @@ function partOfName(query: URLSearchParams) {
   return [sql<boolean>`lower(name) like ${`%${escaped}%`} escape '\\'`];
 }
 
-/** `created=gt:2026-01-01T00:00:00,lt:…`. */
+/** Parses filters such as `created=gt:2026-01-01T00:00:00,lt:…`. */
 function timeConditions(query: URLSearchParams) {
   return Object.entries(timeColumns).flatMap(([parameter, column]) => {
     const input = query.get(parameter);
@@ -103,13 +103,13 @@ function sortOf(input: string | null) {
     if (!known || seen.has(key) || rest.length > 0) throw badQuery();
     if (direction !== 'asc' && direction !== 'desc') throw badQuery();
     seen.add(key);
-    // All that are listed have the same status.
+    // All listed secrets have the same status.
     if (key === 'status') return [];
     return [[sortColumns[key as keyof typeof sortColumns], direction] as const];
   });
 }
 
-/** With `acl_only=true` the secrets whose access lists name the caller, in whatever project. */
+/** With `acl_only=true`, the secrets of any project whose ACL names the caller. */
 async function sharedIds(
   core: SecretCore,
   request: Request,

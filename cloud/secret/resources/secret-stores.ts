@@ -1,4 +1,4 @@
-/** Secret stores: there is one, the cloud's own key store; a project may prefer it. */
+/** Secret stores. The only one is the cloud's key store, which a project may set as preferred. */
 import type { ApiReply, Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import { parameter, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
@@ -58,7 +58,7 @@ export function secretStoreRoutes(core: SecretCore): Route<SecretCaller>[] {
   ];
 }
 
-/** Made at the first start; two controllers at once find the same one. */
+/** Creates the store at the first start. Concurrent controllers end up with the same one. */
 export async function ensureStore(core: SecretCore): Promise<void> {
   await core.db
     .insertInto('secret_store')
@@ -100,7 +100,7 @@ const storeView = (request: Request, row: StoreRow) => ({
   secret_store_ref: refOf(request, 'secret-stores', row.id),
 });
 
-/** Keys that wrap secrets on their way: no store here has any. */
+/** Transport keys wrap secrets in transit. The store has none. */
 export function transportKeyRoutes(): Route<SecretCaller>[] {
   return [
     route.get('/v1/transport_keys', {

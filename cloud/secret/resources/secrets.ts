@@ -1,4 +1,4 @@
-/** Secrets: made, listed, shown, their payload stored once and read, deleted. */
+/** The routes of secrets and their payloads. */
 import Type from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
 import { callerOf, json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
@@ -19,7 +19,7 @@ export const secretTypes = [
   ...['symmetric', 'passphrase', 'private', 'public', 'certificate', 'opaque'],
 ] as const;
 
-// The largest payload that may be set as base64 in JSON, each byte perhaps escaped.
+// Fits the largest payload in JSON, even if every byte is escaped.
 const bodyBytesMax = payloadBytesLimit * 6 + 16_384;
 
 const short = (length = 255) => Type.Optional(Type.String({ maxLength: length }));
@@ -62,7 +62,7 @@ export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
       handle: async (request) => {
         const row = await secretOf(core, request);
         const { accept } = request.headers;
-        // What asks for something else than JSON wants the payload: an older way to read it.
+        // An `Accept` other than JSON is the older way to request the payload.
         if (accept !== undefined && accept !== 'application/json' && accept !== '*/*')
           return await payloadReply(core, request, row);
         const consumers = await consumersOf(core.db, row.id);
@@ -98,7 +98,7 @@ export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
   ];
 }
 
-/** Consumers of secrets came with 1.1. */
+/** Consumers of secrets exist since microversion 1.1. */
 export const versioned = <T>(request: Request, value: T): T | undefined =>
   request.within({ from: '1.1' }) ? value : undefined;
 

@@ -1,9 +1,9 @@
-/** Times as clients write them. */
+/** Parses the expiration time of a secret. */
 
 import { parseIsoTime } from '#common';
 import { invalid } from '../failures.ts';
 
-/** When a new secret is to expire; null for never. */
+/** Null means that the secret never expires. */
 export function expirationOf(input: string | null | undefined, nowUs: number): number | null {
   const text = input?.trim() ?? '';
   if (text === '') return null;

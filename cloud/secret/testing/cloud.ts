@@ -17,10 +17,10 @@ export { type Answer, projects } from '../../api/testing/service-cloud.ts';
 export interface SecretCloud {
   readonly forVolumes: KeysForVolumes;
   readonly copying: BackgroundWork;
-  /** As another module does that changes keys and rows of its own in one. */
+  /** Runs a transaction like that of another module, which changes keys and its own rows. */
   change(work: (transaction: AnyTransaction) => Promise<void>): Promise<void>;
   rows(): Promise<readonly SecretTables['secret'][]>;
-  /** `system` is an administrator without a project; the path is behind `/v1`. */
+  /** `system` is an administrator without a project. The path is relative to `/v1`. */
   readonly call: Call;
   settled(): Promise<void>;
   close(): Promise<void>;

@@ -1,4 +1,4 @@
-/** Making keys: random bytes for symmetric ones, pairs by OpenSSL off the main thread. */
+/** Generates symmetric keys, and key pairs with OpenSSL outside the main thread. */
 import { generateKeyPair } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { Random } from '#common';
@@ -21,7 +21,7 @@ export const makeSymmetric = (random: Random, bits: number): Buffer => random.by
 
 const makePair = promisify(generateKeyPair);
 
-/** PEM for RSA, DER for DSA, as upstream's own plug-in writes them. */
+/** PEM for RSA and DER for DSA, as Barbican's default plug-in writes them. */
 export async function makeAsymmetric(
   algorithm: string,
   bits: number,

@@ -1,4 +1,4 @@
-/** Filling an order: the key, or the pair and its container, and the order's row that names them, all in one transaction. */
+/** Fulfills an order. One transaction stores the keys, any container and the order's result. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { findRow, insertRows, tablesOf, updateRows } from '#cloud/state';
@@ -11,7 +11,7 @@ import { makeAsymmetric, makeSymmetric } from './make-keys.ts';
 
 const input = Type.Object({ orderId: Type.String() });
 
-/** Written by `resources/orders.ts`, which has checked it. */
+/** `resources/orders.ts` has validated it. */
 interface Meta {
   readonly name?: string | null;
   readonly algorithm: string;
@@ -32,7 +32,7 @@ export function orderWorkflow(core: SecretCore): Workflow {
         retriesMax: 5,
         run: async ({ input: { orderId } }) => {
           const order = await findRow(core.db, 'secret_order', { id: orderId });
-          // Deleted before it was filled: there is nothing to make.
+          // The order was deleted before it was fulfilled.
           if (order === undefined) return undefined;
           const fill = order.type === 'key' ? await keyOf(core, order) : await pairOf(core, order);
           return { commit: (untyped) => fill(tablesOf<SecretTables>(untyped)) };
@@ -105,7 +105,7 @@ async function rowOf(
     algorithm: meta.algorithm,
     bitLength: meta.bit_length,
     mode: meta.mode ?? null,
-    // Checked when it was ordered; measured from then, so that a late repetition does not refuse it.
+    // Checked against the order's creation time, so that a late retry does not reject it.
     expiresUs: expirationOf(meta.expiration, order.created_at_us),
     payload: { bytes: generated.bytes, contentType: generated.contentType },
   });

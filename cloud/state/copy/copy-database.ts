@@ -1,4 +1,4 @@
-/** Copies all rows between two databases that have run the same migrations, and verifies the copy before it commits. */
+/** Copies all rows between two databases of the same schema, and verifies before committing. */
 import { crc32 } from 'node:zlib';
 import { Failure, messageOf, Undo } from '#common';
 import { postgresTables } from './postgres-tables.ts';

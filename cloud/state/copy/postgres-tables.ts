@@ -1,4 +1,4 @@
-/** A PostgreSQL database as one end of a copy. A target needs a superuser, who can turn triggers off. */
+/** PostgreSQL as one end of a copy. A target needs a superuser, who can disable triggers. */
 import pg from 'pg';
 import { types } from '../postgres/pool.ts';
 import {

@@ -1,7 +1,7 @@
 /** Time limits on both ends of a connection. They use real time, as the server does. */
 import { Failure, type Gate, systemClock } from '#common';
 
-/** A live server reports its own timeout within this margin, so a longer silence means that it is gone. */
+/** A live server reports its own timeout within this margin. Longer silence means it is down. */
 const marginMs = 5_000;
 
 export const silenceLimitMs = (timeoutMs: number): number => timeoutMs + marginMs;

@@ -1,9 +1,10 @@
 /**
- * State on any engine that speaks PostgreSQL's protocol.
+ * The engine for PostgreSQL and compatible databases.
  *
- * Transactions are serializable, as SQLite's are by having one writer; those that meet are retried. Ones that are known to
- * meet name a lock: they queue in this process, and hold an advisory lock of their session towards other processes. (A lock
- * taken inside the transaction would come too late: waiting for it already fixes what the transaction sees.)
+ * Transactions are serializable, as in SQLite, and are retried after a conflict. Those that are
+ * likely to conflict name a lock: they queue within this process, and hold a session advisory lock
+ * against other processes. The lock is taken before the transaction begins, because waiting inside
+ * it would fix its snapshot too early.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Kysely, PostgresDialect, sql, type Transaction } from 'kysely';
@@ -20,11 +21,11 @@ export interface PostgresOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Whether to fail what asks for another connection in the midst of a transaction, instead of writing it down. */
+  /** Fails, instead of logging, a request for a second connection inside a transaction. */
   readonly strict?: boolean;
 }
 
-/** What runs now has a connection: were it to wait for another one, all could wait for each other until their deadline. */
+/** Set while a connection is held. Waiting for a second one could deadlock the pool. */
 const within = new AsyncLocalStorage<{ isOpen: boolean }>();
 
 export function postgresEngine(options: PostgresOptions): Engine {
@@ -68,7 +69,7 @@ class PostgresEngine implements Engine {
         try {
           return await this.persist(() => work(db));
         } finally {
-          // When the connection is lost, so is the lock; there is nothing to give back then.
+          // A lost connection has released the lock already.
           await sql`select pg_advisory_unlock(hashtextextended(${name}, 0))`
             .execute(db)
             .catch((error: unknown) => {
@@ -106,7 +107,7 @@ class PostgresEngine implements Engine {
         try {
           return await within.run(present, () => work(transaction));
         } finally {
-          // What was begun in it may go on, and is free then.
+          // Asynchronous work that outlives the transaction may take its own connection.
           present.isOpen = false;
         }
       });
@@ -131,7 +132,7 @@ class PostgresEngine implements Engine {
     });
   }
 
-  /** One at a time by name, so that those who wait hold no connection. */
+  /** Serializes by name within the process, so that waiters hold no connection. */
   private async queued<T>(name: string, work: () => Promise<T>): Promise<T> {
     const { waitingMax, transactionTimeoutMs } = this.options.settings;
     const gate = this.queues.get(name) ?? new Gate({ name, inFlightMax: 1, waitingMax });
@@ -146,11 +147,11 @@ class PostgresEngine implements Engine {
   }
 }
 
-/** Kysely gives a connection up on which not even a rollback went through, and says so to whoever uses it further. */
+/** Kysely discards a connection whose rollback failed, and throws this on any further use. */
 const isDiscarded = (error: unknown): boolean =>
   error instanceof Error && error.message === 'Postgres connection has been discarded';
 
-/** What `work` threw is its own; only what the database said is translated. */
+/** Only database errors are translated, and not those that `work` itself threw. */
 function translated(error: unknown): Failure {
   if (error instanceof Error && error.name === 'AbortedTransactionError')
     return new Failure(

@@ -1,4 +1,4 @@
-/** Translates PostgreSQL's errors. SQLSTATE codes: https://www.postgresql.org/docs/15/errcodes-appendix.html */
+/** Translates SQLSTATE codes: https://www.postgresql.org/docs/15/errcodes-appendix.html */
 import pg from 'pg';
 import { Failure, type FailureKind, isFailure, messageOf, systemCodeOf } from '#common';
 

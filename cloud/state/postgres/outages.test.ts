@@ -77,7 +77,7 @@ describe.concurrent('a silent PostgreSQL connection', () => {
   });
 });
 
-it('reads on after another controller has added a column', async (context) => {
+it('continues to read after another controller has added a column', async (context) => {
   const { open, admin } = await setUp(context);
   const state = await open();
   await insert(state.db);
@@ -95,7 +95,7 @@ it('reads on after another controller has added a column', async (context) => {
   }
 });
 
-it('leaves all connections to a read-only server after one refusal', async (context) => {
+it('drops all connections to a read-only server after one refusal', async (context) => {
   const { open } = await setUp(context);
   const { db } = await open();
   await Promise.all([1, 2, 3].map(() => sql`set default_transaction_read_only = on`.execute(db)));

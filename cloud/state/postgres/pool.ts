@@ -23,7 +23,7 @@ export interface PoolOptions {
   connecting(): void;
 }
 
-// Enough for every statement the program has; filters put together at run time beyond that are planned each time.
+// Enough for all fixed statements. Dynamic filters beyond that are planned each time.
 const preparedMax = 500;
 
 /** The event feed needs pg_current_xact_id(). */
@@ -34,7 +34,7 @@ const numeric = 1700;
 
 export const types = {
   getTypeParser(id: number, format?: 'text' | 'binary') {
-    // `numeric` is what the sum of integers is. A time after the year 2255 is the nearest of which a number can hold the microseconds.
+    // A sum of integers is `numeric`. Times after the year 2255 lose precision as numbers.
     if (id === int8 || id === numeric) return Number;
     return format === 'binary'
       ? pg.types.getTypeParser(id, 'binary')
@@ -48,7 +48,7 @@ export class ConnectionPool implements PostgresPool {
   private readonly pool: pg.Pool;
   private readonly gate: Gate;
   private readonly statementNames = new Map<string, string>();
-  /** Rises after a failover or a migration. Connections and prepared statements of earlier generations are not used again. */
+  /** Rises after a failover or a migration, which retires older connections and statements. */
   private generation = 0;
   private readonly generations = new WeakMap<pg.PoolClient, number>();
   private readonly unreplicated = new WeakSet<pg.PoolClient>();
@@ -61,7 +61,7 @@ export class ConnectionPool implements PostgresPool {
       connectionString: url,
       max: connectionsMax,
       connectionTimeoutMillis: silenceLimitMs(timeoutMs),
-      // Before the server's idle_session_timeout.
+      // Expires before the server's idle_session_timeout.
       idleTimeoutMillis: timeoutMs,
       application_name: 'pileus',
       keepAlive: true,

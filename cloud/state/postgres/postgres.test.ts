@@ -1,4 +1,4 @@
-/** Behaviour of the state that only PostgreSQL has. */
+/** Behavior that is specific to PostgreSQL. */
 // @needs postgresql
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { sql } from 'kysely';
@@ -22,7 +22,7 @@ const failureOf = (promise: Promise<unknown>) =>
   );
 
 describe('state on PostgreSQL', () => {
-  it('says that the database is away, and goes on when it is back', async () => {
+  it('reports an unreachable database, and recovers when it is back', async () => {
     const state = await database.open([fruits]);
     const db = state.db.$extendTables<Tables>();
     await db.insertInto('fruit').values(rowOf('a')).execute();
@@ -42,13 +42,13 @@ describe('state on PostgreSQL', () => {
     await db.insertInto('fruit').values(rowOf('a', 0)).execute();
     let attempts = 0;
     const told: number[] = [];
-    // What somebody else does is no part of the transaction, which may take no second connection.
+    // The concurrent writer runs outside the transaction, which may take no second connection.
     const somebodyElse = AsyncLocalStorage.snapshot();
     await state.transaction(async (transaction) => {
       attempts++;
       const mine = transaction.$extendTables<Tables>();
       await mine.selectFrom('fruit').selectAll().execute();
-      // Somebody else is faster, the first time.
+      // The concurrent writer wins the first attempt.
       const change = () => db.updateTable('fruit').set({ amount: 5 }).execute();
       if (attempts === 1) await somebodyElse(change);
       await mine
@@ -72,7 +72,7 @@ describe('state on PostgreSQL', () => {
     expect(await failureOf(idle)).toBe('busy transaction-expired');
   });
 
-  it('refuses text that it cannot keep, and a database that is not there', async () => {
+  it('rejects text that it cannot store, and a missing database', async () => {
     const state = await database.open([fruits]);
     const db = state.db.$extendTables<Tables>();
     const bad = { ...rowOf('a'), name: 'nul \0' };
@@ -84,7 +84,7 @@ describe('state on PostgreSQL', () => {
   });
 });
 
-it('a transaction that asks for a second connection fails in tests: all could wait for each other', async () => {
+it('fails a transaction that takes a second connection, which could deadlock the pool', async () => {
   const state = await database.open([fruits]);
   const failure = await failureOf(
     state.transaction(() =>
@@ -96,7 +96,7 @@ it('a transaction that asks for a second connection fails in tests: all could wa
 
 describe('a connection that ends in a transaction', () => {
   it.each([{}, { lock: 'fruit' }])(
-    'is told as that, and others serve what comes next (%o)',
+    'fails as unreachable, and the next transaction succeeds (%o)',
     async (options) => {
       const state = await database.open([fruits]);
       const failure = await failureOf(

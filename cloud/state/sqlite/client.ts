@@ -1,4 +1,4 @@
-/** The main thread's end of the SQLite thread: statements out, rows or failures back. */
+/** The main thread's client of the SQLite thread. */
 import { Worker } from 'node:worker_threads';
 import { Failure } from '#common';
 import { sqliteFailure } from './failures.ts';
@@ -16,14 +16,14 @@ interface Pending {
   readonly reject: (error: unknown) => void;
 }
 
-/** One thread; it serves one client after another. */
+/** A thread serves one client at a time, and is then reused. */
 class SqliteThread {
   readonly worker: Worker;
   client: SqliteClient | undefined;
   isGone = false;
 
   constructor() {
-    // Flags of the process (a profiler, `--eval`) are not for this thread.
+    // The process's flags, such as a profiler or `--eval`, must not apply to the thread.
     this.worker = new Worker(new URL('./worker.ts', import.meta.url), { execArgv: [] });
     this.worker.on('message', (reply: WorkerReply) => this.client?.settle(reply));
     this.worker.on('error', (error) => this.end(threadFailure(error)));
@@ -36,7 +36,7 @@ class SqliteThread {
   }
 }
 
-/** Threads whose file was closed. Starting one costs more than opening a file, and tests open thousands. */
+/** Idle threads. Starting one costs more than opening a file, and tests open thousands. */
 const resting: SqliteThread[] = [];
 const restingMax = 4;
 
@@ -92,7 +92,7 @@ export class SqliteClient {
     this.rest();
   }
 
-  /** Gives the thread back, for another file. */
+  /** Returns the thread to the idle pool. */
   private rest(): void {
     this.ended ??= closed();
     this.thread.client = undefined;
@@ -111,7 +111,7 @@ export class SqliteClient {
     });
   }
 
-  /** For the thread alone. */
+  /** Called only by `SqliteThread`. */
   settle(reply: WorkerReply): void {
     const waiting = this.pending.get(reply.id);
     this.pending.delete(reply.id);
@@ -121,7 +121,7 @@ export class SqliteClient {
     else waiting?.resolve(reply.result);
   }
 
-  /** For the thread alone. */
+  /** Called only by `SqliteThread`. */
   end(failure: Failure): void {
     this.ended ??= failure;
     const waiting = [...this.pending.values()];

@@ -36,7 +36,7 @@ export const changesOf = ({ changes, rows }: StatementResult): number => changes
 export class LoggingExecutor implements Executor {
   private readonly client: Executor;
   private readonly log: CommitLog;
-  /** Of the open transaction. */
+  /** The statements of the open transaction. */
   private statements: Promise<LoggedStatement[]>[] | undefined;
 
   constructor(client: Executor, log: CommitLog) {
@@ -66,7 +66,7 @@ export class LoggingExecutor implements Executor {
           const changes = changesOf(result);
           return changes === 0 && isDataChange(sql) ? [] : [{ sql, parameters, changes }];
         },
-        // It had no effect, and the caller gets the error.
+        // A failed statement had no effect, and its caller gets the error.
         () => [],
       ),
     );

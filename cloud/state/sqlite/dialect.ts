@@ -9,7 +9,7 @@ import {
 } from 'kysely';
 import { SqliteThreadDriver, type ThreadDriverOptions } from './driver.ts';
 
-// Kysely would queue everything behind an open transaction; the driver's gate lets readers pass instead.
+// Otherwise Kysely queues all statements behind an open transaction, including reads.
 class ThreadAdapter extends SqliteAdapter {
   override get supportsMultipleConnections(): boolean {
     return true;

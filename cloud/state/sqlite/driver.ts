@@ -1,8 +1,8 @@
 /**
  * Kysely's driver over the SQLite thread.
  *
- * Invariant: whoever writes has its turn. A lone select goes to the reading connection and waits for nobody;
- * any other lone statement takes a turn for itself; a transaction takes one at `begin` and gives it back when it ends.
+ * Invariant: every writer holds the write lock. A transaction holds it from `begin` to its end, and
+ * a standalone write for one statement. A standalone select uses the read connection instead.
  */
 import {
   type CompiledQuery,
@@ -19,7 +19,7 @@ import type { WriteTurns } from './turns.ts';
 
 export interface ThreadDriverOptions {
   readonly client: Executor;
-  /** One holder at a time: the right to use the writing connection. */
+  /** The lock on the write connection. */
   readonly turns: WriteTurns;
   readonly clock: Clock;
   readonly transactionTimeoutMs: number;
@@ -28,7 +28,7 @@ export interface ThreadDriverOptions {
 type TransactionState =
   | { readonly name: 'none' }
   | { readonly name: 'open'; readonly deadline: Timer }
-  /** Rolled back by its deadline: every further statement fails until the owner notices and ends it. */
+  /** Rolled back at its deadline. Statements fail until the owner ends the transaction. */
   | { readonly name: 'expired' };
 
 export class SqliteThreadDriver implements Driver {
@@ -114,14 +114,14 @@ class ThreadConnection implements DatabaseConnection {
   async finish(how: 'commit' | 'rollback'): Promise<void> {
     const { transaction } = this;
     this.transaction = { name: 'none' };
-    // What the deadline rolled back is rolled back; only a commit has to be told.
+    // The deadline has rolled it back already, so only a commit must fail.
     if (transaction.name === 'expired' && how === 'commit') throw expiredFailure();
     if (transaction.name !== 'open') return;
     transaction.deadline.cancel();
     try {
       await this.options.client.execute('write', how, []);
     } catch (error) {
-      // A commit that failed (disk full) leaves the transaction open; the next owner must not inherit it.
+      // A failed commit (full disk) leaves the transaction open. The next writer must not get it.
       if (how === 'commit') await this.options.client.execute('write', 'rollback', []);
       throw error;
     } finally {
@@ -145,7 +145,7 @@ class ThreadConnection implements DatabaseConnection {
     try {
       await this.options.client.execute('write', 'rollback', []);
     } catch (error) {
-      // Closed meanwhile: SQLite rolls back by itself. Anything else would be a bug worth an unhandled rejection.
+      // SQLite rolls back on close. Any other error is a bug, and stays an unhandled rejection.
       if (!(error instanceof Failure) || error.kind !== 'closed') throw error;
     } finally {
       this.options.turns.leave();
@@ -153,7 +153,7 @@ class ThreadConnection implements DatabaseConnection {
   }
 }
 
-/** Written with the builder or by hand. */
+/** Covers both built and raw statements. */
 const isSelect = ({ query, sql }: CompiledQuery): boolean =>
   SelectQueryNode.is(query) || (RawNode.is(query) && /^\s*select\b/i.test(sql));
 

@@ -1,4 +1,4 @@
-/** State on SQLite in a file: one writer at a time, so every transaction has every lock. */
+/** The SQLite engine. It has one writer at a time, so every transaction holds every lock. */
 import { dirname } from 'node:path';
 import { Kysely } from 'kysely';
 import { type Clock, type Disk, isFailure } from '#common';
@@ -10,7 +10,7 @@ import { type CommitLog, LoggingExecutor } from './commit-log.ts';
 import { sqliteThreadDialect } from './dialect.ts';
 import { WriteTurns } from './turns.ts';
 
-// Enough for every statement the program has; what is beyond is prepared again.
+// Enough for all fixed statements. Any beyond that are prepared again.
 const statementsMax = 500;
 
 export interface SqliteOptions {
@@ -53,7 +53,7 @@ export async function sqliteEngine({
   };
 }
 
-/** Makes the file before SQLite does, so that it and its journal belong to this user alone from the start. */
+/** Creates the file before SQLite does, so that it and its journal are private from the start. */
 async function ensureFile(disk: Disk, path: string): Promise<void> {
   await disk.makeDirectory(dirname(path));
   if (await disk.exists(path)) return;
@@ -62,7 +62,7 @@ async function ensureFile(disk: Disk, path: string): Promise<void> {
     await file.sync();
     await file.close();
   } catch (error) {
-    // Another process is starting on it at the same moment.
+    // Another process has created it concurrently.
     if (!isFailure(error, 'conflict')) throw error;
   }
   await disk.syncDirectory(dirname(path));

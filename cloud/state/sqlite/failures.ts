@@ -1,4 +1,4 @@
-/** What SQLite's result codes ask of the caller. The codes: https://sqlite.org/rescode.html */
+/** Translates SQLite's result codes to failures: https://sqlite.org/rescode.html */
 import { Failure } from '#common';
 import type { StatementError } from './protocol.ts';
 

@@ -1,4 +1,4 @@
-/** Work on a replicated SQLite file that no `State` has open: its log position, and the replay of logged statements. */
+/** Reads the log position of a closed, replicated SQLite file, and replays statements into it. */
 import { Failure } from '#common';
 import { SqliteClient } from './client.ts';
 import { changesOf, isDataChange, type LoggedStatement, positionTable } from './commit-log.ts';

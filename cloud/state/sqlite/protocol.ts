@@ -1,6 +1,6 @@
-/** The words between the main thread and the thread that owns the SQLite file. */
+/** The messages between the main thread and the thread that owns the SQLite file. */
 
-/** What SQLite stores; booleans travel as 0 and 1. */
+/** Booleans are sent as 0 and 1. */
 export type SqlValue = null | number | bigint | string | Uint8Array;
 
 /** `read` sees the last commit and cannot write; `write` is the one connection that can. */

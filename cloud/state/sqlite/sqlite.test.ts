@@ -23,13 +23,13 @@ const failureOf = (promise: Promise<unknown>) =>
   );
 
 describe('state on SQLite', () => {
-  it('is a file of this user alone', async () => {
+  it('creates a file that only its owner can access', async () => {
     await start();
     const { mode } = await stat(database.path);
     expect(mode & 0o777).toBe(0o600);
   });
 
-  it('has each commit on the disk before it answers', async () => {
+  it('syncs each commit before acknowledging it', async () => {
     const state = await start();
     const told = await state.transaction(async (transaction) => [
       (await sql`pragma journal_mode`.execute(transaction)).rows,
@@ -39,13 +39,13 @@ describe('state on SQLite', () => {
     expect(told).toEqual([[{ journal_mode: 'wal' }], [{ synchronous: 2 }]]);
   });
 
-  it('waits in a thread of its own, so that all else goes on', async () => {
+  it('waits for a lock without blocking the event loop', async () => {
     const state = await start();
     const other = new DatabaseSync(database.path);
     other.exec('begin immediate');
     const db = state.db.$extendTables<Tables>();
     const writing = db.insertInto('fruit').values(rowOf('a')).execute();
-    // Who waited in this thread would never see the other one let go.
+    // If the wait blocked this thread, the other connection could never release its lock.
     await new Promise((resolve) => setImmediate(resolve));
     other.exec('commit');
     await writing;
@@ -58,7 +58,7 @@ describe('state on SQLite', () => {
     const db = state.db.$extendTables<Tables>();
     const stuck = state.transaction(async (transaction) => {
       await transaction.$extendTables<Tables>().insertInto('fruit').values(rowOf('a')).execute();
-      // The mistake the deadline is for: waiting for a statement outside that waits for this transaction.
+      // The deadlock that the deadline breaks: awaiting a statement outside the transaction.
       const outside = db.insertInto('fruit').values(rowOf('b')).execute();
       await clock.advance(100);
       await outside;
@@ -67,7 +67,7 @@ describe('state on SQLite', () => {
     expect(await db.selectFrom('fruit').select('id').execute()).toEqual([{ id: 'b' }]);
   });
 
-  it('lets nobody who reads wait for a transaction, however the question is written', async () => {
+  it('never makes a read wait for a transaction, whether built or raw', async () => {
     const state = await start();
     const db = state.db.$extendTables<Tables>();
     await state.transaction(async () => {
@@ -76,7 +76,7 @@ describe('state on SQLite', () => {
     });
   });
 
-  it('lets statements alone and transactions write in turn', async () => {
+  it('alternates between standalone writes and transactions', async () => {
     const state = await start();
     const db = state.db.$extendTables<Tables>();
     const written: string[] = [];
@@ -102,7 +102,7 @@ describe('state on SQLite', () => {
     expect(await failureOf(start())).toBe('corrupt state-corrupt');
   });
 
-  it('says that the disk is full, takes back what did not fit, and goes on', async () => {
+  it('reports a full disk, rolls back, and continues', async () => {
     const state = await start();
     const db = state.db.$extendTables<Tables>();
     await db.insertInto('fruit').values(rowOf('kept')).execute();

@@ -1,6 +1,7 @@
 /**
- * Whose turn it is to write. A statement alone takes a moment, a transaction as long as its owner needs between its statements: they stand in
- * two queues that are served in turn, so that leases and heartbeats do not wait behind hundreds of transactions, nor keep those waiting.
+ * The write lock. Standalone statements and transactions wait in two queues that are served
+ * alternately, so that lease renewals and heartbeats do not wait behind hundreds of transactions,
+ * and do not starve them either.
  */
 import { Failure } from '#common';
 

@@ -1,6 +1,6 @@
 /**
- * The thread that owns the SQLite file: a commit waits for the disk here and nowhere else.
- * Two connections to one file in WAL mode: a reader sees the last commit while a transaction is open on the writer.
+ * The thread that owns the SQLite file, and the only one that waits for its disk. It has two
+ * connections in WAL mode, so the reader sees the last commit during a write transaction.
  */
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { type MessagePort, parentPort } from 'node:worker_threads';
@@ -34,11 +34,11 @@ class Connection {
   }
 
   run(request: StatementRequest): StatementResult {
-    // SQLite itself rolls back when the disk is full or fails; then there is nothing left to take back.
+    // After a full or failed disk, SQLite has already rolled back by itself.
     if (request.sql === 'rollback' && !this.database.isTransaction)
       return { rows: [], changes: undefined };
     const statement = this.prepare(request.sql);
-    // A statement that names result columns (select, returning, pragma) has rows; the others count changes.
+    // A statement with result columns returns rows. Any other returns its count of changes.
     if (statement.columns().length > 0)
       return { rows: rowsOf(statement, request), changes: undefined };
     const outcome = statement.run(...request.parameters);
@@ -67,8 +67,8 @@ class Connection {
 }
 
 /**
- * Times far ahead, as people write them for what shall never end, are more microseconds than a JavaScript number holds exactly. `node:sqlite` refuses
- * to read them but as bigints. Those cost more, so only statements that can't be run twice ask for them at once.
+ * Times in the far future exceed a safe integer, and `node:sqlite` reads them only as bigints.
+ * Those are slower, so only statements that cannot be repeated use them on the first attempt.
  */
 function rowsOf(statement: StatementSync, { sql, parameters }: StatementRequest): SqlRow[] {
   if (/^(select|pragma) /i.test(sql)) {
@@ -103,7 +103,7 @@ interface Connections {
   readonly read: Connection;
 }
 
-/** The writer first: it creates the file and switches it to WAL. */
+/** The writer opens first, because it creates the file and switches it to WAL. */
 function open(start: WorkerStart): Connections {
   const write = new Connection(start, 'write');
   try {

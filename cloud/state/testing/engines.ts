@@ -20,7 +20,7 @@ import {
 import { TestPostgres } from './postgres.ts';
 
 export type EngineName = 'sqlite' | 'postgres';
-/** Those of this run. A file that declares `@also postgresql` runs once on each. */
+/** The engines of this run. A file that declares `@also postgresql` runs once on each. */
 export const engines: readonly EngineName[] = [
   process.env.PILEUS_TEST_ENGINE === 'postgres' ? 'postgres' : 'sqlite',
 ];
@@ -50,7 +50,7 @@ export class TestDatabase {
     return join(this.folder, 'deep', 'state.sqlite');
   }
 
-  /** What `state.url` must be for it. */
+  /** The settings that select this database. */
   get settings(): StateSettings {
     return { ...defaultsOf(stateSettings), url: this.url };
   }
@@ -76,7 +76,7 @@ export class TestDatabase {
     return state;
   }
 
-  /** Closes what is open and forgets everything. */
+  /** Closes all open states and deletes the folder. */
   async remove(): Promise<void> {
     for (const state of this.opened.reverse()) await state.close();
     fs.rmSync(this.folder, { recursive: true, force: true });

@@ -1,4 +1,4 @@
-/** A small module of its own, for tests of the state. */
+/** A minimal module with one table, for tests of the database layer. */
 import { createTable, type ModuleMigrations } from '../index.ts';
 
 export type Tables = {

@@ -1,4 +1,4 @@
-/** Saves a test the migrations of a new SQLite database: they run once in a process. */
+/** Creates test databases from a template, so that migrations run only once per process. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import type { ModuleMigrations } from '../index.ts';

@@ -1,4 +1,4 @@
-/** A private PostgreSQL for tests: its own folder, a unix socket, an unprivileged user; gone with the process that asked for it. */
+/** A private PostgreSQL server for tests, on a Unix socket. It ends with the test process. */
 import { type SpawnSyncReturns, spawn, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { Socket } from 'node:net';
@@ -31,18 +31,18 @@ export class TestPostgres {
   }
 
   up(moreOptions = ''): void {
-    // Without fsync a crash of the server loses nothing, only one of the machine.
+    // Without fsync, only a crash of the machine loses data, and not one of the server.
     const options = `-k ${this.folder} -c listen_addresses= -c fsync=off -c shared_buffers=16MB -c max_connections=60 ${moreOptions}`;
     const log = join(this.folder, 'log');
     this.run('pg_ctl', ['-D', join(this.folder, 'data'), '-l', log, '-o', options, '-w', 'start']);
   }
 
-  /** At once, as a crash would. */
+  /** Stops immediately, like a crash. */
   down(): void {
     this.run('pg_ctl', ['-D', join(this.folder, 'data'), '-m', 'immediate', '-w', 'stop']);
   }
 
-  /** The address of an empty database. */
+  /** Creates an empty database and returns its URL. */
   database(): string {
     const name = `test${this.databases++}`;
     this.run('createdb', ['-h', this.folder, '-U', 'pileus', name]);
@@ -61,7 +61,7 @@ export class TestPostgres {
     const ran: SpawnSyncReturns<string> = spawnSync(path, args, {
       cwd: this.folder,
       encoding: 'utf8',
-      // Not pipes: the server inherits them and would keep them open.
+      // The server would inherit pipes and keep them open.
       stdio: ['ignore', 'ignore', 'ignore'],
       ...this.identity,
     });
@@ -69,7 +69,7 @@ export class TestPostgres {
   }
 }
 
-/** However it ends: a test's process may be killed. A shell waits for the end of a pipe that only this process holds. */
+/** A shell waits for this process's pipe to close, so the cleanup also runs after SIGKILL. */
 function endWithThisProcess(folder: string): void {
   const end = 'cat; kill -QUIT "$(head -n 1 "$0/data/postmaster.pid")"; sleep 1; rm -rf "$0"';
   const shell = spawn('/bin/sh', ['-c', end, folder], {

@@ -1,4 +1,4 @@
-/** Writes that never reached the other region are kept as an ordinary snapshot before the volume is overwritten. */
+/** Saves unreplicated writes as an ordinary snapshot before the volume is overwritten. */
 import { createHash } from 'node:crypto';
 import { findRow, insertRows } from '#cloud/state';
 import { isoSeconds } from '#common';
@@ -10,7 +10,7 @@ import { follow } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 
-/** `pin` is the incoming one. It determines the snapshot's ID, so a repeat keeps no second snapshot. */
+/** The incoming `pin` determines the snapshot's ID, so a retry creates no second snapshot. */
 export async function keepDivergence(
   core: VolumeCore,
   volume: VolumeRow,

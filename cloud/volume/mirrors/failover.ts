@@ -56,12 +56,12 @@ export async function failOver(store: MirrorStore, request: Failover): Promise<v
     await handOver(store, { to: peer, ids: idsOf(rows), allowsAttached: request.allowsAttached });
 }
 
-/** A region that is overloaded or starting gets about 6 s, because forcing the failover loses writes. */
+/** An overloaded or starting region gets about 6 s, because a forced failover loses writes. */
 function whileBusy<T>({ core: { clock } }: MirrorStore, call: () => Promise<T>): Promise<T> {
   return retry({ ...busyRetries, clock, isRetryable: (error) => isFailure(error, 'busy') }, call);
 }
 
-/** Which mirrors get their primary here, and which give it away. */
+/** Determines which mirrors become primary in this region, and which stop being primary. */
 function planFailover(
   all: readonly ListedMirror[],
   { backendId, groupId, peer }: Failover,
@@ -83,7 +83,7 @@ function planFailover(
         .filter(([oldest]) => oldest?.row.is_origin === isOrigin)
         .flat()
         .map(({ row }) => row);
-    // Primaries are included: this region may not have heard of a forced failover yet.
+    // Primaries are included, because this region may be unaware of a forced failover.
     return { incoming: from(1), outgoing: from(0).filter(isSending) };
   }
   const passive = rows.filter(({ role }) => role !== 'primary');
@@ -138,7 +138,7 @@ export function handOver(
 
 async function force(store: MirrorStore, rows: readonly MirrorRow[]): Promise<void> {
   const { core } = store;
-  // An interrupted planned failover is called off. The other region may have taken the next term already.
+  // Cancels an interrupted planned failover. The other region may already have the next term.
   const interrupted = rows.filter(({ role }) => role === 'demoting' || role === 'yielding');
   await store.update(
     interrupted.map((row) => ({ ...row, term: row.term + 2 })),

@@ -1,7 +1,7 @@
-/** What mirrors need of the gateway and of the link between regions, and the calls between two regions' volume services. */
+/** The mirrors' interfaces to the gateway and the region link, and the calls between regions. */
 import type { GroupRow, GroupTypeRow, QosRow, TypeRow, VolumeRow } from '../tables.ts';
 
-/** Pairs of offset and length, where a negative length stands for zeros, and the data of the other pairs. */
+/** Pairs of offset and length, and their data. A negative length means zeros, without data. */
 export interface ChangeBatch {
   readonly extents: readonly number[];
   readonly data: Buffer;
@@ -40,7 +40,7 @@ export interface MirrorLink {
   peer(region: string, isUrgent: boolean): MirrorPeer;
 }
 
-/** One volume of a transfer, with what the other region needs to create it. */
+/** One volume of a transfer, with the attributes that the other region needs to create it. */
 export interface OfferedVolume {
   readonly row: VolumeRow;
   readonly type: TypeRow;
@@ -54,7 +54,7 @@ export interface OfferedVolume {
   readonly base: string | undefined;
 }
 
-/** What the receiver lacks of a pin. `since` is that pin itself if it lacks nothing. */
+/** Where the transfer of a pin must start. `since` is that pin itself if it is complete. */
 export interface Wanted {
   readonly since: string | undefined;
   readonly fromOffset: number;
@@ -75,7 +75,7 @@ export interface MirrorPeer {
   commit(commit: Commit): Promise<void>;
   /** False if the receiver's copy has become the primary, and stays. */
   remove(id: string, term: number): Promise<boolean>;
-  /** Begins a planned failover to the caller. Returns the volumes that the receiver has no primary of. */
+  /** Begins a planned failover to the caller. Returns the volumes that have no primary here. */
   handOver(ids: readonly string[], allowsAttached: boolean): Promise<string[]>;
 }
 
@@ -97,10 +97,10 @@ export interface Failover {
 }
 
 export interface VolumeMirrors {
-  /** What the region `from` may call. */
+  /** The calls that the region `from` may make. */
   peer(from: string): MirrorPeer;
   failOver(request: Failover): Promise<void>;
-  /** A restored database may have a volume as usable that the gateway still has as a mirror. */
+  /** After a database restore, a usable volume may still be a read-only mirror in the gateway. */
   ensureWritable(id: string): Promise<void>;
   lag(): Promise<MirrorLag[]>;
   close(): Promise<void>;

@@ -1,4 +1,4 @@
-/** Which volumes are mirrored, and which of them travel together. */
+/** Lists the mirrored volumes, and the groups that are replicated together. */
 import { findRow } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import type { MirrorRow } from '../tables.ts';
@@ -9,7 +9,7 @@ export interface ListedMirror {
   readonly row: MirrorRow;
   /** Its group, if that is replicated. */
   readonly groupId: string | undefined;
-  /** False once the volume is deleted, or retyped to a type without replication, or its group's replication is disabled. */
+  /** False after a deletion, a retype to an unreplicated type, or disabling the group. */
   readonly isWanted: boolean;
   /** Everything that was written before this time is in both regions. */
   readonly syncedUntilUs: number;
@@ -43,7 +43,7 @@ export async function listMirrors({ db }: VolumeCore): Promise<ListedMirror[]> {
   });
 }
 
-/** Gives a mirror to each volume of a replicated type that has none. */
+/** Creates a mirror for each volume of a replicated type that has none. */
 export async function addMirrors(store: MirrorStore, targets: readonly string[]): Promise<void> {
   const { core } = store;
   for (const type of (await core.db.selectFrom('volume_type').selectAll().execute()).filter(

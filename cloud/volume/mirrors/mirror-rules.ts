@@ -1,4 +1,4 @@
-/** What the rest of the volume service knows of mirrors. The other files of this folder are loaded only in a joined region. */
+/** The mirror rules that other code needs. The rest of this folder loads only after a join. */
 import { unlessMissing } from '#cloud/operations';
 import { findRow } from '#cloud/state';
 import type { Db, Tx, VolumeCore } from '../core.ts';

@@ -1,4 +1,4 @@
-/** The rows and pins of this region's mirrors. Whoever changes a mirror's role, or deletes its pins, holds its lock. */
+/** The mirrors' rows and pins. Changing a role or deleting pins requires the mirror's lock. */
 import { unlessMissing } from '#cloud/operations';
 import { deleteRows, findRows, updateRows } from '#cloud/state';
 import { KeyedLocks } from '#common';
@@ -36,7 +36,7 @@ export class MirrorStore {
     this.link = link;
   }
 
-  /** Runs `work` with the current rows of these volumes. Invariant: no lock is held during a call to another region. */
+  /** Passes the current rows to `work`. Invariant: no lock is held while calling another region. */
   locked<T>(ids: readonly string[], work: (rows: MirrorRow[]) => Promise<T>): Promise<T> {
     const lock = async ([id, ...rest]: readonly string[]): Promise<T> => {
       if (id === undefined) return work(await this.find(ids));
@@ -62,7 +62,7 @@ export class MirrorStore {
     return changed;
   }
 
-  /** Keeps the two columns of the volume's row in step. */
+  /** Also updates the two derived columns of the volume's row. */
   async save(transaction: Tx, row: MirrorRow): Promise<void> {
     await transaction
       .insertInto('volume_mirror')
@@ -96,7 +96,7 @@ export class MirrorStore {
         await missingIsDone(() => this.core.engine.deleteSnapshot(id, pin));
   }
 
-  /** The gateway enforces it for new connections, including those that this service has no attachment for. */
+  /** The gateway enforces it for all new connections, even those without an attachment here. */
   async setAccess(id: string, access: 'read-only' | 'read-write'): Promise<void> {
     const { engine } = this.core;
     const mirror = access === 'read-only';
@@ -105,7 +105,7 @@ export class MirrorStore {
       await engine.change(id, { mirror });
   }
 
-  /** Closes all connections and revokes their secrets. Servers keep their attachments, to start again after the failback. */
+  /** Closes and revokes all connections. Servers keep their attachments for the failback. */
   async cutClients(id: string): Promise<void> {
     const { core, link } = this;
     await this.setAccess(id, 'read-only');
@@ -116,7 +116,7 @@ export class MirrorStore {
       if (attachment.server_id === null) await disconnect(core, attachment);
   }
 
-  /** Takes back a transfer that did not complete. */
+  /** Reverts an incomplete transfer. */
   async rollBack({ id, pin, next_pin }: MirrorRow): Promise<void> {
     if (next_pin !== null && pin !== null)
       await this.core.engine.revert(id, { snapshot: pin }, this.core.newId());

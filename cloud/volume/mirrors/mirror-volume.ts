@@ -1,4 +1,4 @@
-/** A volume as it is offered to another region, and the rows that it gets there. Types and group types are matched by name. */
+/** Describes a volume to another region, and creates its rows there. Types match by name. */
 import { findRow, insertRows, updateRows } from '#cloud/state';
 import type { Tx, VolumeCore } from '../core.ts';
 import { parseList, parseMap } from '../fields.ts';
@@ -37,7 +37,7 @@ export async function describeVolume(
   return { row, type, qos, group: group && groupType && { row: group, type: groupType } };
 }
 
-/** Creates or updates the volume's row. It counts against the project's quota here, but is never refused for it. */
+/** Creates or updates the volume's row. It counts against the quota, but may exceed it. */
 export async function saveOffered(
   core: VolumeCore,
   transaction: Tx,
@@ -107,7 +107,7 @@ async function ensureType(
   return id;
 }
 
-/** Only replicated groups exist in both regions. A volume stays in a local group that is not replicated. */
+/** Only replicated groups exist in both regions. A volume stays in an unreplicated local group. */
 async function ensureGroup(
   core: VolumeCore,
   transaction: Tx,

@@ -1,4 +1,4 @@
-/** Runs this region's volume mirrors (decision 71). Their whole state is in `volume_mirror`, so a restart just continues. */
+/** Runs the volume mirrors (decision 71). All state is in `volume_mirror`, so restarts resume. */
 import { updateRows } from '#cloud/state';
 import { messageOf, pollUntil, type RunningWorker, startWorker, unlessLate } from '#common';
 import type { VolumeCore } from '../core.ts';

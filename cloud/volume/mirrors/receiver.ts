@@ -89,7 +89,7 @@ export class Receiver {
     });
   }
 
-  /** A copy with snapshots, servers or possibly unsent writes stays, as a volume that is not replicated. */
+  /** A copy with snapshots, servers or possibly unsent writes is kept, without replication. */
   remove(id: string, term: number): Promise<boolean> {
     const { store } = this;
     return store.locked([id], async ([mirror]) => {
@@ -148,7 +148,7 @@ export class Receiver {
       await this.delete(mirror);
       mirror = empty;
     }
-    // A volume that only the engine knows, as after `unmanage`, is not ours to overwrite.
+    // A volume that exists only in the engine, as after `unmanage`, must not be overwritten.
     if (before === undefined && isStored)
       throw refusal(id, 'is not managed by its volume service. Manage or delete it there');
     const volume = await core.changeOf(project, async (transaction) => {
@@ -175,7 +175,7 @@ export class Receiver {
     return mirror;
   }
 
-  /** Of two primaries the one with the higher term wins. Equal terms are decided by the regions' names. */
+  /** Of two primaries, the one with the higher term wins. The regions' names break a tie. */
   private async refuseUnlessNewer(
     { id, role, peer, term }: MirrorRow,
     offered: OfferedVolume,
@@ -202,7 +202,7 @@ export class Receiver {
     if (!wasSecondary) await this.stopWrites(mirror);
     const candidate = wasSecondary ? mirror.pin : offered.base;
     const common = (await storedPins(store.core, id)).find((stored) => stored === candidate);
-    // After a restore of the database the recorded pin may be gone. Nothing is known about the content then.
+    // After a database restore the recorded pin may be missing. The content is then unknown.
     const isReceiving = wasSecondary && mirror.next_pin !== null && (common ?? null) === mirror.pin;
     if (isReceiving) return mirror;
     const hasDiverged =

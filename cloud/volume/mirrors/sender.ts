@@ -16,13 +16,13 @@ import { pinPrefix, storedPins } from './mirror-rules.ts';
 import { isSending, type MirrorStore, noTransfer } from './mirror-store.ts';
 import { describeVolume } from './mirror-volume.ts';
 
-/** Of 2 MiB each. */
+/** A batch has up to 2 MiB. */
 const batchesInFlightMax = 6;
 /** Operations that leave the content and its pins in place. Any other makes a round wait. */
 const harmlessKinds = ['volume.backup', 'volume.upload', 'volume.discard'];
 
 export class Sender {
-  /** By volume, of the transfer under way. */
+  /** The bytes that remain in the current transfer, by volume. */
   readonly pendingBytes = new Map<string, number>();
   private readonly store: MirrorStore;
   private readonly signal: AbortSignal;
@@ -65,7 +65,7 @@ export class Sender {
   private async resume(pin: string, rows: readonly MirrorRow[]): Promise<void> {
     const ids = rows.map(({ id }) => id);
     const stored = await Promise.all(ids.map((id) => storedPins(this.store.core, id)));
-    // Otherwise step 1 was interrupted, or a volume's content was replaced since. The next pin takes its place.
+    // Otherwise step 1 was interrupted or content was replaced, and the next pin supersedes it.
     if (stored.every((pins) => pins.includes(pin)))
       await this.send(rows, { ids, pin, atUs: rows[0]?.next_at_us ?? 0, isFinal: false });
   }
@@ -152,7 +152,7 @@ export class Sender {
       if (inFlight.length === 0) this.pendingBytes.set(id, progress.remainingBytes + data.length);
       if (inFlight.length === batchesInFlightMax) await acknowledge(1);
       const written = peer.write({ id, pin, doneOffset, extents, data }).then(() => progress);
-      // Its failure is thrown when its turn comes.
+      // Its failure is thrown when the batch is awaited.
       written.catch(() => undefined);
       inFlight.push(written);
       this.sentBatches++;

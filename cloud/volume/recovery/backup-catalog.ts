@@ -1,4 +1,7 @@
-/** Copies of backups' rows outside the database. A backup's objects do not say which backups it builds on, so only this copy can bring it back. */
+/**
+ * Copies of backup rows outside the database. A backup's objects do not list its parents, so it can
+ * be recovered only from this copy.
+ */
 import Type, { type Static } from 'typebox';
 import type { EngineBackupRecord } from '../engine.ts';
 import type { BackupRow } from '../tables.ts';
@@ -33,7 +36,7 @@ export interface BackupCatalog {
   ids(): AsyncIterable<string>;
 }
 
-/** A record of the store is small, so the volume's metadata is left out where it is long. */
+/** Records in the store are small, so long volume metadata is left out. */
 const volumeBytesMax = 4_096;
 
 export function catalogued(row: BackupRow, backupRecord: EngineBackupRecord): CataloguedBackup {

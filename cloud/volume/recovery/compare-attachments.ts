@@ -1,4 +1,4 @@
-/** A volume's attachments. One that only the store has is added, not cut: a guest may be writing through it. */
+/** Compares attachments. One that only the store has is added, as a guest may be using it. */
 import type { Differences } from '#cloud/operations';
 import { deleteRows, findRows, insertRows } from '#cloud/state';
 import { uuidPattern } from '../fields.ts';
@@ -15,7 +15,7 @@ export async function* compareAttachments(
   volume: VolumeRow,
 ): Differences {
   const read = () => findRows(core.db, 'volume_attachment', { volume_id: volume.id });
-  // Rows are read on both sides of the store, so that a request in progress is not taken for a difference.
+  // Rows are read before and after the store, so a running request is not seen as a difference.
   const before = await read();
   const stored = await store.listAttachments(volume.id);
   const after = await read();

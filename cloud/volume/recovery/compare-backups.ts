@@ -1,4 +1,4 @@
-/** Backups whose objects are gone, and backups that only the catalog in the store knows. */
+/** Finds backups whose objects are missing, and backups that only the store's catalog has. */
 import {
   type Difference,
   type Differences,
@@ -101,7 +101,7 @@ async function adoptBackup(
   await holdKey(core, keyId, { kind: 'backups', id });
   await core.changeOf(projectId, async (transaction) => {
     await countExisting(core, transaction, projectId, id, backupAmounts(row.size_gib));
-    // There is a row already when its creation was held and then cancelled.
+    // The row exists already if its creation was held and then cancelled.
     await transaction
       .insertInto('volume_backup')
       .values(row)

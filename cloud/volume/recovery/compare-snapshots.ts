@@ -1,4 +1,4 @@
-/** A volume's snapshots, and the pins that its backups keep for the next incremental backup. */
+/** Compares a volume's snapshots, including the pins for incremental backups. */
 import type { Difference, Differences } from '#cloud/operations';
 import { findRows, updateRows } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
@@ -20,7 +20,7 @@ export async function* compareSnapshots(
   { core, store, inUse }: Comparison,
   volume: VolumeRow,
 ): Differences {
-  // Rows are read on both sides of the store, so that a request in progress is not taken for a difference.
+  // Rows are read before and after the store, so a running request is not seen as a difference.
   const before = await rowsOf(core, volume.id);
   const stored = await store.listSnapshots(volume.id);
   const after = await rowsOf(core, volume.id);
@@ -42,7 +42,7 @@ export async function* compareSnapshots(
       yield missingPin(core, volume, id);
   const known = new Set(
     [before, after].flatMap(({ snapshots, backups }) => [
-      // One that is neither made nor being made is the rest of a creation that was held and then cancelled.
+      // An uncreated row without an operation is left from a creation that was held and cancelled.
       ...snapshots.filter((row) => row.made === 1 || row.operation_id !== null).map(({ id }) => id),
       ...backups.map(({ pin_id }) => pin_id),
     ]),

@@ -1,4 +1,4 @@
-/** The volumes that the database knows, against the store: data, size, key and owner. */
+/** Compares the database's volumes with the store: data, size, key and owner. */
 import {
   type Difference,
   type Differences,
@@ -49,7 +49,7 @@ async function* compareVolume(comparison: Comparison, id: string): Differences {
   const stored = current?.state === 'ready' ? current : undefined;
   const row = await findRow(core.db, 'volume', id);
   if (row === undefined) return;
-  // A volume that an operation works on is compared when that has ended. Its attachments cannot wait: they protect it.
+  // A volume is compared after its operation ends. Attachments protect it, so they cannot wait.
   const isSettled = row.operation_id === null && JSON.stringify(before) === JSON.stringify(row);
   if (stored === undefined) {
     if (isSettled && row.made === 1) yield missingData(core, 'volume', row, { volumeId: id });
@@ -106,7 +106,7 @@ function* compareFields(
     };
 }
 
-/** An ordinary cancellation undoes its steps; only that of a held operation leaves the data in place. */
+/** A cancellation undoes the steps, except that of a held operation, which leaves the data. */
 const isInterrupted = (row: VolumeRow): boolean =>
   row.failure === 'The operation was cancelled.' &&
   volumeStatus(row, [], false).startsWith('error');
@@ -123,7 +123,7 @@ async function repairKey(
   await takeKey(comparison, { ...row, encryption_key_id: keyId });
   await amend(core, row, { encryption_key_id: keyId, type_id: typeId });
   const holder = { kind: 'volumes', id: row.id } as const;
-  // While the store has the old key, a backup or image that the database does not know may need it.
+  // While the store has the old key, a backup or image missing from the database may need it.
   if (
     oldKeyId !== null &&
     (!(await keys.hasCopy(oldKeyId)) || (await core.keys.heldByOthers(oldKeyId, holder)))
@@ -168,7 +168,7 @@ async function transfer(
 const amend = (core: VolumeCore, row: VolumeRow, change: Partial<VolumeRow>): Promise<VolumeRow> =>
   core.changeOf(row.project_id, (transaction) => amendIn(core, transaction, row.id, change));
 
-/** With its quota and usage. */
+/** Also updates the volume's quota and usage. */
 async function amendIn(
   core: VolumeCore,
   transaction: Tx,

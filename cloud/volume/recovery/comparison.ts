@@ -1,4 +1,4 @@
-/** What the comparison of rows with the store is given, and the steps that its parts share. */
+/** The inputs and shared steps of comparing the volume tables with the store. */
 import type { Difference } from '#cloud/operations';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -28,7 +28,7 @@ export interface VolumeStore {
 }
 
 export interface RecoveredKeys {
-  /** Makes the store's copy of a key a secret again, if it is none. False when neither database nor store has the key. */
+  /** Recreates a missing secret from the store's copy. False if neither has the key. */
   recover(spec: {
     readonly id: string;
     readonly name: string;
@@ -36,14 +36,14 @@ export interface RecoveredKeys {
     readonly userId: string;
   }): Promise<boolean>;
   hasCopy(id: string): Promise<boolean>;
-  /** Destroys the copy of a key that the database does not know. */
+  /** Destroys the copy of a key that the database does not have. */
   destroyLost(id: string): Promise<void>;
 }
 
 export interface ComparisonParts {
   readonly store: VolumeStore;
   readonly keys: RecoveredKeys;
-  /** Ids that unfinished operations mention. */
+  /** The IDs that unfinished operations refer to. */
   readonly inUse: ReadonlySet<string>;
 }
 
@@ -55,7 +55,7 @@ export const gibOf = (bytes: number): number => Math.ceil(bytes / 2 ** 30);
 
 type Table = 'volume' | 'volume_snapshot' | 'volume_backup';
 
-/** A row whose data is gone gets the status `error`. Only an operator removes it, by the ordinary deletion. */
+/** A row whose data is missing gets the status `error`. An operator must delete it. */
 export function missingData(
   core: VolumeCore,
   table: Table,

@@ -1,4 +1,7 @@
-/** A volume of the store that no service knows. It may be a server's disk or an operator's, so it is never adopted automatically. */
+/**
+ * Stored volumes that no service has a row for. Such a volume may be a server's or an operator's
+ * disk, so it is never adopted automatically.
+ */
 import type { Adoption, Difference } from '#cloud/operations';
 import { Failure } from '#common';
 import { countExisting, volumeAmounts } from '../quotas.ts';

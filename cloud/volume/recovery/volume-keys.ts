@@ -1,4 +1,4 @@
-/** The key and type of a volume whose encryption the database did not know. */
+/** Recovers the key and type of a volume whose encryption the database has not recorded. */
 import { Failure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import { defaultType } from '../resources/types/types.ts';
@@ -18,7 +18,7 @@ export async function takeKey({ core, keys }: Comparison, row: VolumeRow): Promi
   await core.keys.hold(keyId, { kind: 'volumes', id });
 }
 
-/** The store does not record types: the project's default if its encryption fits, or else the oldest public type that fits. */
+/** The store has no types: use the default if its encryption fits, or the oldest public match. */
 export async function typeFor(
   core: VolumeCore,
   projectId: string,

@@ -10,10 +10,10 @@ import { findUnknownVolume } from './unknown-volumes.ts';
 
 export interface VolumeRecovery {
   compare(parts: ComparisonParts): Differences;
-  /** For a volume of the store that is no server's disk and no image; undefined when the volume service knows it. */
+  /** For a stored volume that is no server's disk or image. Undefined if it has a row. */
   findUnknown(parts: ComparisonParts, stored: StoredVolume): Promise<Difference | undefined>;
   hasAttachment(id: string): Promise<boolean>;
-  /** The attachments of a server that a repair has added. */
+  /** A server's attachments that a repair has added. */
   foundAttachments(server: {
     readonly id: string;
     readonly project_id: string;

@@ -1,4 +1,4 @@
-/** What the reference has and this service has not: answered as such, never as a 404 that could mean anything. */
+/** Unimplemented parts of Cinder's API. They say so explicitly, because a 404 is ambiguous. */
 import Type from 'typebox';
 import type { Method, Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
@@ -7,7 +7,7 @@ import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 
-/** Path → methods, and what it is. */
+/** Each entry has a path, its methods and a description of the feature. */
 export const absent: readonly (readonly [
   what: string,
   path: string,
@@ -33,7 +33,7 @@ export function absentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   return [...refused, ...clusterRoutes(), ...encryptionRoutes(core)];
 }
 
-/** Every controller does the same work: there are no clusters of volume services to tell apart. */
+/** All controllers do the same work, so there are no clusters of volume services. */
 function clusterRoutes(): Route<VolumeCaller>[] {
   const versions = { from: '3.7' };
   const list = () => ({ body: { clusters: [] } });
@@ -69,12 +69,12 @@ function clusterRoutes(): Route<VolumeCaller>[] {
   ];
 }
 
-/** How a volume is encrypted, for whoever attaches it. */
+/** A volume's encryption metadata, for the client that attaches it. */
 function encryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const target = targetOf(core.db, 'volume', 'volume_id');
   const encryption = async (request: Request): Promise<Record<string, unknown>> => {
     const volume = await visibleRow(core.db, request, 'volume', parameter(request, 'volume_id'));
-    // The gateway encrypts: what a client attaches is plain.
+    // The gateway encrypts, so the client sees plaintext.
     return { encryption_key_id: volume.encryption_key_id, control_location: 'back-end' };
   };
   const policy = 'volume_extension:volume_encryption_metadata';

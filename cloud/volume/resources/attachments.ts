@@ -20,7 +20,7 @@ import { pageReply, type View } from '../views.ts';
 import { factsOf } from '../volume-facts.ts';
 
 const versions = { from: '3.27' };
-/** A connector says who connects and from where; its other words are kept as they came. */
+/** A connector identifies the client and its host. Its other fields are stored unchanged. */
 export const connector = Type.Object(
   {
     host: fields.optional(Type.String({ maxLength: 255 })),
@@ -48,7 +48,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     attached_at: row.attached_at_us === null ? '' : fields.timeOf(row.attached_at_us),
     detached_at: '',
     attach_mode: row.mode,
-    // It lets its reader write to the volume: whoever may only look does not get it.
+    // The connection info grants write access, so readers do not get it.
     connection_info: request.may('volume:attachment_update', { project_id: row.project_id })
       ? flat(await connectionInfo(core, row))
       : {},
@@ -93,7 +93,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
             mode: mode ?? 'rw',
           });
         });
-        // Clients that only reserve send an empty connector as well as none.
+        // Clients that only reserve send either an empty connector or none.
         const from = Object.keys(spec.connector ?? {}).length > 0 ? spec.connector : null;
         const after = from ? await connect(core, row, connectorOf(from)) : row;
         return { body: { attachment: await detail(request, after) } };
@@ -121,7 +121,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       target,
       body: closedObject({ 'os-complete': fields.nullable(Type.Unknown()) }),
       handle: async (request) => {
-        // Also one without a connector: whoever attaches the volume by other means says so here.
+        // This also works without a connector, for clients that attach by other means.
         const row = await theAttachment(request);
         await setStage(core, row, 'attached', { attached_at_us: core.clock.nowUs() });
         return { status: 204 };
@@ -142,7 +142,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   ];
 }
 
-/** This API has the data beside the kind, where the older actions have them below it. */
+/** This API has the data at the top level, while the older actions nest it under `data`. */
 function flat({ data, ...kind }: ConnectionInfo): View {
   return { ...data, ...kind };
 }
@@ -165,7 +165,6 @@ function refuseSharedBoot(request: Request, volume: { readonly project_id: strin
     throw volumeFailure('forbidden-action', { action });
 }
 
-/** Old stages under the names that clients know. */
 const statusOfStage: Readonly<Record<string, string>> = {
   reserved: 'reserved',
   attaching: 'attaching',

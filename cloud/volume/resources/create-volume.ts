@@ -1,4 +1,4 @@
-/** Making a volume: empty, or out of a volume, a snapshot, an image or a backup. */
+/** Creates a volume: empty, or from a volume, a snapshot, an image or a backup. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type ImageSource, type Route } from '#cloud/api';
 import { isFailure } from '#common';
@@ -42,7 +42,7 @@ const volumeFields = {
   image_id: fields.optional(fields.text),
   imageRef: fields.optional(fields.text),
 };
-/** The scheduler's are taken and have no effect: there is one back end. */
+/** Cinder's scheduler hints are accepted and ignored, because there is one backend. */
 const hints = Type.Object({
   [asOfName]: Type.Optional(Type.String({ maxLength: 64 })),
   [fromObjectName]: Type.Optional(Type.String({ minLength: 1, maxLength: 4_096 })),
@@ -54,11 +54,13 @@ const createBody = closedObject({
 });
 type VolumeSpec = Static<typeof createBody>['volume'];
 
-/** Where the content comes from, looked up and found fit. */
+/** The resolved and validated source of the content. */
 interface Source {
   readonly input: CreateInput['source'];
   readonly kind: string;
-  /** What the size must not be below, and is when none is asked for (an image asks for one). */
+  /**
+   * The minimum size. It is also the default, except for an image, which needs an explicit size.
+   */
   readonly gib?: number;
   readonly typeId?: string;
   readonly image?: ImageSource;
@@ -109,7 +111,7 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   });
 }
 
-/** What it is made of must stay as it is until it is made: deletion and growth, in turn, are refused while something is being made of it. */
+/** Refuses a source that is changing. Later, its deletion or extension is refused instead. */
 async function refuseLeaving(
   transaction: Tx,
   request: Request,
@@ -120,7 +122,7 @@ async function refuseLeaving(
     if (row.operation_id !== null) throw notFound('Snapshot', source.snapshotId);
   }
   if (source.kind === 'snapshot' || source.kind === 'volume') {
-    // It may have become another project's a moment ago.
+    // It may just have been transferred to another project.
     const row = await visibleRow(transaction, request, 'volume', source.volumeId);
     if (row.operation_kind === 'volume.delete') throw notFound('Volume', source.volumeId);
     const changing = row.operation_id !== null || row.size_gib > copy.size_gib;
@@ -213,14 +215,14 @@ async function fromObject(core: VolumeCore, request: Request, uri: string): Prom
   const object = await findObject(core, request, uri);
   return {
     input: { kind: 'object', object: { ...object, isManifest: object.isManifest === true } },
-    // Where its blobs cannot be shared they are copied, and that takes its time.
+    // Blobs that cannot be shared are copied, which takes time.
     kind: 'volume.download',
     gib: Math.ceil(object.sizeBytes / 2 ** 30),
     row: {},
   };
 }
 
-/** What a copy takes over from what it is a copy of. */
+/** The columns that a clone inherits from its source. */
 function inherited(volume: VolumeRow): Partial<VolumeRow> {
   return {
     bootable: volume.bootable,
@@ -330,9 +332,9 @@ function rowOf(
     operation_kind: null,
     failure: null,
     ...source.row,
-    // What was asked for goes before what the source says.
+    // The request overrides the source.
     ...(spec.metadata ? { metadata_json: JSON.stringify(spec.metadata) } : {}),
-    // A backup is encrypted with its own volume's key, and so is what is restored from it.
+    // A restored volume keeps the key with which its backup is encrypted.
     encryption_key_id:
       source.input.kind === 'backup'
         ? (source.row.encryption_key_id ?? null)

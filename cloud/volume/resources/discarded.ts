@@ -1,6 +1,6 @@
 /**
- * Deleted volumes that can be restored. Each belongs to an operation that waits until its time is up and then deletes it. Restoring takes the volume's
- * row from that operation, which deletes only a volume whose row it still has.
+ * Deleted volumes that can be restored. An operation holds each one's row, and deletes the volume
+ * at the deadline if it still holds it. Restoring takes the row from that operation.
  */
 import { isFailure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -27,7 +27,7 @@ export async function restoreVolume(core: VolumeCore, { id }: VolumeRow): Promis
   await endKeeping(core, keeper);
 }
 
-/** Takes a volume from the operation that keeps it. */
+/** Takes the volume's row from the operation that would delete it. */
 export async function releaseKept(
   transaction: Tx,
   row: VolumeRow,
@@ -43,7 +43,7 @@ export async function endKeeping(core: VolumeCore, operationId: string): Promise
   try {
     await core.operations.cancel(operationId);
   } catch (error) {
-    // Its time was up just now: it finds that the volume is no longer its own.
+    // The deadline has just passed. The operation finds that it no longer holds the row.
     if (!isFailure(error, 'conflict')) throw error;
   }
 }

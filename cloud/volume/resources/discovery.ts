@@ -1,4 +1,4 @@
-/** Which versions there are, and what else a client may ask before it begins. */
+/** Discovery of versions, extensions and resource filters. */
 import type { ApiReply, ApiRequest, Route } from '#cloud/api';
 import { scoped, unscoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
@@ -62,7 +62,7 @@ export function discoveryRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   ];
 }
 
-/** What was an extension once and is a part of the API now; old clients still look for the names. */
+/** Former extensions that are part of the API. Old clients still look for their names. */
 const extensions: readonly (readonly [alias: string, name: string])[] = [
   ['backups', 'Backups'],
   ['encryption', 'VolumeTypeEncryption'],
@@ -94,7 +94,7 @@ const extensionView = ([alias, name]: readonly [string, string]) => ({
   links: [],
 });
 
-/** By which parameters each listing can be narrowed. */
+/** The filters that each listing supports. */
 export const resourceFilters: Readonly<Record<string, readonly string[]>> = {
   volume: [
     'name',

@@ -1,4 +1,4 @@
-/** A back end that an administrator has frozen: guests go on reading and writing, but nothing is made, snapshot or deleted (`volume host set --disable`). */
+/** A frozen backend (`volume host set --disable`) serves I/O, but creates and deletes nothing. */
 
 import { deleteRows, findRow } from '#cloud/state';
 import type { Db, Tx, VolumeCore } from '../core.ts';

@@ -1,10 +1,10 @@
-/** Replication of the whole backend: `failover_host`, and what the list of services shows of it. */
+/** Replication of the whole backend: `failover_host`, and its status in the service list. */
 import { findRow } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import type { View } from '../views.ts';
 
-/** The host is this service, or `REGION@pileus` for the volumes that are mirrored with that region only. */
+/** The host is this service, or `REGION@pileus` to select the mirrors with that region. */
 export async function failOverHost(
   core: VolumeCore,
   host: string,

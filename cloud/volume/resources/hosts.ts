@@ -1,4 +1,4 @@
-/** Hosts of volume services, and what each has; deprecated upstream, still asked for. */
+/** Volume service hosts and their usage. Cinder deprecates this API, but clients still use it. */
 import { sql } from 'kysely';
 import type { Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
@@ -39,7 +39,7 @@ export function hostRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   ];
 }
 
-/** In all first, then by project. */
+/** The total comes first, followed by one entry per project. */
 async function resourcesOf(core: VolumeCore, host: string): Promise<View[]> {
   const sums = (table: 'volume' | 'volume_snapshot') =>
     core.db

@@ -1,4 +1,4 @@
-/** Metadata of volumes and snapshots: the whole, or key by key. */
+/** Metadata of volumes and snapshots, as a whole or by key. */
 import { createHash } from 'node:crypto';
 import { type Pairs, type Properties, propertyRoutes, type Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';

@@ -123,7 +123,7 @@ export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
 const usageView = (usage: QuotaUsage) => ({
   limit: usage.limit,
   in_use: usage.used,
-  // What is being made is counted as used from its first moment on.
+  // A resource counts as used as soon as its creation begins.
   reserved: 0,
   allocated: 0,
 });
@@ -144,10 +144,10 @@ async function declareTypes(core: VolumeCore): Promise<void> {
   for (const { name } of types) for (const quota of typeQuotas(name)) core.declareQuota(quota);
 }
 
-/** Clients send back what they were shown, the project with it. */
+/** Clients send back the whole quota set, including these fields. */
 const noQuotas = new Set(['tenant_id', 'id', 'force', 'skip_validation']);
 
-/** Limits that exist, and are not below what is used already. */
+/** Rejects unknown quotas, and limits below the current usage. */
 async function parseLimits(
   core: VolumeCore,
   projectId: string | undefined,

@@ -1,4 +1,4 @@
-/** Names that are taken, and rows that others still need. */
+/** Translates unique and foreign key violations to API errors. */
 import { type Failure, isFailure } from '#common';
 
 export function onDuplicate<T>(failure: () => Failure, work: () => Promise<T>): Promise<T> {

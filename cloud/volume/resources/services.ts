@@ -1,4 +1,4 @@
-/** What administrators see of the service itself: processes, pools, hosts, messages to users. */
+/** The routes for service processes, pools, hosts and user messages. */
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
@@ -84,7 +84,7 @@ async function listServices(core: VolumeCore, request: Request): Promise<ApiRepl
       host,
       zone: core.settings.zone,
       status: off === undefined ? 'enabled' : 'disabled',
-      // Whoever answers this request is the process that does all three jobs.
+      // One process does the work of all three services, and it is serving this request.
       state: 'up',
       updated_at: fields.timeOf(core.clock.nowUs()),
       disabled_reason: off?.reason ?? null,
@@ -161,7 +161,7 @@ async function changeService(
   };
 }
 
-/** Nothing new is put on a volume service that an administrator has disabled. */
+/** A disabled volume service accepts no new resources. */
 export async function refuseDisabled(core: VolumeCore): Promise<void> {
   const off = await findRow(
     core.db,

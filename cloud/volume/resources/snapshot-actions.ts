@@ -1,4 +1,4 @@
-/** `POST /snapshots/{id}/action`: what administrators, and hypervisors that snapshot by themselves, do to a snapshot. */
+/** `POST /snapshots/{id}/action`, for administrators and for hypervisor-assisted snapshots. */
 import Type from 'typebox';
 import { Value } from 'typebox/value';
 import type { Route } from '#cloud/api';
@@ -25,7 +25,7 @@ const rules: Readonly<Record<string, string>> = {
 export function snapshotActionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const target = targetOf(core.db, 'volume_snapshot', 'snapshot_id');
   return scoped.post('/snapshots/:snapshot_id/action', {
-    // Each action has a rule of its own, asked below.
+    // Each action's own rule is checked below.
     policy: 'volume:get_snapshot',
     target,
     body: Type.Object({}, { minProperties: 1, maxProperties: 1 }),
@@ -76,7 +76,7 @@ const transitions: Readonly<Record<string, readonly string[]>> = {
   deleting: ['deleting', 'error_deleting'],
 };
 
-/** For snapshots that a hypervisor makes: what it may say after what. */
+/** The status transitions that a hypervisor may report for its snapshots. */
 function checkTransition(row: SnapshotRow, input: unknown): void {
   const current = snapshotStatus(row);
   const allowed = Object.hasOwn(transitions, current) ? transitions[current] : undefined;

@@ -151,7 +151,7 @@ type SnapshotFields = Pick<
   'name' | 'description' | 'metadata_json' | 'group_snapshot_id'
 >;
 
-/** Counts it, writes it down and starts making it. */
+/** Reserves the quota, inserts the row and starts the operation. */
 async function beginSnapshot(
   core: VolumeCore,
   transaction: Tx,
@@ -173,7 +173,7 @@ async function beginSnapshot(
   return { ...row, operation_id: operationId, operation_kind: kind };
 }
 
-/** Counts it and writes it down; whoever calls has an operation make it. */
+/** Reserves the quota and inserts the row. The caller starts the operation. */
 export async function writeSnapshot(
   core: VolumeCore,
   transaction: Tx,
@@ -275,7 +275,7 @@ function snapshotDetail(request: Request, row: SnapshotRow): View {
   };
 }
 
-/** What creating and changing answer. */
+/** The response to a create or an update. */
 export function snapshotView(request: Request, row: SnapshotRow): View {
   return {
     ...snapshotSummary(request, row),

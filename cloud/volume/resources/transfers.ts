@@ -1,4 +1,4 @@
-/** Giving a volume to another project: an offer with a secret, and its acceptance. */
+/** Volume transfers between projects: an offer with an auth key, and its acceptance. */
 
 import { Buffer } from 'node:buffer';
 import { createHmac, timingSafeEqual } from 'node:crypto';
@@ -187,7 +187,7 @@ async function offer(
   return { row, key };
 }
 
-/** Whoever has the key gets the volume: into the project, and onto the quotas, of the token. */
+/** The auth key suffices. The volume moves to the token's project and its quotas. */
 async function accept(
   core: VolumeCore,
   request: Request,
@@ -218,8 +218,8 @@ async function accept(
 }
 
 /**
- * What is given away must be the giver's no more: nothing is being made of it or of its snapshots, which would be content of the next
- * owner's, and nothing that stays behind needs its key.
+ * The previous owner must retain no access: no clone of the volume or its snapshots may be pending,
+ * and no resource that stays behind may need its key.
  */
 async function refuseUnfit(core: VolumeCore, transaction: Tx, volume: VolumeRow): Promise<void> {
   await refuseCopied(transaction, 'source_volid', volume.id);

@@ -1,4 +1,4 @@
-/** `POST /volumes/{id}/action`: one route, one action in its body; each names its own rule. */
+/** `POST /volumes/{id}/action`: dispatches on the one action in the body. */
 import Type from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
@@ -25,7 +25,7 @@ export function volumeActionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const target = targetOf(core.db, 'volume', 'volume_id');
   const actions = new Map(volumeActions(core).map((action) => [action.name, action]));
   return scoped.post('/volumes/:volume_id/action', {
-    // Each action has a rule of its own, asked below; whoever may see the volume gets to that question.
+    // This rule only checks visibility. Each action's own rule is checked below.
     policy: 'volume:get',
     target,
     body: Type.Object({}, { minProperties: 1 }),

@@ -1,4 +1,4 @@
-/** Lists of volumes, by everything that a client may filter by. */
+/** Volume listings and their filters. */
 import { type RawBuilder, sql } from 'kysely';
 import { parseIsoTime } from '#common';
 import { callerOf, flagOf, type Request } from '../caller.ts';
@@ -26,7 +26,7 @@ export function listVolumes(core: VolumeCore, request: Request): Promise<Page<Vo
   });
 }
 
-/** What SQL can tell: flags and times. */
+/** The filters that run in SQL: flags and times. */
 function columnFilters(request: Request): RawBuilder<boolean>[] {
   const { query } = request;
   const conditions: RawBuilder<boolean>[] = [];
@@ -58,7 +58,7 @@ const operators: Readonly<Record<string, string>> = {
   lte: '<=',
 };
 
-/** `gt:2026-01-01T00:00:00,lt:…` */
+/** Parses filters such as `gt:2026-01-01T00:00:00,lt:…`. */
 export function timeFilters(
   column: string,
   text: string | null,
@@ -78,13 +78,13 @@ export function timeFilters(
   });
 }
 
-/** What is computed: status, type, metadata, host. */
+/** The filters on computed values: status, type, metadata and host. */
 function computedFilter(request: Request): (details: VolumeFacts) => boolean {
   const { query } = request;
   const tests: ((details: VolumeFacts) => boolean)[] = [];
   const status = query.get('status');
   if (status !== null) tests.push((details) => details.status === status);
-  // Those that can be restored are seen by who asks for them.
+  // Restorable volumes are listed only on request.
   else tests.push((details) => details.status !== 'deleted');
   const type = query.get('volume_type') ?? query.get('volume_type_id');
   if (type !== null) tests.push(({ row, type: of }) => row.type_id === type || of?.name === type);

@@ -12,7 +12,7 @@ export function volumeSummary(request: Request, { row }: VolumeFacts): View {
   return { id: row.id, name: row.name, links: linksOf(request, 'volumes', row.id) };
 }
 
-/** What creating and changing answer: `volumeDetail` adds what administrators and tenants see of a volume that is asked for. */
+/** The response to a create or an update. `volumeDetail` adds the fields of a GET. */
 export function volumeView(request: Request, details: VolumeFacts): View {
   const { row, type } = details;
   const used = details.attachments.filter(
@@ -32,7 +32,7 @@ export function volumeView(request: Request, details: VolumeFacts): View {
     volume_type: type?.name ?? null,
     snapshot_id: row.snapshot_id,
     source_volid: row.source_volid,
-    // What was said of writing stands where clients look for it.
+    // Clients expect the read-only flag in the metadata.
     metadata:
       row.readonly === 0
         ? metadata
@@ -46,7 +46,7 @@ export function volumeView(request: Request, details: VolumeFacts): View {
     multiattach: row.multiattach === 1,
     migration_status: null,
     ...(atLeast(request, 'groupVolume') ? { group_id: row.group_id } : {}),
-    // No host ever has to hold a lock while it connects, which the first version of this had no word for.
+    // Hosts never need a lock to connect. Only the later microversion can express that, as null.
     ...(atLeast(request, 'sharedTargets')
       ? {
           shared_targets: atLeast(request, 'sharedTargetsTristate') ? null : false,
@@ -83,7 +83,7 @@ function administratorView(core: VolumeCore, request: Request): View {
   };
 }
 
-/** `host@back end#pool`, as Cinder names where a volume is. */
+/** Cinder's `host@backend#pool` notation. */
 export function poolOf(core: VolumeCore): string {
   return `${core.host}@pileus#pileus`;
 }

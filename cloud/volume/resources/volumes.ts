@@ -128,7 +128,7 @@ const deletable = new Set([
   'error_extending',
 ]);
 
-/** Starts the deletion, or says why there cannot be one now. */
+/** Starts the deletion, or fails with the reason why it is not possible. */
 export async function beginDelete(
   core: VolumeCore,
   transaction: Tx,
@@ -138,7 +138,7 @@ export async function beginDelete(
     readonly cascade: boolean;
     readonly force: boolean;
     readonly withGroup?: boolean;
-    /** It goes later, and can be restored until then. */
+    /** The deletion is deferred, and the volume can be restored until then. */
     readonly isRestorable?: boolean;
     /** Restorable for this long, and not counted against the quota meanwhile. */
     readonly retiredMs?: number | undefined;
@@ -182,7 +182,7 @@ export async function beginDelete(
   });
 }
 
-/** Something is being made of it just now. */
+/** Refuses while a volume is being created from this source. */
 export async function refuseCopied(
   transaction: Pick<Tx, 'selectFrom'>,
   column: 'source_volid' | 'snapshot_id',
@@ -220,7 +220,7 @@ function refuseUnlessDeletable(
   });
 }
 
-/** Every page, one after the other. */
+/** Reads all pages. */
 async function allVolumes(core: VolumeCore, request: Request): Promise<readonly VolumeFacts[]> {
   const all: VolumeFacts[] = [];
   const query = new URLSearchParams(request.query);

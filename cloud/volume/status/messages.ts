@@ -1,4 +1,4 @@
-/** Messages that tell a user why something did not work; kept for `messageDays`. */
+/** User messages, which explain failures and are kept for `messageDays`. */
 
 import { insertRows } from '#cloud/state';
 import { randomUuid } from '#common';

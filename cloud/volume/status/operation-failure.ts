@@ -1,4 +1,4 @@
-/** What is said of an operation that did not succeed. */
+/** The message for an operation that did not succeed. */
 import type { Operation } from '#cloud/operations';
 
 export type { Operation };

@@ -1,4 +1,4 @@
-/** How a request begins a long change, and how the change ends: the row is taken and set free in the operation's own transactions. */
+/** Locks a row for an operation and unlocks it, in the transactions that begin and end it. */
 
 import { callerOf, type Request } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -11,7 +11,7 @@ import { failureMessage, type Operation } from './operation-failure.ts';
 export interface Beginning {
   readonly table: WorkedTable;
   readonly id: string;
-  /** What the row's status is computed from while it runs (`status.ts`). */
+  /** Determines the row's status while the operation runs (`status.ts`). */
   readonly kind: string;
   readonly workflow: string;
   readonly input: object;
@@ -27,7 +27,7 @@ export const resourceTypes: Readonly<Record<WorkedTable, string>> = {
   volume_group_snapshot: 'group_snapshot',
 };
 
-/** Refused when another operation is at work on the row. */
+/** Fails if another operation holds the row. */
 export async function begin(
   core: VolumeCore,
   transaction: Tx,
@@ -50,7 +50,7 @@ export async function begin(
   return operation.id;
 }
 
-/** Puts an operation to work on one more row. */
+/** Locks a further row for an operation. */
 export async function take(
   transaction: Tx,
   table: WorkedTable,
@@ -77,7 +77,7 @@ export async function take(
   });
 }
 
-/** Sets a row free at the end of its operation; a failure stays with it as its reason, and its project is told. */
+/** Unlocks the row. A failure is stored in it, and its project gets a user message. */
 export async function finish(
   core: VolumeCore,
   transaction: Tx,

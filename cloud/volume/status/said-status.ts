@@ -1,6 +1,6 @@
 /**
- * `os-reset_status`: an administrator says what the status of something is. It is shown, and decides what may be done, until the next operation
- * on it or the next word. `available` says nothing: the facts count again, and the last failure is forgotten.
+ * `os-reset_status`: an administrator's override of the computed status. It applies until the next
+ * operation or reset. `available` removes the override and clears the last failure.
  */
 import type { Tx } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
@@ -37,7 +37,7 @@ const labels: Readonly<Record<WorkedTable, string>> = {
   volume_group_snapshot: 'Group snapshot',
 };
 
-/** The status as it is kept; refused when there is no such one. */
+/** Normalizes the status, and rejects an unknown one. */
 export function statusSaid(table: WorkedTable, input: unknown): string {
   const status = typeof input === 'string' ? input.trim().toLowerCase() : '';
   if (statuses[table].includes(status)) return status;

@@ -1,10 +1,10 @@
 /**
- * What the API calls a row's status, computed each time from what is known: whether it was made, the operation at work, the last failure,
- * the attachments, and what an administrator says of it. Nothing else stores a status, so nothing can be stuck in one.
+ * Computes a row's status from whether it was created, its running operation, its last failure, its
+ * attachments and any override. No other status is stored, so none can get stuck.
  */
 import type { AttachmentStage, BackupRow, VolumeRow, Worked } from '../tables.ts';
 
-/** Kinds of operation on volumes, and what a volume's status is while they run. */
+/** A volume's status while each kind of operation runs. */
 export const volumeKinds = {
   'volume.create': 'creating',
   'volume.download': 'downloading',
@@ -20,7 +20,7 @@ export const volumeKinds = {
   'volume.reimage': 'downloading',
 } as const;
 
-/** And when they failed. What is not named here leaves a volume usable as it was. */
+/** The status after a failure. Kinds that are not listed leave the volume usable. */
 const volumeFailed: Readonly<Record<string, string>> = {
   'volume.create': 'error',
   'volume.download': 'error',
@@ -93,7 +93,7 @@ function kindOf(kinds: Readonly<Record<string, string>>, kind: string | null): s
   return kind !== null && Object.hasOwn(kinds, kind) ? kinds[kind] : undefined;
 }
 
-/** A group snapshot is what its snapshots are. */
+/** A group snapshot's status derives from those of its snapshots. */
 export function groupSnapshotStatus(row: Worked, snapshots: readonly Worked[]): string {
   const making = row.operation_kind === 'group_snapshot.create';
   if (row.operation_id !== null) return making ? 'creating' : 'deleting';

@@ -1,4 +1,4 @@
-/** What volumes, snapshots and backups cost follows from their rows: told in the transaction of each change of them. */
+/** Usage records of volumes, snapshots and backups, updated in each changing transaction. */
 import {
   endUsage,
   type Labels,
@@ -15,7 +15,7 @@ import type { VolumeTables } from '../tables.ts';
 
 export type Followed = 'volume' | 'snapshot' | 'backup';
 
-/** Call it after the row was written, changed or deleted. */
+/** Call this after the row was inserted, updated or deleted. */
 export async function follow(
   core: Pick<VolumeCore, 'clock'>,
   transaction: Tx,
@@ -29,13 +29,13 @@ export async function follow(
   await labelUsage(transaction, { kind, ...row }, row.labels);
 }
 
-/** Call it after its metadata was changed, by which costs are told apart. */
+/** Call this after a change of the metadata, by which costs are attributed. */
 export async function relabel(transaction: Tx, kind: Followed, id: string): Promise<void> {
   const [row] = await usedRows(transaction, kind, { id });
   if (row !== undefined) await relabelUsage(transaction, { kind, ...row }, row.labels);
 }
 
-/** For the first start of a program that writes usage down. */
+/** Lists the existing resources when usage recording first starts. */
 export const volumesNow =
   (kind: Followed): PageOfUsed =>
   (db, afterId) =>

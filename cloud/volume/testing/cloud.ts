@@ -1,4 +1,4 @@
-/** The volume API on a scratch state, over an engine that only keeps the books. */
+/** The volume API on a scratch database, with an in-memory engine that stores no data. */
 import type { ImageSource, NewImage, ServerVolumes } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
@@ -28,15 +28,15 @@ export interface VolumeCloud {
   readonly state: State;
   readonly operations: Operations;
   readonly images: Map<string, ImageSource>;
-  /** Image → the read-only volume of its disk. */
+  /** Maps each image to the read-only volume of its disk. */
   readonly imageVolumes: Map<string, string>;
-  /** Names of keys that volumes were encrypted with. */
+  /** The IDs of the volumes' encryption keys. */
   readonly keys: Set<string>;
   readonly filled: Map<string, { volume: string; snapshot: string }>;
-  /** `PROJECT/CONTAINER/NAME` → objects of backups. */
+  /** Backup objects by `PROJECT/CONTAINER/NAME`. */
   readonly objects: Map<string, Buffer>;
   mirrors(): Promise<VolumeMirrors>;
-  /** The path is behind `/v3`. */
+  /** The path is relative to `/v3`. */
   call(
     token: string,
     method: string,
@@ -44,12 +44,12 @@ export interface VolumeCloud {
     body?: unknown,
     version?: string,
   ): Promise<Answer>;
-  /** Resolves when no operation is at work any more. */
+  /** Resolves when no operation is running. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** What outlives a process of the service. */
+/** The state that survives a restart of the service. */
 export interface Remains {
   readonly database: TestDatabase;
   readonly engine: MemoryEngine;
@@ -68,14 +68,14 @@ export const newRemains = (engineName: EngineName = 'sqlite'): Remains => ({
   objects: new Map(),
 });
 
-/** With remains it goes on from them, and leaves them when it is closed. */
+/** With `remains`, it continues from that state and preserves it on close. */
 export async function startVolumeCloud(
   settings: Partial<Record<keyof typeof volumeSettings, unknown>> = {},
   engineName: EngineName = 'sqlite',
   life: {
     readonly remains?: Remains;
     readonly reached?: (point: string) => void;
-    /** Real volumes instead of the books. */
+    /** A real engine instead of the in-memory one. */
     readonly gateway?: VolumeEngine;
     readonly regions?: MirrorLink;
   } = {},

@@ -1,4 +1,4 @@
-/** An engine that only keeps the books: what there is, of what, and what was refused. For tests of the API. */
+/** An in-memory engine for API tests. It tracks volumes and their sources, but no data. */
 import { Failure } from '#common';
 import type { EngineCredentials, EngineSource, VolumeEngine } from '../engine.ts';
 
@@ -18,13 +18,13 @@ interface MemoryVolume {
 
 export interface MemoryEngine extends VolumeEngine {
   readonly kept: ReadonlyMap<string, MemoryVolume>;
-  /** The next calls of this name fail so. */
+  /** Calls with this name fail with this failure. */
   failing: { readonly call: string; readonly failure: Failure } | undefined;
 }
 
 export function memoryEngine(): MemoryEngine {
   const kept = new Map<string, MemoryVolume>();
-  /** By the id of a replacement that is not settled: the content that it swapped out. */
+  /** The previous content of each unsettled replacement, by the replacement's ID. */
   const replaced = new Map<string, MemoryVolume | undefined>();
   const the = (id: string): MemoryVolume => {
     const volume = kept.get(id);

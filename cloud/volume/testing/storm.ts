@@ -1,4 +1,4 @@
-/** Random calls of the volume API, many at once: whatever wins, afterwards nothing is in between. */
+/** Random concurrent calls of the volume API, after which no status may be transient. */
 import { expect } from 'vitest';
 import { seededRandom } from '#common';
 import type { Answer, VolumeCloud } from './cloud.ts';
@@ -7,7 +7,7 @@ export interface Storm {
   readonly seed: number;
   readonly calls: number;
   readonly atOnce: number;
-  /** One more kind of call, on a volume that was there a moment ago; returns a status as the API would. */
+  /** A further kind of call, on a recently seen volume. Returns an HTTP status. */
   readonly also?: (volumeId: string) => Promise<number>;
 }
 
@@ -18,12 +18,12 @@ type Kind = 'volume' | 'snapshot' | 'attachment';
 const callOf = (cloud: VolumeCloud) => (method: string, path: string, body?: object) =>
   cloud.call('member', method, path, body, '3.70');
 
-/** How often each status was answered. */
+/** Returns the count of each HTTP status. */
 export async function storm(cloud: VolumeCloud, how: Storm): Promise<Map<number, number>> {
   const { seed, calls, atOnce, also } = how;
   const call = callOf(cloud);
   const random = seededRandom(seed);
-  // Among the latest: most of the older ones are gone.
+  // Picks among the newest, because most older ones are deleted.
   const pick = <T>(from: readonly T[]): T | undefined =>
     from.slice(-recent)[random.below(Math.min(from.length, recent) || 1)];
   const ids: Record<Kind, string[]> = { volume: [], snapshot: [], attachment: [] };
@@ -55,10 +55,10 @@ export async function storm(cloud: VolumeCloud, how: Storm): Promise<Map<number,
       statuses.set(status, (statuses.get(status) ?? 0) + 1);
     });
     await Promise.all(burst);
-    // What has only been asked for cannot get into anybody's way: each burst meets what the last one has left.
+    // Let the operations finish, so that the next burst acts on their results.
     await cloud.settled();
   }
-  // Refused in the API's words, never a server's error.
+  // A refusal must be a client error, and never a server error.
   expect([...statuses.keys()].filter((status) => status >= 500)).toEqual([]);
   const answered = JSON.stringify(Object.fromEntries(statuses));
   expect(statuses.get(202) ?? 0, answered).toBeGreaterThan(calls / 10);
@@ -71,7 +71,7 @@ export interface Listed {
   readonly size: number;
 }
 
-/** What there is; fails when any of it is in a status that will pass. */
+/** Lists all resources, and fails if any has a transient status. */
 export async function settledRows(cloud: VolumeCloud) {
   const call = callOf(cloud);
   const volumes: Listed[] = (await call('GET', '/volumes/detail')).body.volumes;

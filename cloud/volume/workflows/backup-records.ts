@@ -1,4 +1,4 @@
-/** The engine's record of a backup, and the store where its objects are stored. */
+/** A backup's engine record, and the store that has its objects. */
 import { sql } from 'kysely';
 import { Failure } from '#common';
 import type { Db, Tx, VolumeCore } from '../core.ts';
@@ -27,10 +27,10 @@ export function storeOf(core: VolumeCore, row: BackupRow): EngineBackupStore {
   return core.backups.open(storingProjectOf(row), row.container);
 }
 
-/** The project whose container it is. */
+/** The project that owns the container. */
 const storingProjectOf = (row: BackupRow) => row.place_project_id ?? row.project_id;
 
-/** Records of other backups in the same place: imported twice, or built upon each other, they share objects. */
+/** The other backups in the container. Repeated imports and chains share objects. */
 export async function sharersOf(db: Db | Tx, row: BackupRow): Promise<EngineBackupRecord[]> {
   const rows = await db
     .selectFrom('volume_backup')
@@ -43,7 +43,7 @@ export async function sharersOf(db: Db | Tx, row: BackupRow): Promise<EngineBack
   return rows.flatMap(({ record_json: text }) => (text === null ? [] : [parseRecord(text)]));
 }
 
-/** Written by this module, or checked when it was imported. */
+/** This module wrote the record, or validated it on import. */
 export function parseRecord(text: string): EngineBackupRecord {
   return JSON.parse(text) as EngineBackupRecord;
 }

@@ -1,6 +1,7 @@
 /**
- * Backups: a pin (a snapshot of the engine), then the bytes that changed since the backup before, shipped to the object store. The pin
- * stays for the next incremental backup and goes with this one, or with the volume.
+ * Backup operations. A backup takes a pin, which is an engine snapshot, and uploads the changes
+ * since its parent. The pin stays for the next incremental backup, until this backup or the volume
+ * is deleted.
  */
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
@@ -51,7 +52,7 @@ function createWorkflow(core: VolumeCore): Workflow {
         retriesMax: 5,
         run: async ({ input: { backupId, volumeId } }) => {
           const row = await theBackup(core, backupId);
-          // Of a snapshot of the user's, that one is what is pinned.
+          // A backup of a user's snapshot uses that snapshot as its pin.
           if (row.snapshot_id === null) await core.engine.snapshot(volumeId, { id: row.pin_id });
           return undefined;
         },
@@ -108,7 +109,7 @@ function createWorkflow(core: VolumeCore): Workflow {
   });
 }
 
-/** A backup that was asked for as an incremental one, and has no parent after all. */
+/** Records that a requested incremental backup became a full one. */
 async function recordFull(
   core: VolumeCore,
   transaction: Tx,
@@ -140,7 +141,7 @@ export function prefixOf(row: Pick<BackupRow, 'id' | 'volume_id'>): string {
   return `volume_${row.volume_id}/backup_${row.id}`;
 }
 
-/** A store that is down or refuses ends it in `error_deleting`; with `force` the objects are left there instead. */
+/** A store failure ends in `error_deleting`. With `force`, the objects are left behind. */
 function deleteWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'backup.delete',
@@ -197,12 +198,12 @@ function deleteWorkflow(core: VolumeCore): Workflow {
 async function deleteObjects(core: VolumeCore, row: BackupRow): Promise<void> {
   if (row.record_json === null) return;
   const record = parseRecord(row.record_json);
-  // What was imported twice is one backup known by two ids: the last takes its objects with it.
+  // A backup that was imported twice has two IDs. Only the last deletion removes the objects.
   if ((await sharersOf(core.db, row)).some(({ prefix }) => prefix === record.prefix)) return;
   await missingIsDone(() => core.engine.deleteBackup({ record, store: storeOf(core, row) }));
 }
 
-/** Into a volume that exists. */
+/** Restores into an existing volume. */
 function restoreWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'backup.restore',

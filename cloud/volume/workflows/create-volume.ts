@@ -1,4 +1,4 @@
-/** Making a volume: one step of the engine, whatever it is made of. */
+/** Creates a volume from any source, in one step of the engine. */
 import Type, { type Static } from 'typebox';
 import { askAgain, declareWorkflow, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
@@ -43,7 +43,7 @@ const source = Type.Union([
 const input = Type.Object({ volumeId: Type.String(), source });
 export type CreateInput = Static<typeof input>;
 
-// A restore ships a whole disk; everything else takes constant time.
+// A restore transfers a whole disk. The other sources take constant time.
 export const shipTimeoutMs = 24 * 3_600_000;
 
 type Report = (done: number, total: number, unit?: string) => void;
@@ -86,7 +86,10 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
   });
 }
 
-/** The engine's volume behind a row, or with `replace` new content for it; made or adopted. False while the disk of its image is still being made. */
+/**
+ * Creates the engine's volume, or with `replace` its new content. Idempotent. Returns false while
+ * the image's disk is still being created.
+ */
 export async function makeVolume(
   core: VolumeCore,
   row: VolumeRow,
@@ -119,7 +122,7 @@ export async function makeVolume(
   return true;
 }
 
-/** What the engine is told of a volume when it makes content for it. */
+/** The engine's parameters for a volume's new content. */
 export function contentFor(row: VolumeRow) {
   const { id, encryption_key_id: keyId } = row;
   return {
@@ -131,7 +134,7 @@ export function contentFor(row: VolumeRow) {
   };
 }
 
-/** What a type promises of its volumes. */
+/** The QoS, retention and durability of a type's volumes. */
 export async function termsOf(core: VolumeCore, typeId: string): Promise<EngineTerms> {
   const type = await core.db
     .selectFrom('volume_type')
@@ -159,7 +162,7 @@ async function engineSource(core: VolumeCore, from: CreateInput['source']) {
   return volume === undefined ? undefined : { from: { volume } };
 }
 
-/** The one back end there is must have what the type asks for (upstream's capabilities filter). */
+/** The only backend must meet the type's extra specs, as in Cinder's capabilities filter. */
 async function refuseUnfit(core: VolumeCore, typeId: string): Promise<void> {
   const type = await core.db
     .selectFrom('volume_type')

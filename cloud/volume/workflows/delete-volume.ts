@@ -1,4 +1,4 @@
-/** Deleting a volume: at once, or after a time in which it can be restored. */
+/** Deletes a volume, at once or after a period in which it can be restored. */
 import Type, { type Static } from 'typebox';
 import {
   askAgain,
@@ -44,7 +44,7 @@ const removeStep = (core: VolumeCore): Step<Deletion> => ({
       await removeData(core, input);
     } catch (error) {
       if (!isFailure(error) || error.code !== 'volume-in-use') throw error;
-      // A failure would be retried, and delete the volume as soon as its client paused.
+      // A failure would be retried, and would delete the volume as soon as its client paused.
       return {
         commit: (transaction) => keep(core, tablesOf(transaction), input.volumeId, operation),
       };
@@ -53,7 +53,7 @@ const removeStep = (core: VolumeCore): Step<Deletion> => ({
   },
 });
 
-/** Gives up the deletion of a volume that has a client, and tells its project. */
+/** Abandons the deletion of a volume that has a client, and adds a user message. */
 async function keep(
   core: VolumeCore,
   transaction: Tx,
@@ -74,7 +74,7 @@ async function keep(
   });
 }
 
-/** From here on the volume cannot be restored. False when it was restored first, and is no longer this operation's. */
+/** Ends the period in which the volume can be restored. False if it was restored first. */
 async function claim({ db }: VolumeCore, volumeId: string, operationId: string): Promise<boolean> {
   const { numUpdatedRows } = await db
     .updateTable('volume')
@@ -89,7 +89,6 @@ function deleteWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'volume.delete',
     input: deletion,
-    // Data that is gone cannot be brought back.
     pointOfNoReturn: 'remove',
     steps: [
       {
@@ -108,7 +107,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
   });
 }
 
-/** The same after a while, in which it can be called off. */
+/** A deferred deletion, which can be cancelled until its deadline. */
 function discardWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'volume.discard',
@@ -140,14 +139,14 @@ function discardWorkflow(core: VolumeCore): Workflow {
         if (isOwn) await core.quotas.reinstate(transaction, volumeId, { mayExceed: true });
         return finish(core, transaction, 'volume', volumeId, operation);
       }
-      // Restored: nothing has failed. A retired volume counts against its quota again, whoever cancelled.
+      // A cancellation is no failure. A retired volume counts against its quota again.
       if (isOwn) await holdAgain(core, transaction, volumeId);
       await setWorked(transaction, 'volume', volumeId, { operation_id: null }, operation.id);
     },
   });
 }
 
-/** Whether a volume is being made of it, or of one of its snapshots. */
+/** Whether a volume is being created from it or from one of its snapshots. */
 async function isBeingCopied({ db }: VolumeCore, volumeId: string): Promise<boolean> {
   const snapshots = db.selectFrom('volume_snapshot').select('id').where('volume_id', '=', volumeId);
   const copy = await db
@@ -162,7 +161,7 @@ async function isBeingCopied({ db }: VolumeCore, volumeId: string): Promise<bool
   return copy !== undefined;
 }
 
-/** Snapshots that the API does not know, such as those of `pileus volume snapshot`, are deleted only with `cascade`. */
+/** Snapshots outside the API, as from `pileus volume snapshot`, require `cascade`. */
 export async function refuseOtherSnapshots(core: VolumeCore, input: Deletion): Promise<void> {
   const { volumeId, cascade } = input;
   if (cascade === true) return;
@@ -178,7 +177,10 @@ export async function refuseOtherSnapshots(core: VolumeCore, input: Deletion): P
   });
 }
 
-/** Deletes the volume with its snapshots, then its key. Unless forced, a connected client makes it fail `volume-in-use`. Backups themselves stay where they were shipped to. */
+/**
+ * Deletes the volume and its snapshots, and then its key. Its backups stay. Unless forced, it fails
+ * with `volume-in-use` while a client is connected.
+ */
 export async function removeData(core: VolumeCore, input: Deletion): Promise<void> {
   const { volumeId } = input;
   // A mirror may be taking a pin just now.
@@ -187,7 +189,7 @@ export async function removeData(core: VolumeCore, input: Deletion): Promise<voi
   const pins = cascade ? [] : await snapshotsOf(core, volumeId);
   for (const id of pins) await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
   if (pins.length > 0) await core.change((transaction) => forgetPins(transaction, volumeId));
-  // `force` passes over what is left of guests, whose attachments are gone by now.
+  // `force` ignores stale guest connections, whose attachments are already deleted.
   const how = { force: true, unlessConnected: input.force !== true, cascade };
   await missingIsDone(() => core.engine.delete(volumeId, how));
   const row = await findRow(core.db, 'volume', volumeId);
@@ -199,7 +201,7 @@ async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<string[]
   return [...snapshots.map(({ id }) => id), ...(await pinsOf(core, volumeId))];
 }
 
-/** The engine's snapshots that the volume's backups and its mirror keep for their next difference. */
+/** The snapshots that the volume's backups and mirror keep as the base of their next delta. */
 export async function pinsOf(core: VolumeCore, volumeId: string): Promise<string[]> {
   const rows = await core.db
     .selectFrom('volume_backup')
@@ -210,7 +212,7 @@ export async function pinsOf(core: VolumeCore, volumeId: string): Promise<string
   return [...rows.map(({ pin_id }) => pin_id), ...(await mirrorPinsOf(core, volumeId))];
 }
 
-/** Everything that is known of a volume, and what it counted. */
+/** Deletes all rows of a volume, and releases its quota. */
 export async function removeRows(
   core: VolumeCore,
   transaction: Tx,
@@ -233,7 +235,7 @@ export async function removeRows(
   await follow(core, transaction, 'volume', volumeId);
 }
 
-/** Backups of a volume whose data went can still be restored, but no incremental one can build on them. */
+/** Backups of deleted data can still be restored, but cannot be parents any more. */
 export async function forgetPins(transaction: Tx, volumeId: string): Promise<void> {
   await updateRows(transaction, 'volume_backup', { volume_id: volumeId }, { pin_id: '' });
 }

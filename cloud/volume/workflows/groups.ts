@@ -1,4 +1,4 @@
-/** Groups that go with their volumes, and group snapshots with their snapshots. */
+/** The operations of groups and group snapshots, which include their members. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { deleteRows, findRows, tablesOf } from '#cloud/state';

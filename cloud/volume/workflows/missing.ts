@@ -1,4 +1,4 @@
-/** Steps are repeated after a crash: what is to go may be gone already. */
+/** Steps are repeated after a crash, so a deletion treats `missing` as success. */
 import { isFailure } from '#common';
 
 export async function missingIsDone(work: () => Promise<unknown>): Promise<void> {

@@ -12,7 +12,7 @@ import { missingIsDone } from './missing.ts';
 
 const minuteMs = 60_000;
 
-/** The old key goes, unless backups or images still need it: from then on nobody who has it opens the volume. */
+/** The old key no longer opens the volume, and is deleted unless backups or images need it. */
 export function rekeyWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'volume.rekey',

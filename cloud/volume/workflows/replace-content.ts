@@ -28,11 +28,10 @@ export interface OneVolume {
 export interface Filling<I> {
   /** The columns that change with the content. */
   columns(input: I): Promise<Partial<VolumeRow>>;
-  /** `row` has those columns already. False while the source is still being made. */
+  /** `row` has those columns already. False while the source is still being created. */
   fill(row: VolumeRow, replace: EngineReplacement, step: StepContext<I>): Promise<boolean>;
 }
 
-/** For `declareWorkflow`. */
 export function replacementSteps<I extends OneVolume>(
   core: VolumeCore,
   prepare: Omit<Step<I>, 'name'>,
@@ -45,7 +44,7 @@ export function replacementSteps<I extends OneVolume>(
       await prepare.undo?.(step);
       const { input, operation } = step;
       if ((await findContent(core, input.volumeId))?.state === 'ready') return undefined;
-      // Its creation had failed, or an earlier release, which deleted the content first, began this operation.
+      // The volume's creation failed, or an earlier release deleted the content at the start.
       return {
         commit: (transaction) =>
           setWorked(tablesOf(transaction), 'volume', input.volumeId, { made: 0 }, operation.id),
@@ -97,7 +96,7 @@ export function releaseStep(core: VolumeCore): Step<OneVolume> {
         await core.engine.settleReplacement(volumeId, operation.id, 'new');
       } catch (error) {
         if (!isFailure(error) || attempt < releaseTriesMax) throw error;
-        // The volume is complete. Its next replacement or its deletion deletes what is left.
+        // The volume is complete. Its next replacement or its deletion removes the old content.
         core.log.warn(
           { err: error, volume: volumeId },
           'could not delete the replaced content of a volume',

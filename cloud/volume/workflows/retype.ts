@@ -1,6 +1,6 @@
 /**
- * Another type for a volume that is there. Limits change in place. Between types of which one is encrypted the volume is migrated: its content is replaced
- * by a copy that is encrypted with a new key, or not at all.
+ * Retypes a volume. Limits change in place. If either type is encrypted, the content is replaced by
+ * a copy that has a new key or none.
  */
 
 import Type, { type Static } from 'typebox';
@@ -100,7 +100,7 @@ function migrateWorkflow(core: VolumeCore): Workflow {
   });
 }
 
-/** Looked up only when they are read: a step that is repeated after the swap no longer finds the snapshot, and does not need it. */
+/** Resolved lazily: a step that is repeated after the swap neither finds nor needs the snapshot. */
 function snapshotBytes(
   core: VolumeCore,
   row: VolumeRow,
@@ -132,7 +132,7 @@ async function setVolume(
   await follow(core, transaction, 'volume', volumeId);
 }
 
-/** While it was being decided the volume counted towards both types. */
+/** Until now the volume has counted against both types' quotas. */
 export async function settleType(
   core: VolumeCore,
   untyped: AnyTransaction,

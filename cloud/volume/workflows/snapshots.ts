@@ -1,4 +1,4 @@
-/** Snapshots: made and deleted in constant time; in the engine they have the id of their row. */
+/** Creates and deletes snapshots in constant time. The engine uses the ID of their row. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';

@@ -1,4 +1,4 @@
-/** A volume's content as it is at one instant becomes an image, by reference. */
+/** Creates an image from a snapshot of a volume, by reference. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
@@ -33,7 +33,8 @@ export function uploadImageWorkflow(core: VolumeCore): Workflow {
         timeoutMs: shipTimeoutMs,
         retriesMax: 5,
         run: async ({ input: { volumeId, imageId }, operation, progress }) => {
-          // The image is encrypted with the volume's key, and is not heard of again: the key stays with it.
+          // The image needs the volume's key. Its deletion is not reported, so this hold is
+          // permanent.
           const row = await findRow(core.db, 'volume', volumeId);
           await holdKey(core, row?.encryption_key_id, { kind: 'images', id: imageId });
           await core.images.fill(

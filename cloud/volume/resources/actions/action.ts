@@ -1,4 +1,4 @@
-/** Actions as declarations: name, rule, schema, what to do. */
+/** The declaration of a volume action: its name, policy rule, schema and handler. */
 import type { Static, TSchema } from 'typebox';
 import { type ApiReply, compileSchema } from '#cloud/api';
 import type { Request } from '../../caller.ts';
@@ -7,11 +7,11 @@ import type { VolumeRow } from '../../tables.ts';
 export interface Action {
   readonly name: string;
   readonly policy: string;
-  /** Minor version that it came with. */
+  /** The minor microversion that added it. */
   readonly since?: number | undefined;
-  /** What is wrong with its body, or nothing. */
+  /** Returns the body's validation error, if any. */
   readonly check: (body: unknown) => string | undefined;
-  /** `body` was checked. */
+  /** `body` has passed `check`. */
   readonly run: (request: Request, volume: VolumeRow, body: unknown) => Promise<ApiReply>;
 }
 
@@ -27,7 +27,7 @@ export function action<const S extends TSchema>(declaration: {
     policy: declaration.policy,
     since: declaration.since,
     check: compileSchema(declaration.body),
-    // The one place where a body changes its type: `check` has seen it.
+    // The cast is safe, because `check` has validated the body.
     run: (request, volume, body) => declaration.run(request, volume, body as Static<S>),
   };
 }

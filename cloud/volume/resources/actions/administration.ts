@@ -1,4 +1,4 @@
-/** What administrators do to a volume when something is wrong with it. */
+/** Administrative volume actions, such as resetting the status. */
 import Type from 'typebox';
 import { isFailure } from '#common';
 import type { VolumeCore } from '../../core.ts';
@@ -30,7 +30,7 @@ export function adminActions(core: VolumeCore): readonly Action[] {
           throw volumeFailure('invalid-input', {
             why: "Must specify 'status', 'attach_status' or 'migration_status' for update.",
           });
-        // The other two follow from attachments, and nothing migrates.
+        // `attach_status` is derived and volumes never migrate, so both fields are ignored.
         if (!status) return accepted;
         const override = statusSaid('volume', status);
         if (override === 'available') await recheckVolume(core, volume.id);
@@ -71,7 +71,7 @@ export function adminActions(core: VolumeCore): readonly Action[] {
       }),
       run: async (_request, volume, { host, cluster }) => {
         const destination = host ?? cluster ?? '';
-        // There is one pool, and data moves between devices by the ring, not volume by volume.
+        // There is one pool. The ring moves data between devices, regardless of volumes.
         if (destination === poolOf(core) || destination === core.host)
           throw volumeFailure('invalid-input', {
             why: `Destination host must be different than the current host of volume ${volume.id}.`,
@@ -90,10 +90,7 @@ export function adminActions(core: VolumeCore): readonly Action[] {
   ];
 }
 
-/**
- * What an administrator says is forgotten, and the facts are looked at again: a volume that the engine has is there, whatever failed
- * before; one that it has not is not.
- */
+/** Clears the status override, and sets the volume's state by whether the engine has it. */
 async function recheckVolume(core: VolumeCore, id: string): Promise<void> {
   const there = await isThere(core, id);
   await core.change((transaction) =>

@@ -1,4 +1,4 @@
-/** Attaching step by step, as compute services did before the attachments API and some clients still do. */
+/** The attach actions that predate the attachments API. Some clients still use them. */
 import Type from 'typebox';
 import { sortedRows } from '#cloud/state';
 import {
@@ -76,7 +76,7 @@ export function attachActions(core: VolumeCore): readonly Action[] {
         const rows = (await own(volume)).filter((row) => !input?.host || row.host === input.host);
         for (const row of rows) {
           const isAttached = row.stage === 'attached' || row.stage === 'detaching';
-          // Of what was never said to be attached, nobody says that it is detached.
+          // No `os-detach` follows for a volume that was never attached, so delete the row here.
           await (isAttached ? endConnection(core, row) : disconnect(core, row));
         }
         return accepted;
@@ -151,7 +151,7 @@ async function detach(
   id: string | undefined,
   force: boolean,
 ): Promise<void> {
-  // Cinder accepts this of a volume that is not attached: clients say it again after a lost answer.
+  // Cinder accepts this for a detached volume, because clients retry after a lost response.
   const leaving = id === undefined ? rows : rows.filter((row) => row.id === id);
   if (id === undefined && leaving.length > 1 && !force)
     throw volumeFailure('invalid-volume', {

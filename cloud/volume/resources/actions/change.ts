@@ -1,4 +1,4 @@
-/** Growing, going back, flags. */
+/** Volume actions that extend, revert and set flags. */
 import Type from 'typebox';
 import { flagOf, parameter, type Request } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
@@ -57,7 +57,7 @@ export function changeActions(core: VolumeCore): readonly Action[] {
       body: Type.Object({ readonly: fields.flag }),
       run: async (_request, volume, { readonly }) => {
         const { status } = await factsOf(core.db, volume);
-        // Clients ask for it right after they have asked for the volume: it need not be made to be marked.
+        // Clients send this right after the create request, so it need not wait for the volume.
         if (!['available', 'creating', 'downloading'].includes(status))
           throw volumeFailure('invalid-volume', {
             why: `Volume ${volume.id} status must be available to update readonly flag, but current status is: ${status}.`,
@@ -102,7 +102,7 @@ async function beginExtend(
       throw volumeFailure('invalid-input', {
         why: `New size for extend must be greater than current size. (current: ${fromGib}, extended: ${toGib}).`,
       });
-    // It would be larger than the copy that was asked for.
+    // The volume would outgrow its pending clone.
     await refuseCopied(transaction, 'source_volid', volumeId);
     await refuseTooLarge(core, volume.project_id, toGib, transaction);
     const amounts = volumeAmounts(await typeNameOf(transaction, volume.type_id), toGib);

@@ -1,4 +1,4 @@
-/** A volume's content as an image, an image's as a volume's, and what is remembered of an image. */
+/** Volume actions for images: upload, reimage and image metadata. */
 
 import Type from 'typebox';
 import type { NewImage } from '#cloud/api';
@@ -96,7 +96,7 @@ export function imageActions(core: VolumeCore): readonly Action[] {
   ];
 }
 
-/** What an image was called and what its bytes were is not true of the new one. */
+/** These properties describe the source image, and do not apply to the new one. */
 const notInherited = new Set([
   'image_id',
   'image_name',

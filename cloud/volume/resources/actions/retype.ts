@@ -1,4 +1,4 @@
-/** Another type, and another key. */
+/** Volume actions that retype and rotate the key. */
 import Type from 'typebox';
 import { findRow } from '#cloud/state';
 import type { Request } from '../../caller.ts';
@@ -33,7 +33,7 @@ export function retypeActions(core: VolumeCore): readonly Action[] {
         return accepted;
       },
     }),
-    // Upstream gives a volume its key once and for all.
+    // An extension: Cinder cannot change a volume's key.
     action({
       name: 'pileus:rotate-key',
       policy: 'volume:retype',
@@ -70,7 +70,7 @@ async function beginRetype(
     const encrypted = encryptionOf(type) !== undefined;
     const converts = encrypted !== (volume.encryption_key_id !== null);
     if (converts) await refuseUnlessCopied(transaction, volume, status, input.mayCopy);
-    // Until it is decided the volume counts towards both types.
+    // During the retype, the volume counts against both types' quotas.
     const amounts = volumeAmounts(type.name, volume.size_gib);
     await hold(core, transaction, volume.project_id, volumeId, amounts);
     await begin(core, transaction, request, {
@@ -90,7 +90,7 @@ async function beginRetype(
   });
 }
 
-/** What is encrypted with a key, or no longer, is written again; upstream migrates such a volume, and refuses it for the same reasons. */
+/** Changing encryption rewrites the data, so Cinder's conditions for a migration apply. */
 async function refuseUnlessCopied(
   transaction: Tx,
   volume: VolumeRow,

@@ -44,7 +44,7 @@ export function backupDetail(
   };
 }
 
-/** Which of these backups others build on. */
+/** Finds those of the backups that have incremental backups built on them. */
 export async function readDependents(
   db: Db,
   rows: readonly BackupRow[],

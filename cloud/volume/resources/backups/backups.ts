@@ -1,4 +1,4 @@
-/** Backups of volumes: made, restored, exported and imported. */
+/** The routes of volume backups, including restore, export and import. */
 import { Buffer } from 'node:buffer';
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
@@ -34,13 +34,13 @@ import { backupDetail, backupSummary, readDependents } from './backup-views.ts';
 import { beginBackup, checkPlace, createBackupBody } from './create-backup.ts';
 import { beginRestore } from './restore-backup.ts';
 
-/** Parts with a slash between; none is empty, `.` or `..`. */
+/** Segments separated by slashes. None may be empty, `.` or `..`. */
 const objectPrefix = Type.String({
   maxLength: 1024,
   pattern: '^(?!\\.{1,2}(/|$))[A-Za-z0-9._-]+(/(?!\\.{1,2}(/|$))[A-Za-z0-9._-]+)*$',
 });
 
-/** What an exported record says, beside the engine's own. */
+/** An exported record: the engine's record and the service's own fields. */
 const exported = Type.Object({
   version: Type.Literal(1),
   id: fields.uuid,
@@ -48,7 +48,7 @@ const exported = Type.Object({
   name: fields.nullable(fields.text),
   description: fields.nullable(fields.text),
   size: Type.Integer({ minimum: 1 }),
-  /** Whose container it is. */
+  /** The project that owns the container. */
   project_id: Type.Optional(Type.String({ pattern: '^[0-9a-zA-Z-]{1,64}$' })),
   container: Type.String({ minLength: 1, maxLength: 255 }),
   data_at_us: Type.Integer({ minimum: 0 }),
@@ -69,7 +69,7 @@ const exported = Type.Object({
     shippedBytes: Type.Integer({ minimum: 0 }),
   }),
 });
-/** Named like a driver of upstream's, as tools expect; records of before were exported under the other name. */
+/** Tools expect the name of a Cinder driver. Older records carry the other name. */
 const service = 'cinder.backup.drivers.pileus';
 const services = [service, 'pileus'];
 
@@ -204,7 +204,7 @@ export async function beginBackupDelete(
   if (row.operation_id !== null)
     throw volumeFailure('invalid-backup', { why: 'Backup status must be available or error' });
   const child = await findRow(transaction, 'volume_backup', { parent_id: row.id }, ['id']);
-  // Imported ones have no parent here, but may need its objects all the same.
+  // Imported backups have no parent row, but may still need this one's objects.
   const others = await sharersOf(transaction, row);
   const own = row.record_json === null ? undefined : parseRecord(row.record_json).prefix;
   if (child !== undefined || others.some(({ chain }) => own !== undefined && chain.includes(own)))
@@ -241,7 +241,7 @@ async function backupAction(
     if (name === 'os-force_delete')
       return beginBackupDelete(core, transaction, request, row, { force: true });
     await sayStatus(transaction, 'volume_backup', row.id, input);
-    // A backup is there when its record is.
+    // A backup exists if it has a record.
     const made = row.record_json === null ? 0 : 1;
     await setWorked(transaction, 'volume_backup', row.id, { made });
   });
@@ -303,7 +303,7 @@ async function importRecord(
     place_project_id: location === projectId ? null : location,
     parent_id: null,
     snapshot_id: null,
-    // Nothing of this cloud goes when it is deleted, whatever snapshot the record names.
+    // No pin, so deleting the import never deletes the snapshot that the record names.
     pin_id: '',
     metadata_json: '{}',
     record_json: JSON.stringify(document.record),
@@ -331,8 +331,8 @@ async function importRecord(
 }
 
 /**
- * Where the backup is stored, seen from here: under the name it was made with, or, on the system that it was shipped to as `TARGET:BUCKET`,
- * in the project's container of that name. The record names objects; the whole chain must be there before anybody relies on it.
+ * Locates an imported backup: in its original container or, if it was sent to this cloud as
+ * `TARGET:BUCKET`, in the project's container of that name. Its whole chain must be present.
  */
 async function locationOf(
   core: VolumeCore,
@@ -341,7 +341,7 @@ async function locationOf(
 ): Promise<readonly [container: string, project: string]> {
   const own = projectOf(request);
   const { project_id: creator = own } = document;
-  // An administrator may have the record of anybody, whose objects it names.
+  // An administrator may import any project's record.
   const projectIds = callerOf(request).isAdmin ? new Set([own, creator]) : [own];
   let refusal: unknown;
   for (const project of projectIds) {

@@ -1,4 +1,4 @@
-/** Making a backup: whole, or what changed since the newest one of the volume. */
+/** Begins a full backup, or an incremental one on top of the volume's newest backup. */
 import Type, { type Static } from 'typebox';
 import { closedObject } from '#cloud/api';
 import { isFailure } from '#common';
@@ -51,7 +51,7 @@ export async function beginBackup(
     const parent = flagOf(spec.incremental, 'incremental')
       ? await parentOf(transaction, volume.id, volume.project_id)
       : undefined;
-    // An incremental one goes where the one before it is stored, and nowhere else.
+    // An incremental backup must be in its parent's container.
     const container = spec.container || (parent?.container ?? core.settings.backupContainer);
     if (!spec.container) checkPlace(core, volume.project_id, container);
     const now = core.clock.nowUs();
@@ -98,7 +98,7 @@ export async function beginBackup(
       input: { backupId: id, volumeId: volume.id },
       projectId: row.project_id,
     });
-    // A guest goes on writing meanwhile: what is backed up is the pin.
+    // The backup reads the pin, so a guest can keep writing.
     await take(transaction, 'volume', volume.id, operationId, 'volume.backup');
     return { ...row, operation_id: operationId, operation_kind: 'backup.create' };
   });
@@ -136,7 +136,7 @@ async function snapshotOf(
   return snapshot;
 }
 
-/** The newest backup of the volume whose pin is still there to compare with, and that is not being deleted. */
+/** The volume's newest backup that still has its pin and is not being deleted. */
 async function parentOf(transaction: Tx, volumeId: string, projectId: string): Promise<BackupRow> {
   const newest = await transaction
     .selectFrom('volume_backup')
@@ -152,7 +152,7 @@ async function parentOf(transaction: Tx, volumeId: string, projectId: string): P
         where('volume_backup.operation_kind', '<>', 'backup.delete'),
       ]),
     )
-    // Of a snapshot of the user's, that one is the pin, and may have been deleted.
+    // The pin of a snapshot's backup is that snapshot, which the user may have deleted.
     .where((where) =>
       where.or([
         where('volume_backup.snapshot_id', 'is', null),

@@ -1,4 +1,4 @@
-/** Restoring a backup: into a new volume, or over one that is there. */
+/** Restores a backup into a new or an existing volume. */
 
 import { findRow, insertRows } from '#cloud/state';
 import { restoredColumns, restoredNames } from '../../backed-up-volume.ts';
@@ -100,7 +100,7 @@ async function overwrite(
   });
 }
 
-/** Its content is replaced as a whole: a snapshot of the old one would have nothing to belong to. */
+/** A restore replaces the whole content, which would orphan the volume's snapshots. */
 async function refuseWithSnapshots(transaction: Tx, volumeId: string): Promise<void> {
   const snapshot = await findRow(transaction, 'volume_snapshot', { volume_id: volumeId }, ['id']);
   if (snapshot !== undefined)

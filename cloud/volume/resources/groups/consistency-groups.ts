@@ -1,6 +1,6 @@
 /**
- * Consistency groups: the API from before volume groups, as upstream keeps it, over the same rows. A group made here is a volume group of the type
- * `default_cgsnapshot_type`, and only such are seen here.
+ * The older consistency group API. As in Cinder, it serves the volume groups of the type
+ * `default_cgsnapshot_type`.
  */
 import { sql } from 'kysely';
 import Type from 'typebox';
@@ -30,7 +30,7 @@ const described = {
   description: fields.optional(fields.text),
 };
 const idList = Type.String({ maxLength: 65_536 });
-/** Clients send a project, a user and a status too, which mean nothing. */
+/** Clients also send a project, a user and a status, which are ignored. */
 const createBody = Type.Object({
   consistencygroup: Type.Object({
     ...described,
@@ -64,7 +64,6 @@ export async function consistentTypeId(db: Db | Tx): Promise<string> {
   return type.id;
 }
 
-/** The group of this id, if it is one of these. */
 export async function visibleConsistencyGroup(
   db: Db | Tx,
   request: Request,

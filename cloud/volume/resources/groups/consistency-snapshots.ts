@@ -1,4 +1,4 @@
-/** Snapshots of consistency groups: group snapshots, as the API from before them shows them. */
+/** The older API for snapshots of consistency groups, served from group snapshots. */
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';

@@ -1,4 +1,4 @@
-/** A new group out of a group snapshot or another group: a volume of each. */
+/** Creates a group from a group snapshot or another group, by cloning each member. */
 
 import { findRows, insertRows } from '#cloud/state';
 import { callerOf, type Request } from '../../caller.ts';
@@ -109,7 +109,7 @@ async function beginCopy(
     encryption_key_id: copy.volume.encryption_key_id === null ? null : core.newId(),
     project_id: group.project_id,
     user_id: callerOf(request).userId,
-    // As upstream: a name that two volumes have would find neither.
+    // As in Cinder, the clone has no name, because a duplicate would make lookups ambiguous.
     name: null,
     description: null,
     snapshot_id: null,

@@ -1,4 +1,4 @@
-/** What is done to groups, whichever of their two APIs asks for it. */
+/** Changes to groups, shared by the group and consistency group APIs. */
 
 import { findRows, insertRows, sortedRows, updateRows } from '#cloud/state';
 import { callerOf, projectOf, type Request } from '../../caller.ts';
@@ -26,7 +26,7 @@ export interface NewGroup {
 export interface GroupChanges {
   readonly name?: string | null;
   readonly description?: string | null;
-  /** Ids with commas between them. */
+  /** Comma-separated IDs. */
   readonly add_volumes?: string | null;
   readonly remove_volumes?: string | null;
 }
@@ -72,7 +72,7 @@ export function newGroup(
     source_group_id: null,
     ...input,
     created_at_us: core.clock.nowUs(),
-    // A group is a row and nothing else: it is there at once.
+    // A group is only a row, so it exists at once.
     made: 1,
     operation_id: null,
     operation_kind: null,
@@ -186,7 +186,7 @@ export function volumesOf(db: VolumeCore['db'] | Tx, groupId: string): Promise<V
   return sortedRows(db, 'volume', { group_id: groupId }, ['created_at_us']);
 }
 
-/** The group of a new volume: of the caller's project, and taking volumes of this type. */
+/** The group of a new volume. It must be in the caller's project and allow the volume's type. */
 export async function groupFor(
   core: VolumeCore,
   request: Request,

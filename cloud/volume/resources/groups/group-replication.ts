@@ -1,4 +1,4 @@
-/** The replication actions of groups. The volumes of a replicated group are mirrored at one instant, and fail over together. */
+/** Group replication actions. A group's volumes are mirrored and fail over together. */
 import Type from 'typebox';
 import Value from 'typebox/value';
 import { type ApiReply, closedObject } from '#cloud/api';
@@ -68,7 +68,7 @@ async function setReplication(
   await core.change(async (transaction) => {
     for (const volume of await volumesOf(transaction, group.id)) refuseMirror(volume);
     await updateRows(transaction, 'volume_group', { id: group.id }, { replication });
-    // Until the first pin that they share.
+    // The status is `enabling` until the volumes have their first common pin.
     const replication_status = replication === 'enabled' ? 'enabling' : 'disabled';
     await updateRows(transaction, 'volume', { group_id: group.id }, { replication_status });
   });
@@ -89,7 +89,7 @@ async function failOver(core: VolumeCore, group: GroupRow, body: unknown): Promi
   });
 }
 
-/** The region that the group's types ask for. Fails unless all of them are replicated to it. */
+/** The region that the group's types specify. Fails unless all are replicated to it. */
 async function getTarget(core: VolumeCore, group: GroupRow): Promise<string> {
   const groupType = await findRow(core.db, 'volume_group_type', { id: group.group_type_id });
   const specs = fields.parseMap(groupType?.specs_json ?? '{}');

@@ -1,4 +1,4 @@
-/** What is done to snapshots of groups, whichever of their two APIs asks for it. */
+/** Changes to group snapshots, shared by the group and consistency group APIs. */
 import type { RawBuilder } from 'kysely';
 import { findRows, insertRows } from '#cloud/state';
 import { callerOf, type Request } from '../../caller.ts';
@@ -20,7 +20,7 @@ export interface NewGroupSnapshot {
   readonly description?: string | null;
 }
 
-/** One snapshot of each volume, all of the same instant: one operation makes them. */
+/** One operation snapshots all volumes at the same instant. */
 export async function createGroupSnapshot(
   core: VolumeCore,
   request: Request,
@@ -96,7 +96,6 @@ export async function beginGroupSnapshotDelete(
   });
 }
 
-/** A page, and the status of each. */
 export async function listGroupSnapshots(
   core: VolumeCore,
   request: Request,

@@ -1,4 +1,4 @@
-/** Snapshots of the engine taken over by the service, and given up by it. */
+/** Managing and unmanaging the engine's snapshots. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { callerOf, type Request, type VolumeCaller } from '../../caller.ts';
@@ -68,7 +68,7 @@ async function manage(
   const taken = () => volumeFailure('invalid-snapshot', { why: 'it is already managed' });
   await onDuplicate(taken, () =>
     core.changeOf(row.project_id, async (transaction) => {
-      // It may have been given away or deleted while the engine was asked.
+      // The volume may have been transferred or deleted during the call to the engine.
       const { project_id: owner } = await visibleRow(transaction, request, 'volume', volume.id);
       if (owner !== row.project_id)
         throw volumeFailure('invalid-volume', {
@@ -82,7 +82,7 @@ async function manage(
   return row;
 }
 
-/** The snapshot stays in the engine; what is known of it here goes. */
+/** Deletes the row, and leaves the snapshot in the engine. */
 export async function unmanageSnapshot(
   core: VolumeCore,
   transaction: Tx,

@@ -1,4 +1,4 @@
-/** Volumes of the engine taken over by the service, and given up by it: no byte moves. */
+/** Managing and unmanaging the engine's volumes. No data is copied. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { findRow, insertRows } from '#cloud/state';
@@ -105,7 +105,7 @@ async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Pro
   return row;
 }
 
-/** The volume stays in the engine, as the administrator's who gave it up; what is known of it here goes. */
+/** Deletes the rows, and leaves the volume in the engine under the administrator's project. */
 export async function unmanage(core: VolumeCore, request: Request, id: string): Promise<void> {
   const check = async (from: VolumeCore['db'] | Parameters<typeof removeRows>[1]) => {
     const row = await visibleRow(from, request, 'volume', id);
@@ -125,7 +125,7 @@ export async function unmanage(core: VolumeCore, request: Request, id: string): 
     .where('volume_id', '=', id)
     .where('pin_id', '<>', '')
     .execute();
-  // Its index is only where it is listed: should the rest be refused, nothing is lost by that.
+  // The engine's project only affects listings, so a refusal below loses nothing.
   await core.engine.change(id, { project: projectOf(request) });
   await core.change(async (transaction) => {
     await check(transaction);

@@ -1,4 +1,4 @@
-/** What volumes and snapshots that are taken over have in common: the paths, and what is known of a resource that was made by others. */
+/** The routes and default columns that managed volumes and snapshots share. */
 import type { TSchema } from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
 import { type BodyOf, type Request, scoped, type VolumeCaller } from '../../caller.ts';
@@ -7,7 +7,7 @@ import { type Manageable, manageableView } from './manageable.ts';
 
 export interface ManageableKind<S extends TSchema> {
   readonly plural: 'volumes' | 'snapshots';
-  /** An extension that goes on beside the path that came with 3.8. */
+  /** The extension's path, which remains beside the one that 3.8 added. */
   readonly olderPath: string;
   readonly policies: { readonly list: string; readonly manage: string };
   readonly body: S;
@@ -49,7 +49,7 @@ export function manageableRoutes<const S extends TSchema>(
   ];
 }
 
-/** It is there, and nobody is at work on it. */
+/** The columns of a resource that exists and has no running operation. */
 export function adopted(core: VolumeCore) {
   const now = core.clock.nowUs();
   return {

@@ -1,6 +1,6 @@
 /**
- * What the engine has and this service does not know: volumes that operators made on the command line, snapshots of theirs, and what was
- * given up (`os-unmanage`). Taken over, a resource keeps the id it has in the engine, as everything here.
+ * Volumes and snapshots that exist only in the engine, because an operator created them on the
+ * command line or unmanaged them. A managed resource keeps the engine's ID.
  */
 import Type from 'typebox';
 import { Value } from 'typebox/value';
@@ -19,19 +19,19 @@ export interface Manageable {
   readonly id: string;
   readonly name: string;
   readonly sizeGib: number;
-  /** Why it may not be taken over; undefined when it may. */
+  /** Why it cannot be managed, or undefined if it can. */
   readonly unsafe: string | undefined;
   readonly managed: boolean;
-  /** Of a snapshot: the volume. */
+  /** Set for a snapshot. */
   readonly volumeId?: string;
 }
 
-/** Volumes and snapshots of the engine that are looked at for one listing. */
+/** How many of the engine's volumes or snapshots one listing examines. */
 const scannedMax = 10_000;
 const gib = 2 ** 30;
 const uuid = new RegExp(fields.uuidPattern);
 
-/** Every volume of the engine that the caller's project has. */
+/** All of the engine's volumes in the caller's project. */
 export async function manageableVolumes(core: VolumeCore, request: Request): Promise<Manageable[]> {
   const listed: EngineListed[] = [];
   for (let marker: string | undefined; listed.length < scannedMax; ) {
@@ -63,11 +63,11 @@ export async function manageableVolume(
 function unsafe({ state, sealed, encryption }: EngineVolume): string | undefined {
   if (state !== 'ready') return `it is ${state}`;
   if (sealed) return 'it is the backing volume of an image';
-  // Its key is no secret of a project, so nobody here could give it on.
+  // Its key is not a project's secret, so this service could not transfer it.
   return encryption === undefined ? undefined : "it is encrypted with an operator's key";
 }
 
-/** Every snapshot of volumes that are managed, but for what backups and uploads hold. */
+/** All snapshots of managed volumes, except the pins of backups and uploads. */
 export async function manageableSnapshots(
   core: VolumeCore,
   request: Request,
@@ -114,7 +114,7 @@ export async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<M
     }));
 }
 
-/** The engine's name for it (`source-id`), or its own (`source-name`). */
+/** A reference is the engine's ID (`source-id`) or name (`source-name`). */
 const references = Type.Union([
   Type.Object({ 'source-id': Type.String({ minLength: 1, maxLength: 255 }) }),
   Type.Object({ 'source-name': Type.String({ minLength: 1, maxLength: 255 }) }),
@@ -126,7 +126,7 @@ export function byReference(all: readonly Manageable[], reference: unknown): Man
       why: 'Reference must contain source-id or source-name element.',
     });
   const idOrName = 'source-id' in reference ? reference['source-id'] : reference['source-name'];
-  // As back ends call what Cinder has given up.
+  // Cinder's backends give unmanaged resources these prefixes.
   const bare = idOrName.replace(/^(volume-|_?snapshot-)/, '');
   const byId = all.filter(({ id }) => id === idOrName || id === bare);
   const matches =
@@ -150,7 +150,7 @@ function refused(reference: string, why: string) {
   });
 }
 
-/** Of a listing the host must be said, and there is one. */
+/** The host is required, and there is only one. */
 export function checkHost(core: VolumeCore, host: string | null | undefined): void {
   if (!host) throw volumeFailure('refused', { why: 'Host field is missing.' });
   const known = [core.host, `${core.host}@pileus`, poolOf(core)];

@@ -1,4 +1,4 @@
-/** QoS specs: limits that volume types give their volumes. */
+/** QoS specs: the I/O limits of volume types. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';

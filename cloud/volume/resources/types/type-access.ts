@@ -1,4 +1,4 @@
-/** Which projects may use a private volume type, and which type a project's volumes get when none is asked for. */
+/** Access to private volume types, and each project's default type. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';

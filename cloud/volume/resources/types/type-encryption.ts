@@ -27,8 +27,8 @@ const updateBody = closedObject({ encryption: Type.Object(encryptionFields) });
 type Encryption = Static<typeof updateBody>['encryption'] & { encryption_id?: string };
 
 /**
- * A cipher and the size of its keys are kept as they were said. Volumes are encrypted with AES in XTS mode and two keys of 256 bits, whatever they say:
- * nobody gets less than was asked for.
+ * The cipher and key size are only stored. All volumes use AES-XTS with two 256-bit keys, so a
+ * larger size is refused.
  */
 const keyBitsMax = 512;
 

@@ -59,7 +59,7 @@ export function typeSpecRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   }).flat();
 }
 
-/** What volumes were promised when they were made does not change under them. */
+/** The specs of existing volumes must not change. */
 async function refuseInUse(core: VolumeCore, row: TypeRow): Promise<void> {
   const used = await findRow(core.db, 'volume', { type_id: row.id }, ['id']);
   if (used !== undefined)

@@ -1,4 +1,4 @@
-/** Volume types: what kinds of volume there are, and who may use them. */
+/** The routes of volume types, and their visibility. */
 import { sql } from 'kysely';
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
@@ -32,7 +32,7 @@ export async function findType(db: Db, idOrName: string): Promise<TypeRow | unde
   return rows.find((row) => row.id === idOrName) ?? rows[0];
 }
 
-/** The type, if this caller may know of it: public, or granted to the caller's project, or everything for administrators. */
+/** A type is visible if it is public or granted to the project, and always to administrators. */
 export async function visibleType(db: Db, request: Request, idOrName: string): Promise<TypeRow> {
   const row = await findType(db, idOrName);
   if (row === undefined || !(await mayUse(db, request, row)))
@@ -52,7 +52,7 @@ async function mayUse(db: Db, request: Request, type: TypeRow): Promise<boolean>
   return access !== undefined;
 }
 
-/** The type of a volume for which none was asked: the project's default, else the cloud's. */
+/** The project's default type, or else the cloud's. */
 export async function defaultType(core: VolumeCore, projectId: string): Promise<TypeRow> {
   const row = await core.db
     .selectFrom('volume_type')
@@ -200,7 +200,7 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   }).flat();
 }
 
-/** Administrators see public types unless they ask for others; everybody else what is public or granted. */
+/** Administrators list public types by default. Others list public and granted ones. */
 function visibility(request: Request) {
   const caller = callerOf(request);
   const requested = request.query.get('is_public');
@@ -211,7 +211,7 @@ function visibility(request: Request) {
   return sql<boolean>`(is_public = 1 or id in (select type_id from volume_type_access where project_id = ${caller.projectId ?? ''}))`;
 }
 
-/** `extra_specs={'multiattach': '<is> True'}`, since 3.52. */
+/** The filter `extra_specs={'multiattach': '<is> True'}`, since 3.52. */
 function hasSpecs(request: Request): (row: TypeRow) => boolean {
   const requested = request.query.get('extra_specs');
   if (requested === null) return () => true;
