@@ -6,7 +6,7 @@ export type { ServerVolumes } from '#cloud/api';
 
 /** The block gateway. A server's disk is a volume with the ID of the disk's row. */
 export interface DiskEngine {
-  create(wanted: {
+  create(spec: {
     readonly id: string;
     readonly name: string;
     readonly project: string;
@@ -26,7 +26,7 @@ export interface DiskEngine {
   reconnect(id: string): void;
   snapshot(
     volume: string,
-    wanted: { readonly id?: string; readonly name?: string },
+    spec: { readonly id?: string; readonly name?: string },
   ): Promise<unknown>;
   deleteSnapshot(volume: string, snapshot: string): Promise<void>;
   revert(volume: string, to: { readonly snapshot: string }, id: string): Promise<unknown>;
@@ -54,7 +54,10 @@ export interface BootImages {
   /** Fails with `missing` if the caller may not see it, and `conflict` if it is not active. */
   find(imageId: string, token: string): Promise<BootImage>;
   /** Undefined while the volume is being created. Fails with `conflict` if it cannot be. */
-  volumeOf(imageId: string, wanted: { readonly isContainer: boolean }): Promise<string | undefined>;
+  volumeOf(
+    imageId: string,
+    options: { readonly isContainer: boolean },
+  ): Promise<string | undefined>;
   /** Creates a queued image in the token's project. */
   create(image: NewImage, token: string): Promise<string>;
   fill(
@@ -90,7 +93,7 @@ export interface ServiceAnswer {
 
 /** Calls other services' APIs with the user's token, so their policies and quotas apply. */
 export interface ServiceCalls {
-  call(question: ServiceQuestion): Promise<ServiceAnswer>;
+  call(request: ServiceQuestion): Promise<ServiceAnswer>;
 }
 
 export interface FixedIp {
@@ -157,7 +160,7 @@ export interface ServerPorts {
   unbind(portId: string): Promise<void>;
   release(portId: string, deviceId: string): Promise<void>;
   get(portId: string): Promise<ServerPort>;
-  list(wanted: {
+  list(filter: {
     readonly servers: readonly { readonly id: string; readonly project_id: string }[];
   }): Promise<readonly ServerPort[]>;
   waitUp(portIds: readonly string[], signal: AbortSignal): Promise<void>;

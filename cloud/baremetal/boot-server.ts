@@ -1,5 +1,6 @@
 /**
- * Serves iPXE and the ramdisk in the provisioning network. A node is identified by the port that its request came through, so it gets only its own job and image.
+ * Serves iPXE and the ramdisk in the provisioning network. A node is identified by the port that
+ * its request came through, so it gets only its own job and image.
  *
  *   GET  /boot.ipxe, /JOB/vmlinuz, /JOB/initrd.gz, /JOB/job
  *   GET  /JOB/N    chunk N of the image, as gzip, whose CRC covers the transfer

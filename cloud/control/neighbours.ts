@@ -16,11 +16,11 @@ export type Json = Readonly<Record<string, unknown>>;
 
 /** Returns the response body, or fails with the other service's error message. */
 export async function askAs(
-  ask: AskNeighbour,
+  call: AskNeighbour,
   request: Pick<ApiRequest<Caller, unknown>, 'headers' | 'requestId'>,
   { method = 'GET', path, body, version, headers = {} }: ServiceRequest,
 ): Promise<Json> {
-  const { status, text } = await ask({
+  const { status, text } = await call({
     method,
     path,
     headers: {
@@ -33,10 +33,10 @@ export async function askAs(
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
-  const answer: unknown = text === '' ? {} : JSON.parse(text);
-  if (status < 400) return { ...(answer as Json) };
+  const reply: unknown = text === '' ? {} : JSON.parse(text);
+  if (status < 400) return { ...(reply as Json) };
   const [kind, code] = refusals[status] ?? ['unreachable', 'neighbour-failed'];
-  const detail = sentenceIn(answer) ?? `The request was answered with ${status}.`;
+  const detail = messageIn(reply) ?? `The request was answered with ${status}.`;
   throw new Failure(kind, code, detail, { facts: { detail, path, status }, worded: true });
 }
 
@@ -51,9 +51,9 @@ const refusals: Readonly<Record<number, readonly [FailureKind, string]>> = {
 };
 
 /** Every service puts `message` at the root of an error body, or one level below. */
-function sentenceIn(answer: unknown): string | undefined {
-  if (typeof answer !== 'object' || answer === null) return undefined;
-  const values = Object.values(answer).filter((value) => typeof value === 'object');
-  const found = [answer, ...values].map((one) => (one as Json | null)?.message);
-  return found.find((one) => typeof one === 'string');
+function messageIn(reply: unknown): string | undefined {
+  if (typeof reply !== 'object' || reply === null) return undefined;
+  const values = Object.values(reply).filter((value) => typeof value === 'object');
+  const messages = [reply, ...values].map((one) => (one as Json | null)?.message);
+  return messages.find((one) => typeof one === 'string');
 }

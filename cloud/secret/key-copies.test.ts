@@ -23,7 +23,7 @@ afterAll(() => cloud.close());
 
 const keys = cloud.forVolumes;
 const [project = '', other = ''] = Object.values(projects);
-const holder = { kind: 'volumes', id: 'v' };
+const holder = { kind: 'volumes', id: 'v' } as const;
 const wanted = (id: string, projectId = project) => ({ id, name: 'key', projectId, userId: 'u' });
 
 async function heldKey(): Promise<string> {

@@ -57,12 +57,12 @@ it('encrypts a volume, rotates its key, and decrypts it', async () => {
 
 it.each([
   {
-    what: 'A volume that is being sealed',
+    what: 'a volume that is being encrypted',
     before: '__DEFAULT__',
     action: { 'os-retype': { new_type: 'safe', migration_policy: 'on-demand' } },
   },
   {
-    what: 'A volume that is being given another key',
+    what: 'a volume whose key is being rotated',
     before: 'safe',
     action: { 'pileus:rotate-key': {} },
   },

@@ -1,10 +1,12 @@
 /**
  * Verifies, inspects, deploys or cleans a node.
  *
- * 1. `release`: when undeploying, cancel the running operation, detach the tenant's ports and power off.
+ * 1. `release`: when undeploying, cancel the running operation, detach the tenant's ports and power
+ *    off.
  * 2. `prepare`: check the BMC, build the ramdisk, and wait for the image's volume.
  * 3. `boot`: power off, connect the provisioning network, and boot from it.
- * 4. `wait`: the ramdisk fetches its job and reports (`boot-server.ts`). It keeps retrying while the controller is down.
+ * 4. `wait`: the ramdisk fetches its job and reports (`boot-server.ts`). It keeps retrying while
+ *    the controller is down.
  * 5. `finish`: power off and leave the provisioning network.
  * 6. `start`: after a deployment, connect the tenant's ports and boot from disk.
  */

@@ -1,11 +1,13 @@
 /**
- * Builds the root disk of containers from an OCI, Docker or root file system archive (docs/formats/container-disk.md).
+ * Builds the root disk of containers from an OCI, Docker or root file system archive
+ * (docs/formats/container-disk.md).
  *
  *  1. The archive is unpacked into a scratch file system, whose size bounds it.
  *  2. The files are copied into a new ext4 file system of the size that they need.
  *
- * Every program that reads the archive or its files runs in a sandbox without network, devices or host data.
- * Invariant: only mkfs and the kernel write the disk's blocks, so a compute host can mount it.
+ * Every program that reads the archive or its files runs in a sandbox without network, devices or
+ * host data. Invariant: only mkfs and the kernel write the disk's blocks, so a compute host can
+ * mount it.
  */
 import { mkdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

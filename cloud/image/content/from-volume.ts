@@ -1,7 +1,9 @@
 /**
- * An image of a volume's snapshot. The image gets a read-only clone of the snapshot; only a format other than raw needs a file as well.
+ * An image of a volume's snapshot. The image gets a read-only clone of the snapshot; only a format
+ * other than raw needs a file as well.
  *
- * MD5 and SHA-512 must read every zero of a raw disk, so a raw image may become active without checksums. Its first complete download records them.
+ * MD5 and SHA-512 must read every zero of a raw disk, so a raw image may become active without
+ * checksums. Its first complete download records them.
  */
 import { updateRows } from '#cloud/state';
 import { Failure } from '#common';
@@ -114,7 +116,10 @@ async function hashesOf(
   return hashes;
 }
 
-/** Passes a complete download through. The last chunk is held back until the image has its checksums, because the client may disconnect after it. */
+/**
+ * Passes a complete download through. The last chunk is held back until the image has its
+ * checksums, because the client may disconnect after it.
+ */
 export async function* recordingChecksums(
   core: ImageCore,
   image: { readonly id: string; readonly content_id: string },

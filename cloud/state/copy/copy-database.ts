@@ -59,7 +59,10 @@ export async function copyTables(source: TableStore, target: TableStore): Promis
   return report;
 }
 
-/** PostgreSQL rejects NUL in text and fractions in integer columns. One tenant's odd value must not keep a cluster from forming. */
+/**
+ * PostgreSQL rejects NUL in text and fractions in integer columns. One tenant's odd value must not
+ * keep a cluster from forming.
+ */
 function makePortable(table: Table, rows: readonly Row[], { adjusted }: CopyReport): void {
   for (const row of rows)
     row.forEach((value, at) => {

@@ -1,4 +1,4 @@
-/** One end of a copy between SQLite and PostgreSQL. Everything happens in one transaction, with triggers and foreign keys off. */
+/** One end of a database copy. It runs in one transaction, without triggers and foreign keys. */
 
 export type Row = (string | number | null)[];
 

@@ -7,8 +7,9 @@ const marginMs = 5_000;
 export const silenceLimitMs = (timeoutMs: number): number => timeoutMs + marginMs;
 
 /**
- * Makes the server end the sessions of a dead controller, which releases their locks. This is a statement because PgBouncer rejects these as
- * startup parameters. It skips parameters that an older server does not have, and those that `state.url` sets.
+ * Makes the server end the sessions of a dead controller, which releases their locks. This is a
+ * statement because PgBouncer rejects these as startup parameters. It skips parameters that an
+ * older server does not have, and those that `state.url` sets.
  */
 export function sessionLimitsSql(timeoutMs: number): string {
   const limits = Object.entries({
@@ -24,7 +25,7 @@ export function sessionLimitsSql(timeoutMs: number): string {
     join pg_settings using (name) where source <> 'client'`;
 }
 
-/** Enters the gate or fails as `busy`. The wait outlasts one silent connection, so queued statements survive a failover. */
+/** The wait outlasts one silent connection, so queued statements survive a failover. */
 export async function enterInTime(gate: Gate, timeoutMs: number): Promise<void> {
   if (gate.tryEnter()) return;
   const waitMs = timeoutMs + silenceLimitMs(timeoutMs);

@@ -112,7 +112,8 @@ export class ConnectionPool implements PostgresPool {
     this.generations.set(client, this.generation);
     // The current or the next statement reports the error.
     client.on('error', () => {});
-    // A COMMIT whose wait for a standby is cancelled reports success with this warning, although a failover would lose it.
+    // A COMMIT whose wait for a standby is cancelled reports success with this warning, although a
+    // failover would lose it.
     client.on('notice', ({ routine }) => {
       if (routine === 'SyncRepWaitForLSN') this.unreplicated.add(client);
     });

@@ -7,7 +7,10 @@ import type { AttachmentRow } from '../tables.ts';
 /** RFC 7143, section 4.2.7. */
 const iscsiName = /^(iqn\.\d{4}-\d\d\.\S+|(eui|naa)\.[0-9a-f]{16,32})$/i;
 
-/** Exports the attachment if the connector asks for iSCSI. Without an explicit `protocol`, a machine that cannot serve iSCSI answers with NBD. */
+/**
+ * Exports the attachment if the connector asks for iSCSI. Without an explicit `protocol`, a machine
+ * that cannot serve iSCSI answers with NBD.
+ */
 export async function chooseProtocol(
   core: VolumeCore,
   row: AttachmentRow,

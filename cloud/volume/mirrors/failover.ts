@@ -1,6 +1,7 @@
 /**
- * Failover and failback. With both regions up it is planned: the primary stops its clients, sends the rest, and the secondary
- * takes over. It is forced only in the secondary's region, when the primary's does not answer.
+ * Failover and failback. With both regions up it is planned: the primary stops its clients, sends
+ * the rest, and the secondary takes over. It is forced only in the secondary's region, when the
+ * primary's does not answer.
  */
 import { findRow, updateRows } from '#cloud/state';
 import { type Failure, isFailure, isoSeconds, retry } from '#common';

@@ -122,7 +122,10 @@ export class MirrorStore {
       await this.core.engine.revert(id, { snapshot: pin }, this.core.newId());
   }
 
-  /** Makes the last complete state the primary. The first step refuses further batches; the worker repeats the others after a crash. */
+  /**
+   * Makes the last complete state the primary. The first step refuses further batches; the worker
+   * repeats the others after a crash.
+   */
   async promote(rows: readonly MirrorRow[]): Promise<void> {
     for (const row of await this.update(rows, { role: 'promoting' })) await this.rollBack(row);
     // Only what is written from now on can be missing in the other region.

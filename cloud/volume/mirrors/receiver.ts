@@ -1,11 +1,13 @@
 /**
  * The receiving end of a mirror.
  *
- *  1. `begin` makes the volume a secondary whose content is the last common pin. Other content is first kept as a snapshot.
+ *  1. `begin` makes the volume a secondary whose content is the last common pin. Other content is
+ *     first kept as a snapshot.
  *  2. `write` applies the batches of the difference, in any order.
  *  3. `commit` pins the volumes of a group, and records their pins in one transaction.
  *
- * Invariant: a secondary's `pin` is a complete earlier state of the primary. While `next_pin` is set, its content is not.
+ * Invariant: a secondary's `pin` is a complete earlier state of the primary. While `next_pin` is
+ * set, its content is not.
  */
 import { unlessMissing } from '#cloud/operations';
 import { deleteRows, findRow } from '#cloud/state';

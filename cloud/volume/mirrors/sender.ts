@@ -5,8 +5,8 @@
  *  2. Send what changed since `pin`, and commit.
  *  3. Record the new pin as `pin`, and delete the old one.
  *
- * Invariant: the receiver's last complete state is `pin` or `next_pin`. Both are kept until it has answered, so after a forced
- * failover the two regions always have a pin in common.
+ * Invariant: the receiver's last complete state is `pin` or `next_pin`. Both are kept until it has
+ * answered, so after a forced failover the two regions always have a pin in common.
  */
 import { findRow, updateRows } from '#cloud/state';
 import { Failure } from '#common';
@@ -107,18 +107,18 @@ export class Sender {
     const peer = store.link.peer(rows[0]?.peer ?? '', true);
     const offer = async (row: MirrorRow) => {
       const snapshots = await store.core.engine.listSnapshots(row.id);
-      const resumePoints = await peer.begin(pin, {
+      const resumePoint = await peer.begin(pin, {
         ...(await describeVolume(store.core, row.id)),
         sizeBytes: snapshots.find(({ id }) => id === pin)?.sizeBytes ?? 0,
         base: snapshots.find(({ id }) => id === row.pin)?.id,
         term: row.term,
         isOrigin: row.is_origin === 1,
       });
-      return { row, wanted: resumePoints };
+      return { row, resumePoint };
     };
     const current = await this.whileUnchanged(rows, async (found) => found);
-    for (const { row, wanted } of await Promise.all(current.map(offer)))
-      if (wanted.since !== pin) await this.transfer(row, pin, wanted);
+    for (const { row, resumePoint } of await Promise.all(current.map(offer)))
+      if (resumePoint.since !== pin) await this.transfer(row, pin, resumePoint);
     await peer.commit(commit);
     // The new primary turns these volumes into secondaries with its first round.
     if (commit.isFinal) return;

@@ -1,4 +1,7 @@
-/** Older releases did not record in a volume that its type chose durability `local`. Without that record it becomes `replicated` on several machines. */
+/**
+ * Records durability `local` in volumes of older releases, whose type chose it. Without that record
+ * they would become `replicated` on several machines.
+ */
 import { isFailure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import { engineTerms } from '../specs.ts';

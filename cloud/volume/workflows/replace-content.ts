@@ -1,10 +1,12 @@
 /**
- * The steps of every operation that replaces a volume's content: restore, reimage and a retype that copies.
- *   1. `prepare` checks or makes the source.
- *   2. `fill` has the engine build the new content beside the old one and swap it in. The volume's row changes when this step is recorded.
- *   3. `release` deletes the old content and lets go of its key.
+ * The steps of every operation that replaces a volume's content: restore, reimage and retype.
  *
- * Only `release` is past the point of no return. A failure or a cancellation before it brings the old content back.
+ *  1. `prepare` checks or creates the source.
+ *  2. `fill` has the engine build the new content and swap it in. The volume's row changes when
+ *     this step is recorded.
+ *  3. `release` deletes the old content and releases its key.
+ *
+ * A failure or a cancellation before `release` restores the old content.
  */
 import { askAgain, type Step, type StepContext, unlessMissing } from '#cloud/operations';
 import { type AnyTransaction, tablesOf } from '#cloud/state';
