@@ -1,4 +1,4 @@
-/** Moves of servers: all of them for administrators, those under way of one server, and what can be done to these. */
+/** Server migrations: listing them, and aborting or force-completing a live migration. */
 import { createHash } from 'node:crypto';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
@@ -14,7 +14,7 @@ import { pageOf } from './pages.ts';
 import type { View } from './servers/server-views.ts';
 import { changesIn } from './time-filter.ts';
 
-/** Upstream counts flavors in its database: a number that stays the same comes of the id. */
+/** Nova reports a flavor's database row number here, so derive a stable number from the ID. */
 const flavorNumber = (id: string): number =>
   /^\d{1,9}$/.test(id)
     ? Number(id)
@@ -42,7 +42,7 @@ export function migrationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       target,
       handle: async (request) => {
         const server = await theServer(core, request);
-        const rows = await underWay(core, server.id).execute();
+        const rows = await runningMigrations(core, server.id).execute();
         return { body: { migrations: rows.map((row) => detail(core, request, row)) } };
       },
     }),
@@ -80,7 +80,7 @@ export function migrationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         await theMigration(core, request);
         const server = await theServer(core, request);
-        // A guest that stands still writes nothing that would have to be copied again.
+        // A paused guest dirties no more memory, so the copy can finish.
         await core.host(server.host).hypervisor.pause(server.id);
         await core.change((tx) =>
           record(core, tx, request, server, 'live_migration_force_complete'),
@@ -91,7 +91,7 @@ export function migrationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-const underWay = (core: ComputeCore, serverId: string) =>
+const runningMigrations = (core: ComputeCore, serverId: string) =>
   core.db
     .selectFrom('compute_migration')
     .selectAll()
@@ -170,7 +170,7 @@ function summary({ minor }: Request, row: MigrationRow): View {
 }
 
 function detail(core: ComputeCore, { minor }: Request, row: MigrationRow): View {
-  const now = core.moving.get(row.id);
+  const progress = core.moving.get(row.id);
   return {
     id: row.number,
     server_uuid: row.server_id,
@@ -180,10 +180,10 @@ function detail(core: ComputeCore, { minor }: Request, row: MigrationRow): View 
     dest_compute: row.target_host,
     dest_host: row.target_host,
     status: row.status,
-    memory_total_bytes: now?.totalBytes ?? null,
-    memory_processed_bytes: now?.doneBytes ?? null,
-    memory_remaining_bytes: now?.leftBytes ?? null,
-    // Disks stay where they are.
+    memory_total_bytes: progress?.totalBytes ?? null,
+    memory_processed_bytes: progress?.doneBytes ?? null,
+    memory_remaining_bytes: progress?.leftBytes ?? null,
+    // Disks are shared volumes, and are not copied.
     disk_total_bytes: 0,
     disk_processed_bytes: 0,
     disk_remaining_bytes: 0,
