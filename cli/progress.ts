@@ -12,6 +12,9 @@ export interface ProgressLine {
   end(): void;
 }
 
+/** Progress without an amount. */
+export const step = (what: string): Progress => ({ what, done: 0, total: 0, unit: 'steps' });
+
 export function progressLine(stream: NodeJS.WriteStream = process.stderr): ProgressLine {
   const startedMs = performance.now();
   let shownMs = Number.NEGATIVE_INFINITY;

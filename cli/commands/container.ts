@@ -1,9 +1,8 @@
 /** `pileus container …`: imports, and the shards of large containers. */
-
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { ShardState } from '#objects';
 import { call } from '#server/operator/client';
+import { waitFor } from '../wait.ts';
 import {
   type DataOptions,
   dataOption,
@@ -62,12 +61,13 @@ function change(name: 'split' | 'merge', about: string, usual: string): Command 
     .option('--wait', 'wait until the change has finished')
     .action(async (account: string, container: string, options: Options) => {
       const { shards } = options;
-      const place = { account, container };
-      let state = await call(folderOf(options), `container-${name}`, { ...place, shards });
-      while (options.wait === true && state.moving !== undefined) {
-        await sleep(500);
-        state = await call(folderOf(options), 'container-show', place);
-      }
+      const target = { account, container };
+      let state = await call(folderOf(options), `container-${name}`, { ...target, shards });
+      if (options.wait === true && state.moving !== undefined)
+        state = await waitFor(500, async () => {
+          const current = await call(folderOf(options), 'container-show', target);
+          return current.moving === undefined && current;
+        });
       print(options.json === true ? state : renderShards(state));
     });
 }

@@ -2,7 +2,6 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ensureFree, systemNet } from '#common/net';
@@ -11,6 +10,7 @@ import { dataFolder, findRunning, guestsFolders } from '#membership/folder/data-
 import { portOf } from '#membership/ports';
 import { giveStorageTour } from '../demo/storage-tour.ts';
 import { giveTour } from '../demo/tour.ts';
+import { waitFor } from '../wait.ts';
 import { integerArgument, print } from './options.ts';
 
 interface DemoOptions {
@@ -65,7 +65,7 @@ async function endAll(data: string): Promise<void> {
   const pid = findRunning(folder);
   if (pid === undefined) return;
   process.kill(pid, 'SIGTERM');
-  while (findRunning(folder) !== undefined) await sleep(50);
+  await waitFor(50, () => findRunning(folder) === undefined);
 }
 
 /** A port base whose ports nobody uses. */

@@ -1,6 +1,5 @@
 /** `pileus down`: stops the cloud of a data folder and waits until it has exited. */
 import * as fs from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
@@ -13,6 +12,7 @@ import {
 } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { findPlane, waitsForDisk } from '#server/process/pid-files';
+import { waitWithin } from '../wait.ts';
 import { type DataOptions, dataOption, folderOf, integerArgument, print } from './options.ts';
 
 const waitMsMax = 60_000;
@@ -72,18 +72,11 @@ async function stopCloud(folder: DataFolder): Promise<void> {
   if (pid === undefined) return print(`No cloud runs on ${folder.root}.`);
   const dataPlane = findPlane(folder, 'data-plane');
   process.kill(pid, 'SIGTERM');
-  const startedMs = performance.now();
-  while (findRunning(folder) !== undefined) {
-    if (performance.now() - startedMs > waitMsMax) {
-      const facts = { pid, log: folder.path('log', 'pileus.log') };
-      throw new Failure(
-        'busy',
-        'still-stopping',
-        'The cloud has not stopped within a minute: check its log',
-        { facts },
-      );
-    }
-    await sleep(50);
+  const hasExited = () => findRunning(folder) === undefined;
+  if (!(await waitWithin({ everyMs: 50, limitMs: waitMsMax }, hasExited))) {
+    const facts = { pid, log: folder.path('log', 'pileus.log') };
+    const message = 'The cloud has not stopped within a minute: check its log';
+    throw new Failure('busy', 'still-stopping', message, { facts });
   }
   if (dataPlane !== undefined && (await waitsForDisk(dataPlane)))
     return print(

@@ -1,12 +1,11 @@
 /** `pileus node …`: members and storage nodes. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
 import type { NodeLine } from '#membership/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
-import { progressLine } from '../progress.ts';
+import { waitFor } from '../wait.ts';
 import {
   type DataOptions,
   dataOption,
@@ -76,23 +75,17 @@ export function nodeCommand(): Command {
 
 /** The controller continues if this is interrupted. */
 async function waitUntilRemoved(folder: DataFolder, name: string): Promise<void> {
-  const line = progressLine();
   try {
-    while ((await call(folder, 'node-list')).some((node) => node.name === name)) {
+    await waitFor(500, async (line) => {
+      if (!(await call(folder, 'node-list')).some((node) => node.name === name)) return true;
       const { moved_bytes: done, planned_bytes } = await call(folder, 'ring-status');
-      line.show({
-        what: `Draining ${name}:`,
-        done,
-        total: Math.max(done, planned_bytes),
-        unit: 'bytes',
-      });
-      await sleep(500);
-    }
+      const total = Math.max(done, planned_bytes);
+      line.show({ what: `Draining ${name}:`, done, total, unit: 'bytes' });
+      return false;
+    });
   } catch (error) {
-    // It was this machine.
+    // The removed node was this machine.
     if (!isFailure(error) || error.code !== 'member-removed') throw error;
-  } finally {
-    line.end();
   }
 }
 

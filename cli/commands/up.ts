@@ -8,7 +8,6 @@
 
 import type { ChildProcess } from 'node:child_process';
 import * as fs from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
@@ -33,8 +32,9 @@ import { becomeSupervisor, supervised, takeSupervisor } from '#server/process/su
 import { lastStep, tellReady } from '#server/start/start-steps';
 import { runDetached } from '../detached.ts';
 import { failureOf } from '../exit-codes.ts';
-import { progressLine } from '../progress.ts';
+import { step } from '../progress.ts';
 import { copiesNote, type FirstStartOptions, ignoredOptions } from '../start-notes.ts';
+import { waitWithin } from '../wait.ts';
 import { renderInvitation, renderOutages, renderWelcome } from '../welcome.ts';
 import {
   type DataOptions,
@@ -218,26 +218,17 @@ export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess)
   const hasEnded = () =>
     (child === undefined || child.exitCode !== null || child.signalCode !== null) &&
     findRunning(folder) === undefined;
-  const line = progressLine();
-  const startedMs = performance.now();
-  try {
-    while (!(await isReady(folder))) {
-      if (hasEnded())
-        throw new Failure(failureOf(child?.exitCode ?? null), 'start-failed', lastWords(words));
-      if (performance.now() - startedMs > startMsMax) {
-        throw new Failure(
-          'busy',
-          'start-slow',
-          `The cloud has not started within ${startMsMax / 1000} s and is still starting; check it with ${commandName} status --data ${folder.root}`,
-          { facts: { log: folder.path('log', 'pileus.log') } },
-        );
-      }
-      line.show({ what: `Starting: ${lastStep(words)},`, done: 0, total: 0, unit: 'steps' });
-      await sleep(30);
-    }
-  } finally {
-    line.end();
-  }
+  const hasStarted = await waitWithin({ everyMs: 30, limitMs: startMsMax }, async (line) => {
+    if (await isReady(folder)) return true;
+    if (hasEnded())
+      throw new Failure(failureOf(child?.exitCode ?? null), 'start-failed', lastWords(words));
+    line.show(step(`Starting: ${lastStep(words)},`));
+    return false;
+  });
+  if (hasStarted) return;
+  const message = `The cloud has not started within ${startMsMax / 1000} s and is still starting; check it with ${commandName} status --data ${folder.root}`;
+  const facts = { log: folder.path('log', 'pileus.log') };
+  throw new Failure('busy', 'start-slow', message, { facts });
 }
 
 async function isReady(folder: DataFolder): Promise<boolean> {

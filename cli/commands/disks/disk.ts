@@ -1,6 +1,5 @@
 /** `pileus disk …`: lists, stops and replaces disks while the cloud runs. */
 import { resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure } from '#common/failure';
 import { commandName } from '#common/system/environment';
@@ -8,6 +7,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import type { DeviceLine } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
+import { waitFor } from '../../wait.ts';
 import {
   type DataOptions,
   dataOption,
@@ -89,23 +89,18 @@ function replaceCommand(): Command {
 
 /** The refill continues if this is interrupted. */
 async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void> {
-  const line = progressLine();
-  try {
-    for (;;) {
-      const { devices, lostDevices } = await call(folder, 'status');
-      const device = devices.find((one) => one.name === name);
-      if (device === undefined || lostDevices.includes(name) || hasFailed(device)) {
-        const message = `The refill of ${name} cannot finish. See \`${commandName} status\``;
-        throw new Failure('unreachable', 'refill-blocked', message);
-      }
-      if (device.refilled === undefined && device.state !== 'failed') return;
-      const { done = 0, partitions: total = 0 } = device.refilled ?? {};
-      line.show({ what: `Refilling ${name}:`, done, total, unit: 'steps' });
-      await sleep(pollMs);
+  await waitFor(pollMs, async (line) => {
+    const { devices, lostDevices } = await call(folder, 'status');
+    const device = devices.find((one) => one.name === name);
+    if (device === undefined || lostDevices.includes(name) || hasFailed(device)) {
+      const message = `The refill of ${name} cannot finish. See \`${commandName} status\``;
+      throw new Failure('unreachable', 'refill-blocked', message);
     }
-  } finally {
-    line.end();
-  }
+    if (device.refilled === undefined && device.state !== 'failed') return true;
+    const { done = 0, partitions: total = 0 } = device.refilled ?? {};
+    line.show({ what: `Refilling ${name}:`, done, total, unit: 'steps' });
+    return false;
+  });
 }
 
 /** In the other conditions it may still recover by itself. */

@@ -1,5 +1,4 @@
 /** `pileus invite` and `pileus join`. The token says whether the machine becomes a member or a storage node. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
@@ -12,7 +11,8 @@ import {
 import { portBaseMax } from '#membership/ports';
 import { call } from '#server/operator/client';
 import type { Progress } from '#wire/operator/protocol';
-import { type ProgressLine, progressLine } from '../../progress.ts';
+import { type ProgressLine, progressLine, step } from '../../progress.ts';
+import { waitFor, waitWithin } from '../../wait.ts';
 import { renderInvitation } from '../../welcome.ts';
 import {
   type DataOptions,
@@ -148,26 +148,26 @@ async function joinAsMember(token: string, options: JoinOptions): Promise<void> 
   for (const problem of status.problems) process.stderr.write(`warning: ${problem}\n`);
 }
 
-const step = (what: string): Progress => ({ what, done: 0, total: 0, unit: 'steps' });
-
 async function waitUntilJoined(folder: DataFolder, line: ProgressLine): Promise<void> {
   let last = { text: '', sinceMs: 0 };
-  for (let now = await pendingOf(folder); now !== null; now = await pendingOf(folder)) {
-    const text = `${now.what} ${now.done}`;
+  await waitFor(300, async () => {
+    const pending = await pendingOf(folder);
+    if (pending === null) return true;
+    const text = `${pending.what} ${pending.done}`;
     if (text !== last.text) last = { text, sinceMs: performance.now() };
     if (performance.now() - last.sinceMs > stalledMsMax) {
-      const message = `The join has made no progress for 15 minutes: ${now.what}. It continues in the background; check the firewall and ${commandName} status --data ${folder.root}`;
+      const message = `The join has made no progress for 15 minutes: ${pending.what}. It continues in the background; check the firewall and ${commandName} status --data ${folder.root}`;
       throw new Failure('busy', 'start-slow', message);
     }
-    line.show({ ...now, what: `Joining: ${now.what},` });
-    await sleep(300);
-  }
-  // Another machine's fault is no reason to wait for long.
-  const endMs = performance.now() + healthyMsMax;
-  while (!(await call(folder, 'status')).healthy && performance.now() < endMs) {
-    line.show(step('Joining: waiting until the cluster is healthy,'));
-    await sleep(1_000);
-  }
+    line.show({ ...pending, what: `Joining: ${pending.what},` });
+    return false;
+  });
+  // The wait is short, because the cluster may be unhealthy through a fault of another machine.
+  await waitWithin({ everyMs: 1_000, limitMs: healthyMsMax }, async () => {
+    const { healthy } = await call(folder, 'status');
+    if (!healthy) line.show(step('Joining: waiting until the cluster is healthy,'));
+    return healthy;
+  });
 }
 
 async function pendingOf(folder: DataFolder): Promise<Progress | null> {

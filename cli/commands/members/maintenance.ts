@@ -1,11 +1,11 @@
 /** `pileus maintenance …`: takes one machine out of service, and returns it. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
 import type { MaintenanceLine } from '#membership/status/machine-types';
 import { call } from '#server/operator/client';
-import { progressLine } from '../../progress.ts';
+import { step } from '../../progress.ts';
+import { waitWithin } from '../../wait.ts';
 import {
   type DataOptions,
   dataOption,
@@ -63,22 +63,17 @@ export function maintenanceCommand(): Command {
 /** The controller continues if this is interrupted. */
 async function waitUntilActive(name: string, options: StartOptions): Promise<MaintenanceLine> {
   const folder = folderOf(options);
-  const line = progressLine();
-  const endMs = performance.now() + options.timeout * 1000;
-  try {
-    for (; ; await sleep(1_000)) {
-      const maintenance = await pollController(folder, () =>
-        call(folder, 'maintenance-show', { name }),
-      );
-      if (maintenance.state === 'active') return maintenance;
-      const pending = maintenance.pending.join('; ') || 'handing over its roles';
-      if (performance.now() > endMs) {
-        const message = `${name} is still entering maintenance: ${pending}. Repeat the command to wait longer, or run ${commandName} maintenance end ${name}`;
-        throw new Failure('busy', 'maintenance-pending', message);
-      }
-      line.show({ what: printableText(`${name}: ${pending},`), done: 0, total: 0, unit: 'steps' });
-    }
-  } finally {
-    line.end();
-  }
+  const show = () => call(folder, 'maintenance-show', { name });
+  let pending = '';
+  const polling = { everyMs: 1_000, limitMs: options.timeout * 1000 };
+  const active = await waitWithin(polling, async (line) => {
+    const maintenance = await pollController(folder, show);
+    if (maintenance.state === 'active') return maintenance;
+    pending = maintenance.pending.join('; ') || 'handing over its roles';
+    line.show(step(printableText(`${name}: ${pending},`)));
+    return undefined;
+  });
+  if (active !== undefined) return active;
+  const message = `${name} is still entering maintenance: ${pending}. Repeat the command to wait longer, or run ${commandName} maintenance end ${name}`;
+  throw new Failure('busy', 'maintenance-pending', message);
 }

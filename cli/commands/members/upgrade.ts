@@ -1,12 +1,12 @@
 /** `pileus upgrade` and `pileus restart`. The controller does the work, so it continues if the command is interrupted. */
 import { resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
 import type { UpgradeReport } from '#membership/maintenance/planned-work';
 import { call } from '#server/operator/client';
-import { type ProgressLine, progressLine } from '../../progress.ts';
+import { type ProgressLine, progressLine, step } from '../../progress.ts';
+import { waitFor } from '../../wait.ts';
 import {
   type DataOptions,
   dataOption,
@@ -84,9 +84,10 @@ async function roll(source: { package?: string; revision?: string }, options: Op
   }
 }
 
-async function follow(options: Options, line: ProgressLine): Promise<UpgradeReport> {
+function follow(options: Options, line: ProgressLine): Promise<UpgradeReport> {
   const folder = folderOf(options);
-  for (let shown = 0; ; await sleep(1_000)) {
+  let shown = 0;
+  return waitFor(1_000, async () => {
     const report = await pollController(folder, () => call(folder, 'upgrade-status'));
     if (report === null || report.state === 'failed') {
       const message = report?.text ?? 'Another command aborted it. Repeat this one to start again';
@@ -98,6 +99,7 @@ async function follow(options: Options, line: ProgressLine): Promise<UpgradeRepo
     }
     shown = report.done.length;
     if (report.state === 'done') return report;
-    line.show({ what: `${printableText(report.text)},`, done: 0, total: 0, unit: 'steps' });
-  }
+    line.show(step(`${printableText(report.text)},`));
+    return undefined;
+  });
 }

@@ -1,10 +1,10 @@
 /** `pileus container import …`: migrates a bucket from an S3 or Swift store while clients use it. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { commandName } from '#common/system/environment';
 import type { ImportStatus } from '#objects';
 import { call } from '#server/operator/client';
+import { waitFor } from '../../wait.ts';
 import {
   type DataOptions,
   dataOption,
@@ -158,26 +158,27 @@ async function change(
 
 async function report(given: readonly ImportStatus[], options: Options): Promise<void> {
   const all: ImportStatus[] = [];
-  for (const status of given) all.push(options.wait ? await waitFor(status, options) : status);
+  for (const status of given) all.push(options.wait ? await follow(status, options) : status);
   print(options.json ? all : all.map(renderImport).join('\n') || 'No imports.');
   if (options.wait && all.some(({ state }) => state !== 'completed')) process.exitCode = 1;
 }
 
 /** Also returns once two passes in a row have failed keys, because those need the operator. */
-async function waitFor(first: ImportStatus, options: Options): Promise<ImportStatus> {
+function follow(first: ImportStatus, options: Options): Promise<ImportStatus> {
   const { account, container } = first;
-  let [status, shown] = [first, ''];
-  for (let polls = 0; status.state === 'active'; polls++) {
-    if (status.failedPasses >= 2 && status.failedPasses !== first.failedPasses) break;
+  let [polls, shown] = [0, ''];
+  return waitFor(pollMs, async () => {
+    const status =
+      polls === 0 ? first : await call(folderOf(options), 'import-show', { account, container });
+    const keepsFailing = status.failedPasses >= 2 && status.failedPasses !== first.failedPasses;
+    if (status.state !== 'active' || keepsFailing) return status;
     const text = renderImport(status);
-    if (text !== shown && polls % 5 === 0) {
+    if (polls++ % 5 === 0 && text !== shown) {
       process.stderr.write(`${text}\n`);
       shown = text;
     }
-    await sleep(pollMs);
-    status = await call(folderOf(options), 'import-show', { account, container });
-  }
-  return status;
+    return undefined;
+  });
 }
 
 function renderImport(status: ImportStatus): string {

@@ -1,9 +1,9 @@
 /** `pileus ring plan`, `apply`, `status`, `pause`, `resume`, `undo`, `add-device`: changes of a running cluster's ring. */
 import { resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import type { RingPlan } from '#membership/ring/ring-plan';
 import { call } from '#server/operator/client';
+import { waitFor } from '../../wait.ts';
 import {
   bytesArgument,
   type DataOptions,
@@ -121,12 +121,11 @@ function show(options: WishOptions, plan: RingPlan): void {
 }
 
 async function untilDone(options: WishOptions): Promise<void> {
-  for (;;) {
-    const now = await call(folderOf(options), 'ring-status');
-    if (now.state !== 'running')
-      return print(options.json === true ? now : renderRingProgress(now));
-    await sleep(500);
-  }
+  const final = await waitFor(500, async () => {
+    const status = await call(folderOf(options), 'ring-status');
+    return status.state !== 'running' && status;
+  });
+  print(options.json === true ? final : renderRingProgress(final));
 }
 
 function takeWeight(
