@@ -1,11 +1,12 @@
 /** CPU time of processes, read from /proc: the server's, the generator's, and what the rest of the machine took. */
-import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '#common';
+import { readProcessFile, unlessExited } from '#common/system/processes';
+import { runTool, runToolSync, tryToolSync } from '#common/system/tools';
 import type { ServerLocation } from './target.ts';
 
 interface ProcessTime {
@@ -20,8 +21,12 @@ type Processes = ReadonlyMap<number, ProcessTime>;
 const KERNEL_THREAD_FLAG = 0x200000;
 let ticksPerSecond: number | undefined;
 
+/** Runs a benchmark's program in the operator's environment, without a time limit. */
+export const runProgram = (command: readonly string[], env?: Record<string, string>) =>
+  runTool(command, { env, inheritsEnvironment: true, timeoutMs: Infinity });
+
 function ticks(): number {
-  ticksPerSecond ??= Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }));
+  ticksPerSecond ??= Number(runToolSync(['getconf', 'CLK_TCK']));
   return ticksPerSecond;
 }
 
@@ -43,33 +48,19 @@ export function readProcesses(): Processes {
   const found = new Map<number, ProcessTime>();
   for (const entry of fs.readdirSync('/proc')) {
     if (!/^\d+$/.test(entry)) continue;
-    const stat = readProc(`${entry}/stat`);
-    if (stat !== undefined) found.set(Number(entry), parseStat(stat, ticks()));
+    const stat = readProcessFile(Number(entry), 'stat');
+    if (stat !== '') found.set(Number(entry), parseStat(stat, ticks()));
   }
   return found;
 }
-
-/** A process or thread can end between the listing and the reading. */
-export function unlessEnded<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    const code = error instanceof Error && 'code' in error ? error.code : undefined;
-    if (code === 'ENOENT' || code === 'ESRCH') return undefined;
-    throw error;
-  }
-}
-
-export const readProc = (path: string): string | undefined =>
-  unlessEnded(() => fs.readFileSync(`/proc/${path}`, 'utf8'));
 
 /** Seconds of processor time by thread ID; empty on a kernel without scheduler statistics. */
 function readThreads(pids: Iterable<number>): Map<string, number> {
   const threads = new Map<string, number>();
   for (const pid of pids)
-    for (const thread of unlessEnded(() => fs.readdirSync(`/proc/${pid}/task`)) ?? []) {
-      const times = readProc(`${pid}/task/${thread}/schedstat`);
-      if (times !== undefined) threads.set(thread, Number.parseInt(times, 10) / 1e9);
+    for (const thread of unlessExited(() => fs.readdirSync(`/proc/${pid}/task`)) ?? []) {
+      const times = readProcessFile(pid, `task/${thread}/schedstat`);
+      if (times !== '') threads.set(thread, Number.parseInt(times, 10) / 1e9);
     }
   return threads;
 }
@@ -226,7 +217,7 @@ export function watchMachine(place: ServerLocation | undefined): () => MachineUs
 function memoryOf(pids: Iterable<number>): number {
   let sum = 0;
   for (const pid of pids) {
-    const rollup = readProc(`${pid}/smaps_rollup`) ?? '';
+    const rollup = readProcessFile(pid, 'smaps_rollup');
     sum += Number(/^Pss:\s+(\d+) kB/m.exec(rollup)?.[1] ?? 0) * 1024;
   }
   return sum;
@@ -236,7 +227,7 @@ function memoryOf(pids: Iterable<number>): number {
 export function bytesOnDisk(folder: string | undefined): number | undefined {
   if (folder === undefined) return undefined;
   // Files come and go while du walks, which makes it exit with 1; the sum it prints is still the answer.
-  const { stdout } = spawnSync('du', ['-s', '--block-size=1', folder], { encoding: 'utf8' });
+  const { stdout } = tryToolSync(['du', '-s', '--block-size=1', folder], { timeoutMs: Infinity });
   const bytes = Number.parseInt(stdout, 10);
   if (Number.isNaN(bytes)) {
     throw new Failure(

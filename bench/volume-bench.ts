@@ -1,8 +1,7 @@
 /** A volume under measurement, over NBD with fio; its JSON becomes rows like those of the object stores. */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { type Static, Type } from 'typebox';
 import { Failure, messageOf } from '#common';
+import { runTool } from '#common/system/tools';
 import { type MachineUse, settle, watchLoad } from './processes.ts';
 import type { Latency, OperationResult, Row } from './result.ts';
 import { machineColumns, round } from './row.ts';
@@ -33,8 +32,6 @@ const FioSchema = Type.Object({
   ),
 });
 type FioJob = Static<typeof FioSchema>['jobs'][number];
-
-const run = promisify(execFile);
 
 export class VolumeBench {
   readonly #target: VolumeTarget;
@@ -105,10 +102,15 @@ export class VolumeBench {
       '--output-format=json',
     ];
     const percentiles = '--percentile_list=50:90:99:99.9';
-    const options = { maxBuffer: FIO_OUTPUT_BYTES_MAX, timeout: expectedS * 1000 + FIO_SPARE_MS };
+    const options = {
+      inheritsEnvironment: true,
+      outputBytesMax: FIO_OUTPUT_BYTES_MAX,
+      timeoutMs: expectedS * 1000 + FIO_SPARE_MS,
+      killSignal: 'SIGTERM',
+    } as const;
     let stdout: string;
     try {
-      ({ stdout } = await run('fio', [...fixed, percentiles, ...args], options));
+      stdout = await runTool(['fio', ...fixed, percentiles, ...args], options);
     } catch (cause) {
       const facts = { uri: this.#target.uri, said: messageOf(cause).slice(-300) };
       throw new Failure(

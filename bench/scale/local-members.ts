@@ -1,16 +1,13 @@
 /** Members of one cloud on this machine, each with its own folder and ports. They reach each other as machines do, over TCP with TLS. */
-import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { serverRoots } from '../processes.ts';
+import { runProgram, serverRoots } from '../processes.ts';
 
-const run = promisify(execFile);
 const launcher = join(import.meta.dirname, '../../pileus');
 const portsEach = 100;
 
-export const pileus = async (data: string, ...args: string[]): Promise<string> =>
-  (await run(launcher, [...args, '--data', data])).stdout;
+export const pileus = (data: string, ...args: string[]): Promise<string> =>
+  runProgram([launcher, ...args, '--data', data]);
 
 /** Resolves when the ring has spread the replicas over all of them. */
 export async function startMembers(

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { pollUntil, systemClock } from '#common';
 import { dataFolder, findRunning } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { parseTarget } from '../target.ts';
@@ -121,11 +122,12 @@ class Members {
   }
 
   private async until(goal: string, findObstacle: () => Promise<string | undefined>) {
-    const endMs = performance.now() + changeMsMax;
-    for (let why = await findObstacle(); why !== undefined; why = await findObstacle()) {
-      if (performance.now() > endMs) throw new Error(`Gave up waiting until ${goal}: ${why}`);
-      await sleep(1000);
-    }
+    let obstacle: string | undefined;
+    await pollUntil({ clock: systemClock, everyMs: 1000, limitMs: changeMsMax }, async () => {
+      obstacle = await findObstacle();
+      return obstacle === undefined;
+    });
+    if (obstacle !== undefined) throw new Error(`Gave up waiting until ${goal}: ${obstacle}`);
   }
 
   private disksOf(member: number): string[] {

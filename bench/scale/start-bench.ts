@@ -1,14 +1,12 @@
 /** `pileus bench start`: the time from `pileus up` on an existing folder to the first answer of S3, and the memory of the idle cloud. */
-import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import aws4 from 'aws4';
-import { Failure, systemCodeOf } from '#common';
+import { Failure, pollUntil, systemClock, systemCodeOf } from '#common';
 import type { CloudInfo } from '#server/operator/answers';
-import { family, readProcesses } from '../processes.ts';
+import { family, readProcesses, runProgram } from '../processes.ts';
 
 export interface StartBenchOptions {
   readonly only: 'all' | 'storage';
@@ -23,9 +21,8 @@ const answerMsMax = 60_000;
 export async function benchStart(options: StartBenchOptions): Promise<string> {
   const data = fs.mkdtempSync(join(tmpdir(), 'pileus-bench-'));
   // The sources are joined first, as they are after anybody's first start.
-  const env = { ...process.env, PILEUS_JOIN: 'now' };
-  const pileus = async (...args: string[]) =>
-    (await promisify(execFile)(launcher, [...args, '--data', data], { env })).stdout;
+  const pileus = (...args: string[]) =>
+    runProgram([launcher, ...args, '--data', data], { PILEUS_JOIN: 'now' });
   const up = async (...args: string[]): Promise<CloudInfo> =>
     JSON.parse(await pileus('up', '--json', ...args));
   fs.writeFileSync(join(data, 'settings.yaml'), 'image: { guest: false }\n');
@@ -54,7 +51,8 @@ async function untilAnswer({ endpoints, s3 }: CloudInfo): Promise<number> {
   const keys = { accessKeyId: s3.access_key, secretAccessKey: s3.secret_key };
   const headers = aws4.sign(request, keys).headers as Record<string, string>;
   const startedMs = performance.now();
-  while (performance.now() - startedMs < answerMsMax) {
+  const polling = { clock: systemClock, everyMs: 20, limitMs: answerMsMax };
+  const elapsedMs = await pollUntil(polling, async () => {
     try {
       const response = await fetch(endpoints.s3, { headers });
       await response.arrayBuffer();
@@ -63,8 +61,9 @@ async function untilAnswer({ endpoints, s3 }: CloudInfo): Promise<number> {
       // `up` listens for a moment to see whether the port is free.
       if (!['ECONNREFUSED', 'ECONNRESET'].includes(systemCodeOf(error) ?? '')) throw error;
     }
-    await sleep(20);
-  }
+    return undefined;
+  });
+  if (elapsedMs !== undefined) return elapsedMs;
   throw new Failure(
     'unreachable',
     'no-answer',

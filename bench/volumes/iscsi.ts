@@ -1,11 +1,12 @@
 /** A volume over iSCSI beside tgt on a plain file. See `help`. */
-import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs, promisify } from 'node:util';
+import { parseArgs } from 'node:util';
 import { ensurePackages } from '#common/system/packages';
 import { lun, Tgt } from '../../block-gateway/iscsi/tgt.ts';
+import { runProgram } from '../processes.ts';
+import { pileus } from '../scale/local-members.ts';
 
 const help = `node bench/volumes/iscsi.ts [--mib 256] [--rounds 3] [--port-base 18000]
 
@@ -30,14 +31,13 @@ const workloads = [
   { name: 'read 4 KiB, depth 16', count: 32 * mib, options: '-s 4k -S 124k -d 16' },
 ];
 
-const run = promisify(execFile);
-
 async function compare(uris: Readonly<Record<string, string>>): Promise<void> {
   for (const { name, count, options } of workloads) {
     const sides = Object.entries(uris).map(([side, uri]) => ({ side, uri, rates: [] as number[] }));
     for (let round = 0; round < Number(values.rounds); round++)
       for (const { uri, rates } of sides) {
-        const { stdout } = await run('qemu-img', [
+        const stdout = await runProgram([
+          'qemu-img',
           ...`bench -f raw -t directsync --pattern 7 -c ${count} ${options}`.split(' '),
           uri,
         ]);
@@ -53,21 +53,14 @@ async function compare(uris: Readonly<Record<string, string>>): Promise<void> {
 async function main(): Promise<void> {
   ensurePackages(['qemu-utils', 'qemu-block-extra'], 'the iSCSI benchmark');
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-iscsi-'));
-  const pileus = (words: string) =>
-    run(join(import.meta.dirname, '../../pileus'), [
-      ...words.split(' '),
-      '--data',
-      join(folder, 'data'),
-    ]);
+  const run = (command: string) => pileus(join(folder, 'data'), ...command.split(' '));
   const tgt = new Tgt(folder);
   try {
-    await pileus(`up --only storage --port-base ${values['port-base']}`);
-    await pileus(`volume create --name disk --size ${mib}MiB`);
-    const { uri, password } = JSON.parse(
-      (await pileus('volume export disk --iscsi --json')).stdout,
-    );
+    await run(`up --only storage --port-base ${values['port-base']}`);
+    await run(`volume create --name disk --size ${mib}MiB`);
+    const { uri, password } = JSON.parse(await run('volume export disk --iscsi --json'));
     const path = join(folder, 'file');
-    await run('truncate', ['-s', `${mib}M`, path]);
+    await runProgram(['truncate', '-s', `${mib}M`, path]);
     const port = Number(values['port-base']) + 19;
     const target = { tid: 1, iqn: 'iqn.2010-10.org.openstack:file', username: 'bench' };
     await tgt.start({ host: '127.0.0.1', port }, [target]);
@@ -78,7 +71,7 @@ async function main(): Promise<void> {
     });
   } finally {
     tgt.kill();
-    await pileus('down');
+    await run('down');
     fs.rmSync(folder, { recursive: true });
   }
 }

@@ -1,10 +1,9 @@
 /** The processor time of a 4 KiB write with a replicated flush, on three members with TLS, beside Ceph RBD. See `help`. */
-import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs, promisify } from 'node:util';
-import { serverRoots, watchMachine } from '../processes.ts';
+import { parseArgs } from 'node:util';
+import { runProgram, serverRoots, watchMachine } from '../processes.ts';
 import { memberPids, pileus, startMembers, stopMembers } from '../scale/local-members.ts';
 
 const help = `node bench/volumes/replicated-flush.ts [--rounds 5] [--writes 5000] [--port-base 18000] [--rbd POOL/IMAGE --ceph-pids DIR]
@@ -38,7 +37,6 @@ interface Contender {
   readonly costs: Cost[];
 }
 
-const run = promisify(execFile);
 const ratioMax = 0.5;
 
 async function startPileus(folders: readonly [string, ...string[]]): Promise<Contender> {
@@ -78,7 +76,8 @@ async function measure({ name, fio, pids }: Contender, round: number): Promise<C
     `--randseed=${round + 1}`,
   ];
   const used = watchMachine({ pids });
-  const { stdout } = await run('fio', [
+  const stdout = await runProgram([
+    'fio',
     ...job,
     ...fio,
     `--io_size=${4 * Number(values.writes)}k`,

@@ -1,6 +1,6 @@
 /** A guest under emulation and its serial console, for tests and tours that drive one. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pollUntil, systemClock } from '#common';
 
 /** Generous, because a loaded machine emulates slowly; nothing here asserts how long a boot takes. */
 export const BOOT_MS = 120_000;
@@ -55,12 +55,11 @@ export class Guest {
   }
 
   async #find(pattern: RegExp, from: number, timeoutMs: number): Promise<RegExpExecArray> {
-    const deadline = performance.now() + timeoutMs;
-    while (performance.now() < deadline && this.#process.exitCode === null) {
-      const found = pattern.exec(this.#console.slice(from));
-      if (found) return found;
-      await sleep(50);
-    }
+    const polling = { clock: systemClock, everyMs: 50, limitMs: timeoutMs };
+    const match = await pollUntil(polling, () =>
+      this.#process.exitCode === null ? (pattern.exec(this.#console.slice(from)) ?? false) : null,
+    );
+    if (match) return match;
     throw new Error(
       `timed out waiting for ${pattern} on the console, which shows:\n${this.#console}`,
     );

@@ -1,9 +1,9 @@
 /** A storage-only cloud that a benchmark starts, stops and kills, through the launcher of any checkout. */
-import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Failure, systemCodeOf } from '#common';
+import { Failure, pollUntil, systemClock } from '#common';
+import { signalPid } from '#common/system/processes';
+import { tryTool } from '#common/system/tools';
 import { dataFolder, findRunning } from '#membership/folder/data-folder';
 import type { CloudInfo } from '#server/operator/answers';
 import { family, readProcesses } from '../../processes.ts';
@@ -48,15 +48,9 @@ export class BenchCloud {
   /** Sends SIGKILL to the supervisor and all its descendants, and waits until they have ended. */
   async kill(): Promise<void> {
     const pids = this.pids();
-    for (const pid of pids) {
-      try {
-        process.kill(pid, 'SIGKILL');
-      } catch (error) {
-        // A child dies with its parent.
-        if (systemCodeOf(error) !== 'ESRCH') throw error;
-      }
-    }
-    while (pids.some((pid) => fs.existsSync(`/proc/${pid}/cwd`))) await sleep(10);
+    for (const pid of pids) signalPid(pid, 'SIGKILL');
+    const polling = { clock: systemClock, everyMs: 10, limitMs: Infinity };
+    await pollUntil(polling, () => !pids.some((pid) => fs.existsSync(`/proc/${pid}/cwd`)));
   }
 
   /** The supervisor, which comes first, and its descendants; none while the cloud is down. */
@@ -71,16 +65,15 @@ export class BenchCloud {
     return this.pids(processes).reduce((sum, pid) => sum + (processes.get(pid)?.cpuS ?? 0), 0);
   }
 
-  command(...args: string[]): Promise<string> {
+  async command(...args: string[]): Promise<string> {
     // The sources are bundled first, as they are after any first start.
-    const env = { ...process.env, PILEUS_JOIN: process.env.PILEUS_JOIN ?? 'now' };
-    return new Promise((resolve, reject) => {
-      execFile(this.#launcher, [...args, '--data', this.data], { env }, (error, stdout, stderr) => {
-        if (error === null) return resolve(stdout);
-        const message = `\`pileus ${args[0]}\` failed for ${this.data}: ${(stderr || stdout).trim() || error.message}`;
-        reject(new Failure('unreachable', 'bench-cloud', message));
-      });
-    });
+    const env = { PILEUS_JOIN: process.env.PILEUS_JOIN ?? 'now' };
+    const options = { env, inheritsEnvironment: true, timeoutMs: Infinity };
+    const command = [this.#launcher, ...args, '--data', this.data];
+    const { stdout, stderr, failure } = await tryTool(command, options);
+    if (failure === undefined) return stdout;
+    const message = `\`pileus ${args[0]}\` failed for ${this.data}: ${(stderr || stdout).trim() || failure.message}`;
+    throw new Failure('unreachable', 'bench-cloud', message);
   }
 }
 

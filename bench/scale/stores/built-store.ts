@@ -5,17 +5,18 @@
  * 2. Child processes write the objects into the stores of its devices (`fill-store.ts`).
  * 3. The file systems are synced, and `store.json` is written. A folder without that file is an interrupted build, and is built again.
  */
-import { execFile, fork } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isDeepStrictEqual, promisify } from 'node:util';
+import { isDeepStrictEqual } from 'node:util';
 import { assert, Failure, ifThere } from '#common';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { hashName } from '../../bodies.ts';
+import { runProgram } from '../../processes.ts';
 import type { S3Session } from '../../session.ts';
 import { BenchCloud, sessionOf } from './bench-cloud.ts';
 import type { BuilderMessage, BuilderTask } from './builder-main.ts';
@@ -123,7 +124,7 @@ export class BuiltStore {
       buckets = message.buckets ?? [];
     });
     await this.#fill(buckets, run);
-    await promisify(execFile)('sync', ['--file-system', ...this.devices]);
+    await runProgram(['sync', '--file-system', ...this.devices]);
     this.add(0);
     run.say(`built ${this.label} in ${Math.round((performance.now() - startedMs) / 1000)} s`);
   }
@@ -131,7 +132,7 @@ export class BuiltStore {
   async remove(): Promise<void> {
     await this.cloud.down();
     // Several times as fast as `fs.rm`, for millions of files.
-    await promisify(execFile)('rm', ['-rf', '--', this.folder, ...this.outside]);
+    await runProgram(['rm', '-rf', '--', this.folder, ...this.outside]);
   }
 
   #manifest(): Manifest | undefined {

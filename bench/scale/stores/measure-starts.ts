@@ -1,6 +1,6 @@
 /** The time from `pileus up` until a stored object is served: after an orderly stop, and after `kill -9` under writes. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isFailure, systemCodeOf } from '#common';
+import { isFailure, pollUntil, systemClock, systemCodeOf } from '#common';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { bodyOf } from '../../bodies.ts';
@@ -77,13 +77,14 @@ async function untilServed(side: MeasuredStore, session: S3Session, isStarting: 
 
 /** The checks that follow a crash count for the peaks, and must not be left for the next run. */
 async function untilRecovered({ store }: MeasuredStore, { say, signal }: Measuring) {
-  for (let polls = 1; ; polls++) {
+  let polls = 0;
+  await pollUntil({ clock: systemClock, everyMs: 1000, limitMs: Infinity }, async () => {
     signal.throwIfAborted();
     const { jobs } = await call(dataFolder(store.cloud.data), 'status');
-    if (!jobs.some(({ name, state }) => name === 'recovery' && state !== 'idle')) return;
-    if (polls % 10 === 0) say(`waiting for the recovery of ${store.label}`);
-    await sleep(1000);
-  }
+    if (!jobs.some(({ name, state }) => name === 'recovery' && state !== 'idle')) return true;
+    if (++polls % 10 === 0) say(`waiting for the recovery of ${store.label}`);
+    return false;
+  });
 }
 
 const isOutage = (error: unknown): boolean =>

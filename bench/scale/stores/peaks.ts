@@ -1,6 +1,6 @@
 /** The peak memory and open descriptors of a cloud's processes together, sampled from `/proc`. */
 import * as fs from 'node:fs';
-import { readProc, unlessEnded } from '../../processes.ts';
+import { readProcessFile, unlessExited } from '#common/system/processes';
 import type { BenchCloud } from './bench-cloud.ts';
 
 export interface Peaks {
@@ -34,7 +34,7 @@ export async function watchPeaks<T>(
 function sample(cloud: BenchCloud, peaks: Peaks): void {
   const now = noPeaks();
   for (const pid of cloud.pids()) {
-    const status = readProc(`${pid}/status`) ?? '';
+    const status = readProcessFile(pid, 'status');
     const bytes = (field: string) =>
       1024 * Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)?.[1] ?? 0);
     now.memoryBytes += bytes('RssAnon') + bytes('RssShmem');
@@ -47,10 +47,10 @@ function sample(cloud: BenchCloud, peaks: Peaks): void {
 
 function countDescriptors(pid: number): number {
   try {
-    return unlessEnded(() => fs.readdirSync(`/proc/${pid}/fd`))?.length ?? 0;
+    return unlessExited(() => fs.readdirSync(`/proc/${pid}/fd`))?.length ?? 0;
   } catch (error) {
     // The entries of a process that is ending belong to root.
-    if (/^VmRSS/m.test(readProc(`${pid}/status`) ?? '')) throw error;
+    if (/^VmRSS/m.test(readProcessFile(pid, 'status'))) throw error;
     return 0;
   }
 }
