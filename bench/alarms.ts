@@ -1,4 +1,7 @@
-/** What 10,000 alarms cost that are looked at every minute: `node bench/alarms.ts [ALARMS]`. Measures and rows are kept in memory, the state in a file. */
+/**
+ * The cost of evaluating 10,000 alarms every minute: `node bench/alarms.ts [ALARMS]`. Measures and
+ * rows are in memory, and the state is in a file.
+ */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

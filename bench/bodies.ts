@@ -1,20 +1,18 @@
 /**
- * Object bodies that need no memory of what was written: the body is a function of the object's name. Each is a
- * slice of one pool of pseudo-random bytes, at an offset hashed from the name, so no bytes are copied to send one
- * and any body read back can be checked by anybody.
+ * Object bodies derived from the object's name, so that any reader can verify them. Each is a slice
+ * of one pseudorandom pool, so sending a body copies no bytes.
  */
 const SPREAD_BYTES = 256 * 1024;
 
 let pool: Buffer = Buffer.alloc(0);
 
-/** The body of the object `name` at its size. */
 export function bodyOf(name: string, sizeBytes: number): Buffer {
   if (pool.length < SPREAD_BYTES + sizeBytes) pool = makePool(SPREAD_BYTES + sizeBytes);
   const at = hashName(name) % SPREAD_BYTES;
   return pool.subarray(at, at + sizeBytes);
 }
 
-/** xorshift32 from a fixed seed: every thread and every run makes the same pool, and a longer one begins alike. */
+/** xorshift32 with a fixed seed: all threads and runs get the same bytes at an offset. */
 function makePool(bytes: number): Buffer {
   const words = new Uint32Array(Math.ceil(bytes / 4));
   let state = 0x9e3779b9;
@@ -34,7 +32,7 @@ export function hashName(name: string): number {
   return hash >>> 0;
 }
 
-/** A small repeatable generator for choices; a number in [0, 1). */
+/** A small seeded generator of numbers in [0, 1). */
 export function repeatable(seed: number): () => number {
   let state = seed >>> 0 || 1;
   return () => {

@@ -55,7 +55,7 @@ describe('volume bench', () => {
     expect(readResult(json).rows).toEqual(rows);
   });
 
-  it('does not touch a volume without leave, and says when one does not answer', async () => {
+  it('refuses to write to a volume without confirmation, and reports an unreachable one', async () => {
     const target = { kind: 'nbd' as const, uri };
     await expect(
       measure([target], { ...options, overwrite: false, json: undefined }),

@@ -13,7 +13,7 @@ describe('bench commands', () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'bench-commands-'));
     servers = [await startObjectServer(), await startObjectServer()];
-    // Stands in for the servers' processes: their CPU is this process's own here.
+    // This process plays the server for the CPU measurement.
     writeFileSync(join(folder, 'server.pid'), `${process.pid}`);
   });
   afterAll(async () => {
@@ -39,7 +39,7 @@ describe('bench commands', () => {
     `swift+http://test:tester:testing@127.0.0.1:${servers[at]?.port}/auth/v1.0`;
   const brief = ['--duration', '0.2', '--warm-up', '0', '--population', '8'];
 
-  it('compares two targets in turns and can show the recorded result again', async () => {
+  it('alternates between two targets, and shows the recorded result again', async () => {
     const json = join(folder, 'result.json');
     const places = ['--pid-folder-a', folder, '--pid-folder-b', folder];
     const printed = await run(
@@ -56,14 +56,14 @@ describe('bench commands', () => {
     expect(printed).toMatch(/PUT 4 KiB ×32 .*[\d.]+× /);
     const { rows } = readResult(json);
     const [a, b] = [`swift 127.0.0.1:${servers[0]?.port}`, `swift 127.0.0.1:${servers[1]?.port}`];
-    // Two workloads; the second round the other way round.
+    // Two workloads. The second round reverses the order of the targets.
     expect(rows.map((row) => row.target)).toEqual([a, b, a, b, b, a, b, a]);
     expect(rows.map((row) => row.round)).toEqual([1, 1, 1, 1, 2, 2, 2, 2]);
     for (const row of rows) expect(row.server_cpu_ms_per_op).toBeTypeOf('number');
     expect(await run('show', json)).toBe(printed);
   });
 
-  it('sets the first of three targets against each of the others', async () => {
+  it('compares the first of three targets with each of the others', async () => {
     const printed = await run('compare', url(0), url(1), url(1), ...brief, '--only', 'GET');
     const heads = printed.split('\n').filter((line) => line.includes('p99 ratio'));
     const other = `swift 127.0.0.1:${servers[1]?.port}`;
@@ -73,7 +73,7 @@ describe('bench commands', () => {
     ]);
   });
 
-  it('runs a workload of one’s own, and only the rows asked for', async () => {
+  it('runs a custom workload, and only the selected rows', async () => {
     const own = await run(
       'object',
       url(0),
@@ -102,7 +102,7 @@ describe('bench commands', () => {
     await expect(run(...args)).rejects.toThrow(message);
   });
 
-  it('refuses when no row is left', async () => {
+  it('fails when the selection matches no row', async () => {
     await expect(run('object', url(0), '--only', 'nothing like it')).rejects.toThrow(/No workload/);
   });
 });

@@ -1,4 +1,4 @@
-/** The command line of the benches: its options, and how they become targets and workloads. */
+/** The `pileus bench` commands: parses their options into targets and workloads. */
 import { Command, Option } from 'commander';
 import { compareRows, renderComparison } from './compare.ts';
 import { type MeasureOptions, measure } from './measure.ts';
@@ -18,7 +18,7 @@ import {
   type VolumeWorkload,
 } from './workload.ts';
 
-/** What commander hands to an action; every command takes a part of it. */
+/** The options of all commands. Each command uses a subset. */
 interface Options {
   readonly preset: string;
   readonly only?: string;
@@ -238,7 +238,7 @@ function serverOf(options: Options): Target['server'] {
 const placeOf = (pidFolder: string | undefined): Target['server'] =>
   pidFolder === undefined ? undefined : { pid_folder: pidFolder };
 
-/** Two targets of one name would be one in the result. */
+/** Targets with the same name would be merged in the result. */
 function distinct(targets: readonly Target[]): Target[] {
   return targets.map((target, at) =>
     targets.some((other) => other !== target && other.name === target.name)

@@ -66,20 +66,20 @@ describe('results', () => {
     );
   });
 
-  it('uses disturbed rounds, and says so, when there are no others', () => {
+  it('falls back to disturbed rounds with a note when there are no quiet ones', () => {
     const rows = readResult(golden).rows.map((row) => ({ ...row, other_pct: 50 }));
     const [only] = compareRows(rows, 'fast', 'slow');
     expect(only).toMatchObject({ rounds: [3, 3], quiet: false });
   });
 
-  it('prints a table that lines up', () => {
+  it('prints a table with aligned columns', () => {
     const lines = renderRows(readResult(golden).rows).split('\n');
     expect(lines).toHaveLength(7);
     expect(lines[0]).toMatch(/^workload +target +ops\/s/);
     expect(lines[6]).toContain(' *');
   });
 
-  it('marks a row whose generator had no more to give', () => {
+  it('marks a row that was limited by the load generator', () => {
     const labelOf = (utilization: number) => {
       const [workload] = objectPreset('quick', { durationS: 1, warmUpS: 0, workers: 1 });
       if (workload === undefined) throw new Error('an empty preset');
@@ -98,7 +98,7 @@ describe('results', () => {
     expect([0.85, 0.95].map(labelOf)).toEqual([false, true]);
   });
 
-  it('finds medians and shows three digits', () => {
+  it('computes medians and shows three significant digits', () => {
     expect([median([]), median([3]), median([4, 1]), median([9, 1, 5])]).toEqual([
       undefined,
       3,

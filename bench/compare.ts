@@ -1,6 +1,6 @@
 /**
- * Ratios of two targets that ran the same workloads in turns. The median over rounds of one is set against the
- * median of the other; rounds that others disturbed are left out as long as a quiet one remains.
+ * Ratios between the medians of two targets that ran the same workloads. Rounds disturbed by other
+ * processes are excluded if a quiet one remains.
  */
 import type { Row } from './result.ts';
 import { QUIET_PCT, renderTable, shown } from './table.ts';
@@ -9,17 +9,17 @@ export interface Comparison {
   readonly workload: string;
   readonly opsA: number;
   readonly opsB: number;
-  /** Operations per second of A over those of B. */
+  /** Operations per second, A divided by B. */
   readonly opsRatio: number;
-  /** p99 of B over that of A: above one, A is quicker. */
+  /** p99, B divided by A. Above 1, A is faster. */
   readonly p99Ratio: number | undefined;
-  /** Of a mixed workload, the p99 of each kind of operation. */
+  /** The p99 of each kind of operation in a mixed workload. */
   readonly kinds: readonly KindComparison[];
   readonly cpuA: number | undefined;
   readonly cpuB: number | undefined;
-  /** CPU per operation of B over that of A: above one, A is cheaper. */
+  /** CPU time per operation, B divided by A. Above 1, A is cheaper. */
   readonly cpuRatio: number | undefined;
-  /** Rounds used of A and of B. */
+  /** The number of rounds used for A and for B. */
   readonly rounds: readonly [number, number];
   readonly quiet: boolean;
 }

@@ -26,7 +26,7 @@ describe('connection', () => {
     return connection;
   };
 
-  it('sends again over one connection, bodies and all', async () => {
+  it('reuses one connection for requests with bodies', async () => {
     let opened = 0;
     const echo = createServer((request, response) => {
       request.pipe(response);
@@ -42,7 +42,7 @@ describe('connection', () => {
     expect(opened).toBe(1);
   });
 
-  it('does not use a connection that idled until its server may close it', async () => {
+  it('does not reuse a connection that was idle for too long', async () => {
     let opened = 0;
     const to = await open(
       createServer((_request, response) => response.end('x')).on('connection', () => {
@@ -55,7 +55,7 @@ describe('connection', () => {
     expect(opened).toBe(2);
   });
 
-  it('fails when the server breaks off, and works again afterwards', async () => {
+  it('fails when the server closes the connection, and then reconnects', async () => {
     let count = 0;
     const to = await open(
       createServer((request, response) => {
@@ -73,7 +73,7 @@ describe('connection', () => {
     expect((await to.send(get, true)).body?.toString()).toBe('whole');
   });
 
-  it('fails when nobody listens', async () => {
+  it('fails when the connection is refused', async () => {
     const to = await open(createServer());
     await new Promise((resolve) => server?.close(resolve));
     await expect(to.send(get, false)).rejects.toThrow(/ECONNREFUSED/);

@@ -1,6 +1,6 @@
 /**
- * One connection of a lane: sends a request, counts or collects the answer. The hot path of the generator, and the
- * reason it speaks HTTP over `node:net` itself: see "What a request costs the generator" in DESIGN.md.
+ * The HTTP connection of one lane. It uses `node:net` directly because it is the generator's hot
+ * path; see "What a request costs the generator" in DESIGN.md.
  */
 
 import * as net from 'node:net';
@@ -11,9 +11,9 @@ import type { HttpRequest } from './dialect.ts';
 import { type Answer, ResponseReader } from './response-reader.ts';
 
 const ANSWER_MS = 60_000;
-/** Servers close idle connections after five seconds and more; a request sent at that moment would be lost. */
+/** Servers close idle connections after 5 s or more, which would lose a concurrent request. */
 const IDLE_MS = 1000;
-/** Every read lands in this one buffer, so that a body costs no allocation. */
+/** All reads share one buffer, so that a body needs no allocation. */
 const READ_BUFFER_BYTES = 128 * 1024;
 
 interface Waiting {
@@ -33,7 +33,7 @@ export class Connection {
     this.#url = new URL(origin);
   }
 
-  /** One request at a time: the next only when this one is answered. */
+  /** Only one request may be in flight. */
   send(request: HttpRequest, collect: boolean): Promise<Answer> {
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };

@@ -1,6 +1,7 @@
 /**
- * What the dashboard costs, in Chromium, on a cloud of its own whose guests only the books know: `node bench/dashboard.ts [SERVERS]`.
- * Times of the main thread are processor time; all others are of the clock, and mean something on a quiet machine alone.
+ * Measures the dashboard in Chromium against a cloud with simulated guests: `node
+ * bench/dashboard.ts [SERVERS]`. Main-thread times are CPU times. All others are wall-clock times,
+ * which need an idle machine.
  */
 import { readFileSync } from 'node:fs';
 import { type CDPSession, chromium, type Page } from 'playwright-core';
@@ -23,7 +24,7 @@ const kb = (bytes: number) => `${(bytes / 1024).toFixed(1)} KB`;
 const mb = (bytes: number) => `${(bytes / 1024 ** 2).toFixed(1)} MB`;
 const ms = (seconds: number) => `${Math.round(seconds * 1000)} ms`;
 
-/** What the browser says of itself, and what it has loaded. */
+/** Reads the browser's performance metrics and transferred bytes. */
 class Meter {
   private readonly session: CDPSession;
   private bytes = 0;
@@ -39,12 +40,12 @@ class Meter {
     const session = await page.context().newCDPSession(page);
     for (const domain of ['Network', 'HeapProfiler'] as const)
       await session.send(`${domain}.enable`);
-    // Of the thread itself: by the clock, whatever else the machine does would count.
+    // Thread time, because wall-clock time would include other load on the machine.
     await session.send('Performance.enable', { timeDomain: 'threadTicks' });
     return new Meter(session);
   }
 
-  /** Bytes over the wire since the last question. */
+  /** Bytes transferred since the last call. */
   loaded(): number {
     const { bytes } = this;
     this.bytes = 0;
@@ -72,7 +73,7 @@ interface Servers {
 async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
   const { endpoints, admin, pid } = cloud.info;
   const client = new ProjectClient(cloud);
-  // The program is made at the first request.
+  // The first request builds the dashboard's bundle.
   await (await fetch(endpoints.dashboard)).text();
   const meter = await Meter.of(page);
   const lines: string[][] = [];
@@ -92,7 +93,7 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
   const begunMs = performance.now();
   await page.keyboard.press('Enter');
   await page.getByRole('link', { name: 'Create server' }).waitFor();
-  // Answers of the cloud count, too; they are small while it is empty.
+  // This includes API responses, which are small in an empty cloud.
   add('first load, with Home', '200 KB', '130 KB', kb(meter.loaded()));
   await page.getByRole('link', { name: 'Create server' }).click();
   await page.getByLabel('Name', { exact: true }).fill('first');

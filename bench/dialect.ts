@@ -1,4 +1,4 @@
-/** How each dialect writes an operation, and how it reads a listing page. */
+/** Request building and listing parsing for S3 and Swift. */
 import aws4 from 'aws4';
 import type { Session } from './session.ts';
 
@@ -57,7 +57,7 @@ function swift(session: Extract<Session, { dialect: 'swift' }>, container: strin
   };
 }
 
-/** Bodies are not hashed for the signature (UNSIGNED-PAYLOAD), so that the generator's cost stays small. */
+/** Uses UNSIGNED-PAYLOAD, because hashing bodies would slow the generator. */
 function s3(session: Extract<Session, { dialect: 's3' }>, container: string): Dialect {
   const base = `${session.basePath}/${container}`;
   const host = new URL(session.origin).host;
@@ -83,7 +83,7 @@ function s3(session: Extract<Session, { dialect: 's3' }>, container: string): Di
     },
     readPage(body) {
       const text = body.toString('utf8');
-      // Names here are our own, so no entity needs decoding.
+      // The benchmark's own names contain no XML entities.
       const names = [...text.matchAll(/<Key>([^<]*)<\/Key>/g)].map((match) => match[1] ?? '');
       return { names, next: text.includes('<IsTruncated>true') ? names.at(-1) : undefined };
     },

@@ -1,4 +1,4 @@
-/** The benches: what `pileus bench …` runs, and the parts that tests and reports use by themselves. */
+/** The entry point of `pileus bench`. */
 import { benchProgram } from './commands.ts';
 
 export { type Comparison, compareRows, median, renderComparison } from './compare.ts';
@@ -10,7 +10,7 @@ export { renderRows } from './table.ts';
 export { parseTarget, type ServerLocation, type Target } from './target.ts';
 export type { ObjectWorkload, VolumeWorkload } from './workload.ts';
 
-/** Runs one bench command, given what stands after `pileus bench`; failures are thrown. */
+/** `args` are the arguments after `pileus bench`. */
 export async function runBench(args: readonly string[]): Promise<void> {
   const program = benchProgram(
     (text) => process.stdout.write(`${text}\n`),

@@ -1,6 +1,7 @@
 /**
- * A random month of servers, invoiced and computed once more in the plainest way: `node bench/invoices.ts [SERVERS] [SEED] [SPANS]`. Fails when one cent or one
- * microsecond differs. Then what it costs to count all of that, and an invoice over so many spans of one project.
+ * Checks the invoice of a random month against a naive calculation, to the cent and the
+ * microsecond: `node bench/invoices.ts [SERVERS] [SEED] [SPANS]`. Then measures the cost of
+ * accounting, and of an invoice with SPANS spans in one project.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

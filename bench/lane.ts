@@ -1,7 +1,7 @@
 /**
- * A lane is one simulated client: a connection and a closed loop that draws an operation, does it, and counts it.
- * Reads choose from the population that was written before the run. Writes go to names of the lane's own thread,
- * round and round; deletes take the oldest of them that is still there.
+ * A lane is one simulated client: a connection and a closed loop of random operations. Reads pick
+ * from the population written before the run. Writes cycle through the names of the lane's thread,
+ * and deletes remove the oldest of those that still exists.
  */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -19,9 +19,9 @@ import {
   writtenNamesOf,
 } from './workload.ts';
 
-/** After a failed operation a lane rests, so that a dead server does not make a busy loop. */
+/** The pause after a failure, so that a dead server does not cause a busy loop. */
 const AFTER_ERROR_MS = 10;
-/** Pages of one list operation; a server with tiny pages must not hold a lane for ever. */
+/** Limits one list operation, so that a server with tiny pages cannot block a lane. */
 const PAGES_MAX = 10_000;
 const PAGE_ROWS_MAX = 10_000;
 
@@ -39,7 +39,7 @@ export const listedName = (sizeBytes: number, index: number): string => `l${size
 export class WrittenNames {
   readonly #worker: number;
   readonly #next = new Map<number, number>();
-  /** In the order of writing; what was written twice is there once. */
+  /** In write order, with each name once. */
   readonly #present: Map<string, NamedObject>;
 
   /** `present` were written before the run and may be deleted in it. */
@@ -52,7 +52,7 @@ export class WrittenNames {
     const at = this.#next.get(sizeBytes) ?? 0;
     this.#next.set(sizeBytes, at + 1);
     const name = `w${sizeBytes}/${this.#worker}-${at % writtenNamesOf(sizeBytes)}`;
-    this.#present.delete(name); // nobody may delete it while it is written again
+    this.#present.delete(name); // No lane may delete it during the overwrite.
     return { name, sizeBytes };
   }
 
@@ -60,7 +60,7 @@ export class WrittenNames {
     this.#present.set(object.name, object);
   }
 
-  /** Some of what is there, spread over all of it. */
+  /** An evenly spread sample of the existing objects. */
   sample(max: number): NamedObject[] {
     const step = Math.max(1, Math.floor(this.#present.size / max));
     return [...this.#present.values()].filter((_, at) => at % step === 0).slice(0, max);
@@ -82,7 +82,7 @@ export interface LaneContext {
   readonly tally: Tally;
 }
 
-/** Runs operations until `untilMs` (of performance.now) or until there is nothing left to delete. */
+/** Runs until `untilMs` (on `performance.now`), or until nothing is left to delete. */
 export async function runLane(lane: LaneContext, untilMs: number): Promise<void> {
   const onlyDeletes = operationKinds.every(
     (kind) => kind === 'delete' || lane.workload.mix[kind] === 0,
@@ -92,13 +92,13 @@ export async function runLane(lane: LaneContext, untilMs: number): Promise<void>
     const victim = kind === 'delete' ? lane.names.takeForDelete() : undefined;
     if (kind === 'delete' && victim === undefined) {
       if (onlyDeletes) return;
-      kind = 'write'; // nothing is there to delete yet
+      kind = 'write'; // Nothing exists to delete yet.
     }
     await measured(lane, kind, () => perform(lane, kind, victim));
   }
 }
 
-/** Runs one operation on each of the objects, once; used to fill, to read back and to clean up. */
+/** Runs one operation on each object, to fill, verify or clean up. */
 export async function runOnce(
   lane: Pick<LaneContext, 'connection' | 'dialect' | 'tally'>,
   kind: 'read' | 'write' | 'delete',
@@ -113,7 +113,7 @@ export async function runOnce(
   }
 }
 
-/** What an operation answered: bytes of payload, or what was wrong. */
+/** The payload size in bytes, or a description of the error. */
 type Outcome = number | { readonly wrong: string };
 
 async function measured(
@@ -205,7 +205,7 @@ async function list(lane: LaneContext): Promise<Outcome> {
     rows += found.names.length;
     after = found.next;
     if (after !== undefined) continue;
-    // One that began near the end goes on at the beginning.
+    // A listing that started near the end wraps around once.
     if (!isFirstRound) break;
     isFirstRound = false;
   }

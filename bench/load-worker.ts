@@ -1,6 +1,6 @@
 /**
- * The thread that makes load. Connections, and the names that were written, stay from job to job, so that a
- * warm-up warms what the measurement uses. One job at a time; each is answered by one message.
+ * A load generator thread, which runs one job at a time. Connections and written names persist
+ * between jobs, so that the warm-up applies to the measurement.
  */
 
 import assert from 'node:assert/strict';
@@ -35,7 +35,7 @@ export type Job =
       readonly lanes: number;
       readonly objects: readonly NamedObject[];
     }
-  /** These objects are there and may be deleted by the next timed job. */
+  /** Existing objects that the next timed job may delete. */
   | { readonly kind: 'offer'; readonly objects: readonly NamedObject[] };
 
 export interface JobDone {

@@ -1,4 +1,4 @@
-/** The main thread's side of the load: starts worker threads, splits jobs among them, adds up what they say. */
+/** Starts the load threads, splits jobs among them and sums their results. */
 import { Worker } from 'node:worker_threads';
 import { Failure } from '#common';
 import type { NamedObject } from './lane.ts';
@@ -9,7 +9,7 @@ import type { ObjectWorkload } from './workload.ts';
 export interface LoadResult {
   readonly tally: Tally;
   readonly elapsedS: number;
-  /** Of the busiest worker. */
+  /** The utilization of the busiest worker. */
   readonly utilization: number;
   /** Some of the objects that a timed run wrote. */
   readonly written: readonly NamedObject[];
@@ -33,7 +33,7 @@ export class Load {
     });
   }
 
-  /** Does one operation on each of the objects; the caller looks at the errors. */
+  /** Runs one operation on each object. The caller must check the errors. */
   async once(
     operation: 'read' | 'write' | 'delete',
     objects: readonly NamedObject[],
@@ -47,7 +47,7 @@ export class Load {
     }));
   }
 
-  /** Says what timed deletes may delete. */
+  /** Sets the objects that timed deletes may remove. */
   async offer(objects: readonly NamedObject[]): Promise<void> {
     await this.#all((worker, count) => ({
       kind: 'offer',

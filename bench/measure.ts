@@ -1,7 +1,7 @@
 /**
- * Runs every workload on every target: round by round, workload by workload, target after target, so that what
- * disturbs the machine for a while disturbs all targets alike. Every other round the targets take turns the other
- * way round. The result file is rewritten after each row: an interrupted run keeps what it has.
+ * Runs every workload on every target. Targets alternate, in reverse order in every other round, so
+ * that a disturbance affects all alike. The result file is rewritten after each row, so an
+ * interrupted run keeps its results.
  */
 import * as os from 'node:os';
 import { Failure } from '#common';
@@ -14,15 +14,15 @@ import { VolumeBench } from './volume-bench.ts';
 import type { ObjectWorkload, VolumeWorkload } from './workload.ts';
 
 export interface MeasureOptions {
-  /** Workloads for object stores and for volumes; asked for only when such a target is there. */
+  /** Called only if there is a target of that kind. */
   readonly objects: () => readonly ObjectWorkload[];
   readonly volumes: () => readonly VolumeWorkload[];
   /** Measure the OpenStack APIs instead of the object store. */
   readonly api?: ApiBenchOptions;
   readonly rounds: number;
-  /** How often a row that others disturbed is run again; the least disturbed try counts. */
+  /** Repetitions of a row that other load disturbed. The least disturbed attempt counts. */
   readonly retries: number;
-  /** The shortest wait for the server's background work, before and after each row; none by default. */
+  /** The minimum wait for background work before and after each row. The default is 0. */
   readonly settleS?: number;
   readonly container: string;
   readonly workers: number;
@@ -35,7 +35,7 @@ export interface MeasureOptions {
 
 const SEED = 20_261_122;
 
-/** One target, ready to run its workloads by their position. */
+/** An opened target. Workloads are selected by index. */
 interface Bench {
   readonly count: number;
   run(at: number, round: number): Promise<Row>;

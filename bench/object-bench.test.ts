@@ -96,7 +96,7 @@ describe('object bench', () => {
     },
   );
 
-  it('writes down each row as soon as there is one', async () => {
+  it('writes each row to the result file as soon as it is measured', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'bench-rows-'));
     const json = join(folder, 'result.json');
     const kept: number[] = [];
@@ -112,7 +112,7 @@ describe('object bench', () => {
     rmSync(folder, { recursive: true });
   });
 
-  /** One lane for so many operations, on what a run of reads has left. */
+  /** Runs `count` operations in one lane, on the objects that a read run left. */
   async function runOperations(work: ObjectWorkload, count: number): Promise<Tally> {
     const target = swift();
     if (target.kind === 'nbd') throw new Error('An object store was expected');
@@ -136,7 +136,7 @@ describe('object bench', () => {
     return tally;
   }
 
-  it('keeps to the mix', async () => {
+  it('follows the proportions of the mix', async () => {
     const mix = 'read=5,write=3,list=1,delete=1';
     const { operations, errors } = await runOperations(workload(mix), 500);
     expect([...errors]).toEqual([]);
@@ -149,7 +149,7 @@ describe('object bench', () => {
       expect(operations[kind].count / 500, kind).toBeCloseTo(share, 1);
   });
 
-  it('finds bodies that came back changed, or short', async () => {
+  it('detects changed and truncated bodies', async () => {
     server.spoil = (body) => {
       const changed = Buffer.from(body);
       changed[50] = ~(changed[50] ?? 0);
@@ -164,8 +164,8 @@ describe('object bench', () => {
     expect(short.error_kinds['read wrong length']).toBe(short.corrupt);
   });
 
-  it('finds acknowledged writes that are not there afterwards', async () => {
-    server.objects.set = () => server.objects; // acknowledges and forgets
+  it('detects acknowledged writes that were lost', async () => {
+    server.objects.set = () => server.objects; // The server acknowledges writes without storing them.
     const row = await run(swift(), workload('write=1'));
     expect(row.total.errors).toBe(0);
     expect(row.total.count).toBeGreaterThan(0);
@@ -173,7 +173,7 @@ describe('object bench', () => {
     expect(row.error_kinds['back: read status 404']).toBe(row.corrupt);
   });
 
-  it('counts refused operations by status, and does not take them for work done', async () => {
+  it('counts failed operations by status, and not as throughput', async () => {
     server.refuseWrites = 507;
     const row = await run(swift(), workload('write=1'));
     expect(row.total.count).toBe(0);
@@ -181,13 +181,13 @@ describe('object bench', () => {
     expect(row.total.errors).toBeGreaterThan(0);
   });
 
-  it('deletes each laid out object once and then stops', async () => {
+  it('deletes each prepared object once and then stops', async () => {
     const row = await run(swift(), workload('delete=1', { durationS: 3600 }));
     expect(row.operations.delete?.count).toBe(40);
     expect(row.total.errors).toBe(0);
   });
 
-  it('reads a listing over as many pages as the server makes of it', async () => {
+  it("follows a listing through all of the server's pages", async () => {
     server.pageRowsMax = 10;
     const row = await run(swift(), workload('list=1'));
     expect(row.total.errors).toBe(0);
@@ -196,7 +196,7 @@ describe('object bench', () => {
     expect(server.seen.get('GET')).toBeGreaterThanOrEqual(3 * row.total.count);
   });
 
-  it('fails when the login is refused, and when nothing answers', async () => {
+  it('fails when the login is refused or the server is unreachable', async () => {
     const wrong = parseTarget(`swift+http://test:tester:wrong@127.0.0.1:${server.port}/auth/v1.0`);
     await expect(run(wrong, workload('read=1'))).rejects.toThrow(/refused/);
     const nobody = parseTarget('swift+http://a:b:c@127.0.0.1:9/auth/v1.0');

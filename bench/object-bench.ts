@@ -1,10 +1,10 @@
 /**
- * One object store under measurement: its container is made and filled, workloads run on it in any order, and in the
- * end what was written is removed.
+ * Benchmarks one object store: creates and fills a container, runs workloads and cleans up.
  *
- * A run: 1. what the workload needs is there (population, rows to list, objects to delete); 2. warm-up, not counted;
- * 3. the measured time and the settling period, between two looks at the processes and at the data folder; 4. some of the bodies that were
- * written are read back and compared.
+ * 1. Create the objects that the workload reads, lists or deletes.
+ * 2. Warm up.
+ * 3. Measure the run and its settling period, and sample processes and disk use around them.
+ * 4. Read back and compare some of the written bodies.
  */
 import { Failure } from '#common';
 import { Connection } from './connection.ts';
@@ -25,9 +25,9 @@ export interface ObjectBenchOptions {
   readonly container: string;
   readonly workers: number;
   readonly seed: number;
-  /** Objects laid out for a run of nothing but deletes. */
+  /** The number of objects prepared for a delete-only run. */
   readonly deletes: number;
-  /** Leave container and objects behind, and find them there next time. */
+  /** Keeps the container and its objects for the next run. */
   readonly keep: boolean;
   /** The shortest settling period after a run; none by default. */
   readonly settleS?: number;
@@ -63,7 +63,7 @@ export class ObjectBench {
     const control = new Connection(session.origin);
     const dialect = dialectOf(session, options.container);
     const made = await control.send(dialect.container('PUT'), true);
-    // 409: an S3 bucket that is ours already.
+    // S3 returns 409 for a bucket that we already own.
     if (made.status >= 300 && made.status !== 409) {
       control.close();
       const facts = { container: options.container, status: made.status };
@@ -83,7 +83,7 @@ export class ObjectBench {
   async run(workload: ObjectWorkload, round: number): Promise<Row> {
     const onlyDeletes = workload.mix.delete > 0 && workload.mix.write === 0;
     await this.#prepare(workload, onlyDeletes);
-    // Deletes cannot be warmed up without using up what is to be deleted.
+    // A warm-up would use up the objects to delete.
     if (workload.warmUpS > 0 && !onlyDeletes) await this.#load.timed(workload, workload.warmUpS);
     const settling = { place: this.#target.server, settleS: this.#options.settleS ?? 0 };
     await settle(settling);
@@ -160,7 +160,7 @@ export class ObjectBench {
     for (let sweep = 0; sweep < SWEEPS_MAX; sweep++) {
       const names = await listNames(this.#control, this.#dialect);
       if (names.length === 0) break;
-      // A failed delete shows in the next listing; the last word is the container's.
+      // A failed delete shows in the next listing, or when the container is deleted.
       await this.#load.once(
         'delete',
         names.map((name) => ({ name, sizeBytes: 0 })),
@@ -183,7 +183,7 @@ async function listNames(control: Connection, dialect: Dialect): Promise<string[
   let after: string | undefined;
   do {
     const answer = await control.send(dialect.page(after, LIST_PAGE_ROWS), true);
-    // Two targets may be two doors to one store: whoever is done first takes the container along.
+    // Two targets may be endpoints of one store, and the first to finish deletes the container.
     if (answer.status === 404) return names;
     if (answer.status >= 300 || !answer.body) {
       const facts = { status: answer.status };

@@ -1,11 +1,11 @@
-/** Workloads with names: the rows that are compared with other stores, and a mix of a day's work. */
+/** Named workloads: the rows for comparisons with other stores, and an everyday mix. */
 import { Failure } from '#common';
 import type { ObjectWorkload, OperationKind, VolumeWorkload } from './workload.ts';
 
 export const presetNames = ['daily', 'million', 'peers', 'quick'] as const;
 export type PresetName = (typeof presetNames)[number];
 
-/** What the command line gives to every workload of a preset. */
+/** Command-line options that apply to every workload of a preset. */
 export interface Pace {
   readonly durationS: number;
   readonly warmUpS: number;
@@ -69,7 +69,7 @@ export function objectPreset(name: PresetName, pace: Pace): ObjectWorkload[] {
   }
 }
 
-/** The objects in the container of the preset `million` besides what its rows write. */
+/** The objects that the preset `million` creates before its rows run. */
 const MILLION = { objects: 1_000_000, sizeBytes: 128 };
 
 function dailyMix(pace: Pace): ObjectWorkload {

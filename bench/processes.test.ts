@@ -14,7 +14,7 @@ import {
 } from './processes.ts';
 
 describe('processes', () => {
-  it('reads a stat line whose command holds blanks and brackets', () => {
+  it('parses a stat line whose command contains spaces and parentheses', () => {
     const fields = ['S', '7', ...Array(9).fill('0'), '100', '50', '20', '30'];
     expect(parseStat(`42 (a) b (c) ${fields.join(' ')} 0 0`, 100)).toEqual({
       parent: 7,
@@ -23,7 +23,7 @@ describe('processes', () => {
     });
   });
 
-  it('finds a family, whatever the order of the pids', () => {
+  it('finds all descendants regardless of PID order', () => {
     const of = (parent: number) => ({ parent, cpuS: 0, isKernel: false });
     const processes = new Map([
       [9, of(1)],
@@ -34,9 +34,9 @@ describe('processes', () => {
     expect(family(processes, [9, 404])).toEqual(new Set([9, 3, 20]));
   });
 
-  it('tells the CPU of a server and its children from its own', async () => {
+  it('separates the CPU time of a server and its children from its own', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'bench-pids-'));
-    // A shell whose child does the work, as servers with workers have it.
+    // A shell whose child does the work, like a server with workers.
     const busy = spawn('sh', ['-c', 'sh -c "while :; do :; done" & wait'], {
       detached: true,
       stdio: 'ignore',
@@ -60,7 +60,7 @@ describe('processes', () => {
     }
   });
 
-  it('charges a load with the work that it leaves behind', async () => {
+  it('includes the background work that follows a load', async () => {
     const place = { pids: [process.pid] };
     const { machine } = await watchLoad({ place, settleS: 0.02 }, async () => {
       setImmediate(() => {
@@ -73,7 +73,7 @@ describe('processes', () => {
     expect(machine.serverCpuS).toBeGreaterThanOrEqual(machine.background?.cpuS ?? Number.NaN);
   });
 
-  it('counts what a folder takes on disk, and refuses one that is not there', () => {
+  it('measures the disk use of a folder, and fails for a missing one', () => {
     const folder = mkdtempSync(join(tmpdir(), 'bench-disk-'));
     const before = bytesOnDisk(folder) ?? 0;
     writeFileSync(join(folder, 'file'), Buffer.alloc(100_000, 1));

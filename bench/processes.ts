@@ -1,4 +1,4 @@
-/** CPU time of processes, read from /proc: the server's, the generator's, and what the rest of the machine took. */
+/** CPU time of the server, the generator and the rest of the machine, read from /proc. */
 import * as fs from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import type { ServerLocation } from './target.ts';
 
 interface ProcessTime {
   readonly parent: number;
-  /** User and system time with that of children that have ended. */
+  /** User and system time, including that of exited children. */
   readonly cpuS: number;
   readonly isKernel: boolean;
 }
@@ -30,7 +30,7 @@ function ticks(): number {
   return ticksPerSecond;
 }
 
-/** The fields of /proc/PID/stat after the command's name, which may hold anything. */
+/** The command name in /proc/PID/stat may contain any character, so it is skipped. */
 export function parseStat(stat: string, ticksEach: number): ProcessTime {
   const fields = stat
     .slice(stat.lastIndexOf(')') + 2)
@@ -65,7 +65,7 @@ function readThreads(pids: Iterable<number>): Map<string, number> {
   return threads;
 }
 
-/** Seconds that all processors were busy since the start of the machine, interrupts and stolen time included. */
+/** Busy seconds of all processors since boot, including interrupts and steal time. */
 function busyS(): number {
   const fields =
     fs
@@ -92,7 +92,7 @@ export function family(processes: Processes, roots: readonly number[]): Set<numb
   return found;
 }
 
-/** The processes that a target names, at this moment. */
+/** The current PIDs of the target's server. */
 export function serverRoots(place: ServerLocation | undefined): number[] {
   const roots = [...(place?.pids ?? [])];
   const folder = place?.pid_folder;
@@ -116,14 +116,14 @@ export interface MachineUse {
   readonly elapsedS: number;
   /** Absent when the target names no process. */
   readonly serverCpuS: number | undefined;
-  /** The share of the server's time that its busiest thread took. It limits the gain from more cores. */
+  /** The busiest thread's share of the server's time. It limits the gain from more cores. */
   readonly busiestThreadPct: number | undefined;
   readonly generatorCpuS: number;
   /** Percent of the whole machine. */
   readonly generatorPct: number;
   /** Percent of the whole machine that neither server, generator nor kernel threads took. */
   readonly otherPct: number;
-  /** Memory of the server's processes at the end, shared pages divided among those that share them. */
+  /** The proportional set size (PSS) of the server's processes at the end. */
   readonly serverMemoryBytes: number | undefined;
   /** Absent without a settling period. Its time is part of `serverCpuS`. */
   readonly background?: Settling & { readonly cpuS: number };
@@ -162,7 +162,7 @@ export async function watchLoad<T>(
   return { result, machine: { ...during, serverCpuS, busiestThreadPct, background } };
 }
 
-/** Waits for `settleS`, and then until the server is quiet. Undefined when there is nothing to wait for. */
+/** Waits for `settleS`, then until the server is idle. Undefined if there is no wait. */
 export async function settle({ place, settleS }: Settle): Promise<Settling | undefined> {
   const roots = serverRoots(place);
   if (settleS === 0 || roots.length === 0) return undefined;
@@ -182,7 +182,7 @@ export async function settle({ place, settleS }: Settle): Promise<Settling | und
   }
 }
 
-/** Starts to watch; the function it returns says what was used since. */
+/** Returns a function that reports the usage since this call. */
 export function watchMachine(place: ServerLocation | undefined): () => MachineUse {
   const [before, startedMs, busyBefore] = [readProcesses(), performance.now(), busyS()];
   const threadsBefore = readThreads(family(before, serverRoots(place)));
@@ -226,7 +226,7 @@ function memoryOf(pids: Iterable<number>): number {
 /** Bytes that a folder's files occupy on disk. */
 export function bytesOnDisk(folder: string | undefined): number | undefined {
   if (folder === undefined) return undefined;
-  // Files come and go while du walks, which makes it exit with 1; the sum it prints is still the answer.
+  // `du` exits with 1 if files vanish during its walk, but still prints the sum.
   const { stdout } = tryToolSync(['du', '-s', '--block-size=1', folder], { timeoutMs: Infinity });
   const bytes = Number.parseInt(stdout, 10);
   if (Number.isNaN(bytes)) {

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Answer, ResponseReader } from './response-reader.ts';
 
-/** Feeds the text in the pieces that the cuts make, through one buffer that is overwritten after each. */
+/** Feeds the text in chunks split at `cuts`, through one reused buffer. */
 function read(text: string, cuts: readonly number[] = []): Answer | undefined {
   const reader = new ResponseReader();
   reader.begin(true);
@@ -47,7 +47,7 @@ const answers: [string, string, number, string, boolean][] = [
 
 describe('response reader', () => {
   it.each(answers)(
-    'reads an answer with %s, however it is cut',
+    'parses a response with %s, at any chunk boundary',
     (_name, text, status, body, closes) => {
       const cuts = fc.array(fc.nat({ max: text.length }), { maxLength: 8 });
       const check = fc.property(cuts, (at) => {
@@ -71,7 +71,7 @@ describe('response reader', () => {
     expect(() => read(text)).toThrow(/The server sent/);
   });
 
-  it('says nothing while an answer is not whole, and counts without collecting', () => {
+  it('returns nothing for an incomplete response, and can count a body without keeping it', () => {
     expect(read('HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhell')).toBeUndefined();
     const reader = new ResponseReader();
     reader.begin(false);

@@ -1,6 +1,6 @@
 /**
- * Reads HTTP/1.1 answers from a connection's bytes as they come (RFC 9112), one at a time, with as little work as a
- * load generator can do: it looks for the status and the three header fields that say where the answer ends.
+ * A minimal incremental HTTP/1.1 response parser (RFC 9112). It reads only the status and the three
+ * header fields that determine where the response ends.
  */
 import { Failure } from '#common';
 
@@ -10,7 +10,7 @@ const CHUNK_LINE_BYTES_MAX = 1024;
 export interface Answer {
   readonly status: number;
   readonly bytes: number;
-  /** Present when it was asked for. */
+  /** Present only with `collect`. */
   readonly body: Buffer | undefined;
   /** The server will close the connection. */
   readonly closes: boolean;
@@ -32,26 +32,26 @@ export class ResponseReader {
   #status = 0;
   #closes = false;
   #bytes = 0;
-  /** Of the body, or of the chunk, that are still to come. */
+  /** The remaining bytes of the body or chunk. */
   #left = 0;
   #parts: Buffer[] = [];
-  /** The beginning of a line or head whose end has not come yet. */
+  /** An incomplete line or header block from earlier reads. */
   #carry: Buffer = Buffer.alloc(0);
 
   get isIdle(): boolean {
     return this.#state === 'idle';
   }
 
-  /** Makes ready for the next answer. */
+  /** Resets the parser for the next response. */
   begin(collect: boolean): void {
     this.#state = 'head';
     this.#collect = collect;
     this.#bytes = 0;
     this.#parts = [];
-    this.#carry = Buffer.alloc(0); // of an answer that broke off
+    this.#carry = Buffer.alloc(0); // Drops the remains of an interrupted response.
   }
 
-  /** Takes what came; returns the answer when it is whole. The bytes are the caller's again after the call. */
+  /** Returns the response once it is complete. The caller may reuse `data` afterwards. */
   take(data: Buffer): Answer | undefined {
     let at = 0;
     while (at < data.length) {
@@ -65,7 +65,7 @@ export class ResponseReader {
     return undefined;
   }
 
-  /** The connection ended: the answer, if it is one that ends so. */
+  /** Returns the response if the end of the connection completes it. */
   end(): Answer | undefined {
     if (this.#state !== 'until-close') return undefined;
     this.#state = 'idle';
@@ -102,7 +102,7 @@ export class ResponseReader {
     }
   }
 
-  /** Finds the end of a line or head, over several reads if need be, and hands its text on. */
+  /** Collects a line or header block, across reads if necessary. */
   #line(
     data: Buffer,
     at: number,
@@ -128,7 +128,7 @@ export class ResponseReader {
     const status = Number(head.slice(9, 12));
     if (!head.startsWith('HTTP/1.') || !(status >= 100 && status <= 599))
       throw broken('no HTTP/1 answer');
-    if (status < 200) return; // 100 Continue and the like: the answer is still to come
+    if (status < 200) return; // A 1xx response is followed by the final one.
     const fields = `${head.toLowerCase()}\r\n`;
     this.#status = status;
     this.#closes = fields.startsWith('http/1.0') || fieldOf(fields, 'connection') === 'close';

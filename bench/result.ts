@@ -1,4 +1,4 @@
-/** The result format, version 1: docs/formats/bench-result.md describes it for readers of other languages. */
+/** Version 1 of the result format (docs/formats/bench-result.md). */
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
@@ -30,7 +30,7 @@ const OperationSchema = Type.Object({
 export type OperationResult = Static<typeof OperationSchema>;
 
 export const RowSchema = Type.Object({
-  /** Name of the workload: rows of one name are the same work. */
+  /** Rows with the same workload name are comparable. */
   workload: Type.String(),
   target: Type.String(),
   round: Type.Integer({ minimum: 1 }),

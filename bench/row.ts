@@ -1,4 +1,4 @@
-/** Turns what a run counted into a row of the result. */
+/** Converts the counters of a run into a result row. */
 import type { RecordableHistogram } from 'node:perf_hooks';
 import type { LoadResult } from './load.ts';
 import type { MachineUse } from './processes.ts';
@@ -6,7 +6,7 @@ import type { Latency, OperationResult, Row } from './result.ts';
 import { newHistogram, type OperationTally, type Tally } from './tally.ts';
 import { type ObjectWorkload, operationKinds } from './workload.ts';
 
-/** Above this busy share of a load thread its own pace may be what was measured. */
+/** Above this utilization of a load thread, the generator may be the bottleneck. */
 export const BOUND_UTILIZATION = 0.9;
 
 export interface ObjectRun {

@@ -1,4 +1,4 @@
-/** A login: plain data that can be handed to the threads that make the load. */
+/** Logs in to a target. A session is plain data, so it can be sent to the load threads. */
 import { request } from 'undici';
 import { Failure } from '#common';
 import { parseUrl, type Target } from './target.ts';
@@ -8,7 +8,7 @@ export type ObjectTarget = Exclude<Target, { kind: 'nbd' }>;
 export interface SwiftSession {
   readonly dialect: 'swift';
   readonly origin: string;
-  /** Path of the account, without a slash at its end. */
+  /** The account's path, without a trailing slash. */
   readonly basePath: string;
   readonly token: string;
 }

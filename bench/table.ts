@@ -1,7 +1,7 @@
-/** Results for people: one line for each row, and the comparison of two targets. */
+/** Benchmark results as text tables. */
 import type { Row } from './result.ts';
 
-/** Rows that other processes disturbed more than this are marked; their rates are not to be trusted. */
+/** Rows with more load from other processes than this are marked as unreliable. */
 export const QUIET_PCT = 15;
 
 /** Aligned columns; the first is text, the others are figures. */
@@ -86,7 +86,7 @@ function figures(part: Row['total']): string[] {
   return [shown(part.ops_per_s), shown(part.mb_per_s), ...latencies];
 }
 
-/** Three digits that matter. */
+/** Three significant digits. */
 export function shown(value: number): string {
   if (value === 0) return '0';
   const size = Math.abs(value);

@@ -1,8 +1,8 @@
-/** Counts and latencies of one worker, and how several are added up. Histograms travel between threads. */
+/** Counters and latency histograms of one load thread, and their aggregation. */
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { type OperationKind, operationKinds } from './workload.ts';
 
-/** A minute and a half: longer than any answer is waited for. */
+/** Longer than any request timeout. */
 const LONGEST_US = 90_000_000;
 const ERROR_KINDS_MAX = 50;
 
@@ -16,7 +16,7 @@ export interface OperationTally {
 
 export interface Tally {
   readonly operations: Record<OperationKind, OperationTally>;
-  /** What went wrong, by status or error code. */
+  /** Error counts by status or error code. */
   readonly errors: Map<string, number>;
   verified: number;
   corrupt: number;

@@ -51,7 +51,7 @@ describe('targets', () => {
     });
   });
 
-  it('reads a target file, and lays the options over it', () => {
+  it('reads a target file, and lets options override it', () => {
     const path = file({
       kind: 'nbd',
       uri: 'nbd://h/v',
@@ -64,7 +64,7 @@ describe('targets', () => {
     });
   });
 
-  it('reads what a started cloud printed, in each of its dialects', () => {
+  it('reads the output of up --json, for each protocol', () => {
     const path = file({
       endpoints: {
         s3: 'http://h:2',

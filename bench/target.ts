@@ -1,9 +1,11 @@
 /**
- * What is measured: an address with credentials, and where its processes and files are when they are local.
+ * A benchmark target: an address with credentials, and its processes and files if local.
  *
- * Forms: `swift+http://USER:KEY@HOST:PORT/auth/v1.0`, `s3+http://ACCESS:SECRET@HOST:PORT[?region=R]`,
- * `keystone+http://USER:PASSWORD@HOST:PORT/v3?project=P[&domain=D]`, `nbd://…`, `nbd+unix://…`, or the path of a
- * JSON file: a target as in docs/formats/bench-result.md, or what `pileus up --json` printed.
+ * - `swift+http://USER:KEY@HOST:PORT/auth/v1.0`
+ * - `s3+http://ACCESS:SECRET@HOST:PORT[?region=R]`
+ * - `keystone+http://USER:PASSWORD@HOST:PORT/v3?project=P[&domain=D]`
+ * - `nbd://…` or `nbd+unix://…`
+ * - A JSON file: a target (docs/formats/bench-result.md), or the output of `pileus up --json`
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';

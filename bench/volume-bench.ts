@@ -1,4 +1,4 @@
-/** A volume under measurement, over NBD with fio; its JSON becomes rows like those of the object stores. */
+/** Benchmarks a volume over NBD with fio, and converts fio's JSON into result rows. */
 import { type Static, Type } from 'typebox';
 import { Failure, messageOf } from '#common';
 import { runTool } from '#common/system/tools';
@@ -11,7 +11,7 @@ import type { VolumeWorkload } from './workload.ts';
 export type VolumeTarget = Extract<Target, { kind: 'nbd' }>;
 
 const FIO_OUTPUT_BYTES_MAX = 16 * 1024 ** 2;
-/** What fio gets beyond its own run time to connect, drain and report. */
+/** Extra time for fio to connect, drain and report. */
 const FIO_SPARE_MS = 120_000;
 const FILL_BLOCK = '1m';
 const FILL_DEPTH = 8;
@@ -50,7 +50,7 @@ export class VolumeBench {
   async run(workload: VolumeWorkload, roundNumber: number): Promise<Row> {
     const isFresh = this.#filledBytes < workload.spanBytes;
     await this.#prepare(workload);
-    // fio counts nothing of its ramp; the watch would, so the warm-up is a run of its own.
+    // The CPU measurement would include fio's ramp time, so the warm-up is a separate run.
     if (workload.warmUpS > 0) await this.#timed(workload, workload.warmUpS);
     const settling = { place: this.#target.server, settleS: this.#settleS };
     if (isFresh || workload.warmUpS > 0) await settle(settling);
@@ -68,7 +68,7 @@ export class VolumeBench {
     return this.#fio([...argumentsOf(workload, durationS), ...seed], durationS);
   }
 
-  /** Once for a volume: written through, so that reads find data; and a part of it written and verified. */
+  /** Fills the volume once, so that reads find data, and verifies a part of it. */
   async #prepare(workload: VolumeWorkload): Promise<void> {
     if (!this.#verified) {
       this.#say('writing and verifying 64 MiB');
@@ -78,7 +78,7 @@ export class VolumeBench {
         '--iodepth=16',
         '--verify=crc32c',
         '--do_verify=1',
-        // Or a file is left in the working folder.
+        // Otherwise fio leaves a state file in the working directory.
         '--verify_state_save=0',
       ];
       await this.#fio(
@@ -120,7 +120,7 @@ export class VolumeBench {
         { facts, cause },
       );
     }
-    // Notes may stand before the document.
+    // fio may print notes before the JSON.
     const document = check(FioSchema, parseJson(stdout.slice(stdout.indexOf('{')), 'fio'), 'fio');
     const [job] = document.jobs;
     if (job?.error !== 0) {
@@ -177,7 +177,7 @@ function volumeRow(from: VolumeRun): Row {
     verified: 0,
     corrupt: 0,
     ...machineColumns(machine, side.total_ios),
-    // One fio job is one thread: its CPU is the busy share of that thread.
+    // A fio job is one thread, so its CPU share is that thread's utilization.
     generator_bound: machine.generatorCpuS / machine.elapsedS > 0.9,
   };
 }

@@ -4,7 +4,7 @@ import { objectPreset, presetNames, volumePreset } from './presets.ts';
 import { argumentsOf } from './volume-bench.ts';
 import { parseMix, parseSize, parseSizes } from './workload.ts';
 
-describe('workload texts', () => {
+describe('workload parsing', () => {
   it.each([
     ['0', 0],
     ['4096', 4096],
@@ -18,7 +18,7 @@ describe('workload texts', () => {
     expect(() => parseSize(text)).toThrow(/Invalid size/);
   });
 
-  it('reads shares', () => {
+  it('parses weighted sizes and mixes', () => {
     expect(parseMix('read=70,delete=5')).toEqual({ read: 70, write: 0, list: 0, delete: 5 });
     expect(parseSizes('4KiB=3,1MiB')).toEqual([
       { sizeBytes: 4096, weight: 3 },
@@ -36,7 +36,7 @@ describe('workload texts', () => {
 
 describe('presets', () => {
   const pace = { durationS: 3, warmUpS: 1, workers: 1 };
-  it.each(presetNames)('%s gives every row a name of its own', (name) => {
+  it.each(presetNames)('%s gives every row a unique name', (name) => {
     const volumes = name === 'million' ? [] : [volumePreset(name, pace, 1024 ** 3)];
     for (const rows of [objectPreset(name, pace), ...volumes]) {
       expect(rows.length).toBeGreaterThan(0);
@@ -45,7 +45,7 @@ describe('presets', () => {
     }
   });
 
-  it('asks fio for flushes only where the row has them', () => {
+  it('passes flushes to fio only for rows that have them', () => {
     const args = volumePreset('quick', pace, 4096).map((row) => argumentsOf(row, 3).join(' '));
     expect(args[0]).toBe(
       '--rw=randread --bs=4096 --iodepth=16 --size=4096 --time_based --runtime=3',
@@ -55,13 +55,13 @@ describe('presets', () => {
 });
 
 describe('bodies', () => {
-  it('depend on the name alone, whatever was asked for before', () => {
+  it('depend only on the name, not on earlier calls', () => {
     const small = Buffer.from(bodyOf('a', 100));
     const large = bodyOf('b', 3_000_000);
     expect(large.length).toBe(3_000_000);
     expect(bodyOf('a', 100).equals(small)).toBe(true);
     expect(bodyOf('c', 100).equals(small)).toBe(false);
-    // Bytes that compress or repeat would flatter a store.
+    // Compressible or repeated bytes would favor some stores.
     expect(new Set(large.subarray(0, 4096)).size).toBeGreaterThan(200);
   });
 });

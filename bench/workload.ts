@@ -1,4 +1,4 @@
-/** What a run does: kinds of operations, sizes, how many at a time, how long. Text forms are parsed here. */
+/** Workload definitions (operations, sizes, concurrency, duration) and their parsers. */
 import { Failure } from '#common';
 
 export const operationKinds = ['read', 'write', 'list', 'delete'] as const;
@@ -10,7 +10,7 @@ export interface SizeShare {
 }
 
 export interface ObjectWorkload {
-  /** How the row is called in results and comparisons. */
+  /** The row's name in results and comparisons. */
   readonly name: string;
   readonly mix: Readonly<Record<OperationKind, number>>;
   readonly sizes: readonly SizeShare[];
@@ -21,11 +21,11 @@ export interface ObjectWorkload {
   readonly population: number;
   /** Rows that one list operation reads, over as many pages as the server needs. */
   readonly listRows: number;
-  /** Objects laid out beforehand; with more than `listRows`, a list operation begins at any of them. */
+  /** Objects created for listings. With more than `listRows`, a listing starts at any of them. */
   readonly listed: { readonly objects: number; readonly sizeBytes: number };
-  /** Threads that make the load. */
+  /** The number of load threads. */
   readonly workers: number;
-  /** Every this many reads the whole body is compared. */
+  /** One in this many reads is compared in full. */
   readonly verifyEvery: number;
 }
 
@@ -116,7 +116,7 @@ function invalid(what: string, text: string, sentence: string): Failure {
   return new Failure('invalid', `bench-${what}`, sentence, { facts: { given: text } });
 }
 
-/** Objects of a size that reads choose from: what the workload says, but at most 64 MiB of each size. */
+/** The workload's population, limited to 64 MiB for each size. */
 export function populationOf(workload: ObjectWorkload, sizeBytes: number): number {
   const fitting = Math.floor((64 * 1024 ** 2) / Math.max(1, sizeBytes));
   return Math.max(8, Math.min(workload.population, fitting));

@@ -1,4 +1,4 @@
-/** What a person reads about the administrator's credentials is in force, whoever changed them. */
+/** The administrator's credentials in output and files stay valid after any password change. */
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -48,7 +48,7 @@ function passwords(): { shell: string; client: unknown } {
   return { shell, client: client.password };
 }
 
-test('a password that the API changed is shown nowhere, and the way back in is', async () => {
+test('after a password change through the API, the old password is hidden and the reset command is shown', async () => {
   const { password } = cloud.admin;
   expect(passwords()).toEqual({ shell: password, client: password });
   expect(
@@ -64,7 +64,7 @@ test('a password that the API changed is shown nowhere, and the way back in is',
   expect(words).toContain('./pileus user password admin');
 });
 
-test('one that an operator sets is in force, in the files, and there at the next start', async () => {
+test('a password set by the operator works, is written to the client files and survives a restart', async () => {
   const password = `it's "new" $HOME \\ é`;
   await access.setPassword('admin', password);
   expect(await cloud.identity.authenticatePassword('admin:admin', password)).toBeDefined();
@@ -73,7 +73,7 @@ test('one that an operator sets is in force, in the files, and there at the next
   expect(kept).toEqual({ format: 'pileus-admin', version: 1, ...cloud.admin, password });
 });
 
-test("another user's password leaves the administrator's alone", async () => {
+test("changing another user's password does not affect the administrator's", async () => {
   await cloud.identity.createUser({ project: 'team', name: 'ada', password: 'old' });
   const before = passwords();
   await access.setPassword('ada', 'new');
@@ -81,7 +81,7 @@ test("another user's password leaves the administrator's alone", async () => {
   expect(await cloud.identity.hasPassword('ada', 'new')).toBe(true);
 });
 
-test('openrc tells the commands of pileus which cloud is meant', () => {
+test('openrc selects the data folder for pileus commands', () => {
   const script = '. "$0"; printf %s "$PILEUS_DATA"';
   const named = execFileSync('/bin/sh', ['-c', script, folder.path('openrc')]).toString();
   expect(named).toBe(folder.root);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
-test('who gives up waiting for a start ends, and leaves what it started', async () => {
+test('a command that stops waiting for a start exits, and the started process keeps running', async () => {
   const program = `
     import { openSync } from 'node:fs';
     import { runDetached } from ${JSON.stringify(join(import.meta.dirname, 'detached.ts'))};
@@ -12,6 +12,6 @@ test('who gives up waiting for a start ends, and leaves what it started', async 
   `;
   const args = ['--input-type=module', '--eval', program];
   const { stdout } = await promisify(execFile)(process.execPath, args);
-  // Fails when there is no such process any more.
+  // This throws if the process has exited.
   expect(process.kill(Number(stdout), 'SIGKILL')).toBe(true);
 });

@@ -1,7 +1,7 @@
-/** A process that outlives this one. */
+/** Starts a process that outlives this one. */
 import { type ChildProcess, spawn } from 'node:child_process';
 
-/** Runs a program; what it says goes to the open file. Nobody's end waits for it, however this process ends. */
+/** Output goes to the open file. This process can exit without waiting for the child. */
 export function runDetached(
   [program, ...args]: readonly [string, ...string[]],
   output: number,

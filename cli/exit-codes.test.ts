@@ -13,7 +13,7 @@ async function pileus(...args: readonly string[]) {
   return { code: await ended, said, complained };
 }
 
-test('a command that fails says why in one line, and what to do by its exit code', async () => {
+test('a failed command prints one line, and its exit code gives the kind of failure', async () => {
   const nowhere = join(tmpdir(), 'no-cloud-is-here');
   const [missing, invalid, usage] = await Promise.all([
     pileus('volume', 'list', '--json', '--data', nowhere),

@@ -1,4 +1,4 @@
-/** Exit codes by what the caller should do; 2 is kept for wrong usage. */
+/** The exit code of each failure kind. Code 2 is reserved for usage errors. */
 import type { FailureKind } from '#common';
 
 export const exitCodes: Readonly<Record<FailureKind, number>> = {
@@ -13,7 +13,7 @@ export const exitCodes: Readonly<Record<FailureKind, number>> = {
   bug: 70,
 };
 
-/** What a process of ours that ended with `code` had failed of; one that was killed, or ended otherwise, is closed. */
+/** The failure kind of an exit code. A signal or an unknown code gives `closed`. */
 export function failureOf(code: number | null): FailureKind {
   const kinds = Object.keys(exitCodes) as FailureKind[];
   return kinds.find((kind) => exitCodes[kind] === code) ?? 'closed';

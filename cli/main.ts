@@ -1,4 +1,4 @@
-/** The one executable: parses the command line and runs one command. */
+/** The entry point: parses the command line and runs one command. */
 import { CommanderError } from 'commander';
 import { isFailure, messageOf } from '#common/failure';
 import { printableText } from './commands/printable.ts';
@@ -17,7 +17,7 @@ async function main(): Promise<number> {
   }
 }
 
-// A reader such as `head` may leave early. The command still runs to its end.
+// A reader such as `head` may close the pipe early. The command still completes.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
 });

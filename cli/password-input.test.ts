@@ -5,7 +5,7 @@ import { readPassword } from './password-input.ts';
 function typed(text: string, isTTY: boolean) {
   const input = Object.assign(new PassThrough(), { isTTY, setRawMode: () => undefined });
   const questions = new PassThrough();
-  // Not ended on a terminal: who types does not hang up.
+  // A terminal's input stays open.
   if (isTTY) input.write(text);
   else input.end(text);
   return {
@@ -14,12 +14,12 @@ function typed(text: string, isTTY: boolean) {
   };
 }
 
-test('a pipe gives all that is in it but the end of the line', async () => {
+test('reads all of a pipe except the trailing newline', async () => {
   expect(await typed(' a  word \r\n', false).answer).toBe(' a  word ');
   await expect(typed('\n', false).answer).rejects.toThrow('The password is empty');
 });
 
-test('a terminal shows the questions and nothing of the answers', async () => {
+test('shows the prompts on a terminal without echoing the input', async () => {
   const right = typed('secret\rsecret\r', true);
   expect(await right.answer).toBe('secret');
   expect(right.shown()).toBe('New password: \nAgain: \n');

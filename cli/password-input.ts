@@ -1,4 +1,4 @@
-/** Passwords come from a terminal without being shown, or from a pipe; never from arguments, which all users of a machine may read. */
+/** Reads a password from a terminal or a pipe. Arguments would be visible to other users. */
 
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
@@ -7,9 +7,9 @@ import { Failure } from '#common/failure';
 import { decodeText } from '#common/text';
 
 export interface PasswordInputOptions {
-  /** Whether a person has to type it again: nobody sees what they mistyped. */
+  /** Prompts twice on a terminal, because a typing error is invisible. */
   readonly twice?: boolean;
-  /** For a passphrase that data is encrypted with already: earlier versions replaced bytes that are not UTF-8, and it must still match. */
+  /** Replaces invalid UTF-8 as earlier releases did, so that existing passphrases still match. */
   readonly asBefore?: boolean;
 }
 
@@ -37,10 +37,10 @@ async function ask(
   questions: NodeJS.WritableStream,
   twice: boolean,
 ): Promise<string> {
-  // Line editing echoes to its output: this one drops everything.
+  // Discards the echo of the line editor.
   const output = new Writable({ write: (_chunk, _encoding, done) => done() });
   const lines = createInterface({ input, output, terminal: true });
-  // Holds what was typed ahead, and ends with Ctrl-C or Ctrl-D.
+  // The iterator buffers lines typed ahead, and ends on Ctrl-C or Ctrl-D.
   const typed = lines[Symbol.asyncIterator]();
   const question = async (words: string): Promise<string> => {
     questions.write(words);

@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-/** Each costs every command a tenth of a second of processor time or more, and none of them needs it to read its options. */
+/** Each would add at least 0.1 s of CPU time to every command. */
 const heavy = /undici|^NativeModule https?$|typebox|fastify|pino/;
 
-test('the commands are declared without what they work with', () => {
+test('declaring the commands loads no heavy module', () => {
   const script = `
     import { registerHooks } from 'node:module';
     const loaded = [];

@@ -1,4 +1,4 @@
-/** Every command of the executable. */
+/** Registers all commands. */
 
 import { Command } from 'commander';
 import { version } from '#membership/version';

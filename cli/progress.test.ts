@@ -4,7 +4,7 @@ import { progressLine } from './progress.ts';
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());
 
-test('what takes longer than two seconds says how far it is, a file now and then, a person at once', () => {
+test('shows progress after two seconds: continuously on a terminal, every five seconds otherwise', () => {
   const told = (isTTY: boolean) => {
     const lines: string[] = [];
     const stream = { isTTY, write: (line: string) => lines.push(line) };

@@ -1,4 +1,4 @@
-/** Progress of what takes longer than two seconds, on standard error: one line redrawn on a terminal, a line now and then elsewhere. */
+/** Progress on standard error after two seconds: redrawn on a terminal, else periodic lines. */
 import { renderBytes } from '#common/amounts';
 import type { Progress } from '#wire/operator/protocol';
 
@@ -8,7 +8,7 @@ const pipeEveryMs = 5000;
 
 export interface ProgressLine {
   show(progress: Progress): void;
-  /** Ends the line, if one was begun. */
+  /** Ends the current line, if there is one. */
   end(): void;
 }
 

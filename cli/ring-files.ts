@@ -1,4 +1,4 @@
-/** Rings as files, apart from any cloud: built from a specification, and summarised. */
+/** Builds and summarizes ring files without a running cloud. */
 import * as fs from 'node:fs';
 import {
   decodeText,
@@ -14,7 +14,7 @@ import { buildRing, decodeRingFile, encodeRingFile, parseRingSpec, summarizeRing
 const ringBytesMax = 256 * 1024 * 1024;
 const specBytesMax = 64 * 1024 * 1024;
 
-/** Writes the ring that a specification asks for; with an old ring, as little as possible moves. */
+/** Builds a ring from a specification. With an old ring, it moves as few replicas as possible. */
 export async function buildRingFile(specPath: string, outPath: string, oldPath?: string) {
   const spec = parseSpec(decodeText(readBounded(specPath, specBytesMax), specPath), specPath);
   const old =

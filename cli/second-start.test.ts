@@ -63,7 +63,7 @@ test.each([
   expect(contents()).toEqual(before);
 });
 
-test('the lock alone protects the files of a cloud that does not listen yet', async () => {
+test('the lock alone protects the files of a cloud that is not listening yet', async () => {
   await startCloud({ locks: true });
   fs.rmSync(folder.path('run', 'control.sock'));
   const before = contents();

@@ -1,4 +1,4 @@
-/** Reads the template, environments and parameters of a `pileus stack` command into the body of a stack request. */
+/** Builds a stack request from the template, environments and parameters of a command. */
 
 import { readSmallFile } from '#common/documents/typed-file';
 import { Failure } from '#common/failure';

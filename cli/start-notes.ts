@@ -1,4 +1,4 @@
-/** What `up` says about the choices that only a first start makes. */
+/** The notes of `up` about options that apply only to the first start. */
 import * as fs from 'node:fs';
 import { renderBytes } from '#common/amounts';
 import { isFailure } from '#common/failure';
@@ -9,7 +9,7 @@ import type { FirstStart } from '#server/control-plane/first-start';
 import type { CloudInfo } from '#server/operator/answers';
 import { call } from '#server/operator/client';
 
-/** Empty unless several copies are kept and all of them on one file system. */
+/** Empty unless there are several replicas and all are on one file system. */
 export function copiesNote(folder: DataFolder, { devices, replicas }: CloudStatus): string[] {
   const diskOf = ({ name, node }: CloudStatus['devices'][number]) =>
     node === 'controller'

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { lastStep } from '#server/start/start-steps';
 import { upCommand } from './commands/up.ts';
 
-test('the last step that a start has said is what it is doing', () => {
+test('the last logged startup step is shown as the current one', () => {
   const folder = mkdtempSync(join(tmpdir(), 'pileus-steps-'));
   const words = join(folder, 'start.log');
   writeFileSync(words, '');

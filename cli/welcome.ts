@@ -1,4 +1,4 @@
-/** What `pileus up` prints for a person. */
+/** The text output of `pileus up`. */
 
 import { distribution } from '#common/system/distribution';
 import { commandName } from '#common/system/environment';
@@ -9,7 +9,7 @@ import { catalogAt } from '#server/interfaces/endpoints';
 import type { CloudInfo } from '#server/operator/answers';
 
 export interface WelcomeOptions {
-  /** Whether a person reads it: what goes to a file or a journal is read by others too. */
+  /** Whether to print secrets. Output that goes to a file or a journal may be read by others. */
   readonly secrets: boolean;
   readonly notes?: readonly string[];
 }
@@ -101,7 +101,7 @@ const firstInCloud = (lacks: readonly MissingRequirement[]): string =>
 export const renderOutages = ({ services = [] }: Partial<Facts>): string[] =>
   downServices(services).map(outageText);
 
-/** What is not known here any more, and the way back in. */
+/** Names the credentials that were replaced, and how to regain access. */
 function renderReplaced({ admin, s3, data }: CloudInfo): string[] {
   const { username } = admin;
   return [
@@ -119,14 +119,14 @@ function renderReplaced({ admin, s3, data }: CloudInfo): string[] {
 export const renderMissing = (lacks: readonly MissingRequirement[]): string[] =>
   lacks.map(({ what, reason, advice }) => `Unavailable: ${what}: ${reason}; ${advice}`);
 
-/** The services behind the one address. */
+/** The path of each service on the shared endpoint. */
 function paths({ endpoints }: CloudInfo): string {
   const first = (url: string) => new URL(url).pathname.split('/')[1] ?? '';
   const running = catalogAt(endpoints).filter(({ type }) => type !== 'image' || type in endpoints);
   return [...new Set(running.map(({ url }) => `/${first(url)}`))].join(' ');
 }
 
-/** How clients come to trust the cloud's own CA. */
+/** Instructions for trusting the cloud's own CA. */
 function trust({ ca }: CloudInfo): string[] {
   if (ca === undefined) return [];
   return [

@@ -1,6 +1,7 @@
 /**
- * What a small request costs in clouds of three sizes, each with ten times the objects, containers, connections and volumes of the one before:
- * `node bench/scale/growth.ts [ROUNDS]`. The clouds take turns, so that what disturbs the machine disturbs all alike.
+ * The cost of a small request in three clouds, each with ten times the objects, containers,
+ * connections and volumes of the previous: `node bench/scale/growth.ts [ROUNDS]`. The clouds
+ * alternate, so that a disturbance affects all alike.
  */
 import { TestCloud } from '../../test/support/cloud.ts';
 import { ProjectClient } from '../../test/support/project-client.ts';
@@ -52,7 +53,7 @@ async function grow(scale: number, cloud: TestCloud): Promise<Grown> {
     { kind: 's3', endpoint: endpoints.s3, ...s3, server: { pids: [pid] } },
     { container: 'growth', workers: 1, seed: 1, deletes: 1, keep: true, say: console.error },
   );
-  // Reads go to a tenth of the objects, so that the caches hold less and less of what is read.
+  // Reads cover a tenth of the objects, so the cache hit rate falls as the cloud grows.
   const workloads = objectPreset('quick', pace).map((workload) => ({
     ...workload,
     concurrency: connections,
@@ -79,7 +80,7 @@ try {
     clouds.push(cloud);
     grown.push(await grow(scale, cloud));
   }
-  // Round 0 lays the objects out and lets the code be compiled.
+  // Round 0 creates the objects and warms up the compiler.
   for (let round = 0; round <= rounds; round++)
     for (const at of [1, 0])
       for (const { bench, workloads, rows } of grown) {

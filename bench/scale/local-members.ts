@@ -1,4 +1,4 @@
-/** Members of one cloud on this machine, each with its own folder and ports. They reach each other as machines do, over TCP with TLS. */
+/** Cluster members on this machine, with separate folders and ports, connected over TLS. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { runProgram, serverRoots } from '../processes.ts';

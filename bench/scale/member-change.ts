@@ -1,4 +1,4 @@
-/** What clients notice while members join and are rebuilt. See `help`. */
+/** The effect on clients of joining and rebuilding members. See `help`. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -70,7 +70,7 @@ class Members {
     return join(this.root, `m${member}`);
   }
 
-  /** Returns the path of what `up --json` printed. */
+  /** Returns the path of a file with the output of `up --json`. */
   async startFirst(): Promise<string> {
     const [first, file] = [this.folderOf(1), join(this.root, 'up.json')];
     const printed = await pileus(first, 'up', '--only', 'storage', '--json', ...this.placeOf(1));

@@ -1,4 +1,4 @@
-/** The processor time of small requests with each device on its own file system, in two checkouts. See `help`. */
+/** Compares two checkouts: CPU time of small requests, with a file system per device. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

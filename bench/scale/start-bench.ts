@@ -1,4 +1,4 @@
-/** `pileus bench start`: the time from `pileus up` on an existing folder to the first answer of S3, and the memory of the idle cloud. */
+/** `pileus bench start`: the time from `up` to the first S3 response, and idle memory. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ const answerMsMax = 60_000;
 
 export async function benchStart(options: StartBenchOptions): Promise<string> {
   const data = fs.mkdtempSync(join(tmpdir(), 'pileus-bench-'));
-  // The sources are joined first, as they are after anybody's first start.
+  // The sources are bundled first, as they are after any first start.
   const pileus = (...args: string[]) =>
     runProgram([launcher, ...args, '--data', data], { PILEUS_JOIN: 'now' });
   const up = async (...args: string[]): Promise<CloudInfo> =>
@@ -32,7 +32,7 @@ export async function benchStart(options: StartBenchOptions): Promise<string> {
     for (let round = 0; round < options.rounds; round++) {
       await pileus('down');
       const [answered, started] = [untilAnswer(info), up()];
-      // Both end before a failure of either stops the cloud.
+      // Both must settle before a failure of either stops the cloud.
       await Promise.allSettled([answered, started]);
       info = await started;
       seconds.push((await answered) / 1000);
@@ -76,7 +76,7 @@ function renderSeconds(seconds: readonly number[]): string {
   return `second start until S3 answers: median ${sorted[sorted.length >> 1]} s (${sorted.join(' ')})`;
 }
 
-/** The resident size counts pages that processes share once for each; the proportional size divides them. */
+/** RSS counts shared pages once per process, and PSS divides them among the processes. */
 function renderMemory(pid: number, idleSeconds: number): string {
   const texts = [...family(readProcesses(), [pid])].map((one) =>
     fs.readFileSync(`/proc/${one}/smaps_rollup`, 'utf8'),

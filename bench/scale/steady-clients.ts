@@ -1,4 +1,4 @@
-/** Clients of S3, Swift and NBD that work without rest, check what they read, and record their rate and their longest wait. */
+/** Continuous S3, Swift and NBD clients that verify reads and record rates and pauses. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '#common';
 import { NbdClient, withNbd } from '../../test/support/nbd-client.ts';
@@ -104,7 +104,7 @@ export class StockedContainer {
     this.stock = stock;
   }
 
-  /** Of 32 requests, one lists 100 objects and one is for a large object. A third of those for objects are PUTs. */
+  /** Of 32 requests, one is a listing and one is large. A third of object requests are PUTs. */
   client(seed: number): Client {
     const { small, large } = this.stock;
     const connection = new Connection(this.origin);

@@ -1,4 +1,4 @@
-/** The processor time of a PUT on three members with TLS, beside another store with three nodes. See `help`. */
+/** Compares the CPU time of a PUT on three members with that of another store. See `help`. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** An object store in memory for the tests of the benches: both dialects over one map, with faults to order. */
+/** An in-memory S3 and Swift server with fault injection, for testing the benchmarks. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 
 export interface ObjectServer {
@@ -7,11 +7,11 @@ export interface ObjectServer {
   /** Requests answered, by method. */
   readonly seen: Map<string, number>;
   readonly containers: Set<string>;
-  /** Changes the answer to a read of an object. */
+  /** Corrupts the body of each GET response. */
   spoil: ((body: Buffer) => Buffer) | undefined;
-  /** Rows of a listing page, whatever was asked for. */
+  /** The page size, regardless of the requested limit. */
   pageRowsMax: number;
-  /** Answers this status to every write. */
+  /** The status returned for every write. */
   refuseWrites: number | undefined;
   close(): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** A volume over iSCSI beside tgt on a plain file. See `help`. */
+/** Compares a volume over iSCSI with tgt on a plain file. See `help`. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The processor time of a 4 KiB write with a replicated flush, on three members with TLS, beside Ceph RBD. See `help`. */
+/** Compares the CPU time of a flushed 4 KiB write on three members with Ceph RBD. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ const { values } = parseArgs({
 /** Milliseconds of processor time per write. */
 interface Cost {
   readonly servers: number;
-  /** With fio, in which librbd does the work that is the gateway's in Pileus. */
+  /** Includes fio, because librbd does there what the gateway does in Pileus. */
   readonly total: number;
 }
 

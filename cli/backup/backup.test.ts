@@ -29,7 +29,7 @@ async function all(bytes: AsyncIterable<Buffer>): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-test('what was sealed is read again, however it comes in', async () => {
+test('decrypts an encrypted stream at any chunk size', async () => {
   const plain = random.bytes(2_500_000);
   const sealed = await all(encrypt(of(plain), { passphrase, random }));
   const pieces = [sealed.subarray(0, 3), sealed.subarray(3, 1_200_000), sealed.subarray(1_200_000)];
@@ -38,7 +38,7 @@ test('what was sealed is read again, however it comes in', async () => {
   expect((await all(decrypt(encrypt(of(), { passphrase, random }), passphrase))).length).toBe(0);
 });
 
-test('another passphrase, one wrong byte, a missing end and other files are refused', async () => {
+test('rejects a wrong passphrase, a changed byte, a truncated stream and other files', async () => {
   const sealed = await all(encrypt(of(random.bytes(1_500_000)), { passphrase, random }));
   const refused = (bytes: Buffer, code: string, words = passphrase) =>
     expect(all(decrypt(of(bytes), words))).rejects.toMatchObject({ code });
@@ -46,7 +46,7 @@ test('another passphrase, one wrong byte, a missing end and other files are refu
   const rotten = Buffer.from(sealed);
   rotten.writeUInt8(rotten.readUInt8(1_300_000) ^ 1, 1_300_000);
   await refused(rotten, 'backup-damaged');
-  // Whole pieces, but not the last one.
+  // Complete chunks, without the final one.
   await refused(sealed.subarray(0, 26 + 5 + 1024 * 1024 + 16), 'backup-damaged');
   await refused(Buffer.concat([sealed, Buffer.from([0])]), 'backup-damaged');
   await refused(Buffer.from('{"formatVersion": 1, "and": "more"}'), 'no-backup');
@@ -67,9 +67,9 @@ function madeFolder(name: string, clusterId: string) {
   return folder;
 }
 
-test('a folder comes back as it was, its devices untouched, and what was there stays aside', async () => {
+test('a restore recreates the folder, leaves the devices alone and keeps the replaced files', async () => {
   const folder = madeFolder('one', 'cluster-1');
-  // Open, with a commit that is in its log alone, as while the cloud runs.
+  // An open database with a commit that is only in its WAL, as in a running cloud.
   const database = new DatabaseSync(folder.path('state/pileus.sqlite'));
   database.exec(
     'PRAGMA journal_mode = WAL; CREATE TABLE users (name); INSERT INTO users VALUES (1)',
@@ -92,7 +92,7 @@ test('a folder comes back as it was, its devices untouched, and what was there s
   again.close();
 });
 
-test('what was restored outlives a loss of power, and is a cloud only when it is whole', () => {
+test('a restore survives a power loss, and an incomplete one is not a valid data folder', () => {
   const folder = madeFolder('late', 'cluster-1');
   const done: string[] = [];
   const { fsyncSync, renameSync } = builtin;
@@ -113,7 +113,7 @@ test('what was restored outlives a loss of power, and is a cloud only when it is
   expect(done).toContain(`sync ${aside}`);
 });
 
-test('another cloud, and a folder of something else, are left alone', () => {
+test("a restore refuses another cloud's folder and an unrelated folder", () => {
   const backup = madeFolder('backup', 'cluster-1');
   const other = madeFolder('other', 'cluster-2');
   expect(() => replaceWith(other, backup)).toThrow('different cloud');
@@ -123,7 +123,7 @@ test('another cloud, and a folder of something else, are left alone', () => {
   expect(fs.readdirSync(foreign.root)).toEqual(['thesis.odt']);
 });
 
-test.each(['127.0.0.1', '0.0.0.0'])('refuses the own endpoint of a cloud on %s', async (host) => {
+test.each(['127.0.0.1', '0.0.0.0'])("refuses to back up to the cloud's own endpoint on %s", async (host) => {
   const folder = madeFolder('own', 'cluster-1');
   fs.writeFileSync(folder.path('openrc'), "export AWS_ENDPOINT_URL='https://cloud.test/s3'\n");
   const check = (url: string) => refuseOwnEndpoint(url, folder, { host, portBase: 8080 });

@@ -107,7 +107,7 @@ test('reads a manifest as the format page describes it', async () => {
   expect(await holds('a', 1)).toBe(true);
 });
 
-test('waits as the store asks, and creates the bucket before the first upload', async () => {
+test("honors the store's retry delay, and creates the bucket before the first upload", async () => {
   rules = { ...usual, hasBucket: false, slowDowns: 2 };
   await write('a', 1);
   expect([await holds('a', 1), pauses]).toEqual([true, [9_000, 9_000]]);

@@ -7,7 +7,7 @@ import type { S3BackupStore } from '#server/foreign/s3-backups';
 
 /** Every part but the last has at least this size. */
 const partBytes = 8 * 1024 * 1024;
-/** Earlier releases read this as the header of a newer backup, and say so. */
+/** Earlier releases report this header as that of a newer backup. */
 const manifestHeader = 'PILEUSCB\x02';
 
 const partName = (prefix: string, index: number): string =>
@@ -95,7 +95,7 @@ export class BucketBackup {
     }
   }
 
-  /** S3 answers 403 for a missing object when the key may not list the bucket, and for an archived one. */
+  /** S3 returns 403 for an archived object, and for a missing one without list permission. */
   private async find(name: string): Promise<Buffer | undefined> {
     try {
       return await this.store.get(name);

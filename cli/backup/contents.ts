@@ -1,4 +1,4 @@
-/** What a backup of the control plane holds: the files of the data folder that no disk and no other machine has, as a gzipped tar. */
+/** Packs and unpacks a control plane backup: a gzipped tar of the data folder's unique files. */
 import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { Readable } from 'node:stream';
@@ -12,7 +12,7 @@ import { findMemberId } from '#membership/record/member-id';
 import { call } from '#server/operator/client';
 import { deviceLinksFile, findDeviceLinks } from './device-links.ts';
 
-/** What is rebuilt, is on the disks, or belongs to this machine's running guests. */
+/** Files that are rebuilt, are stored on the devices, or belong to running guests. */
 export const leftOut =
   /^(devices|gateway|run|log|kept|guests(-\d+)?|replicator|openrc|clouds\.yaml|lost\+found|before-restore-\d+)$/;
 const database = 'state/pileus.sqlite';
@@ -25,8 +25,8 @@ export interface PackedFile {
 }
 
 /**
- * The database first, as it is at one moment while others write to it; then the rest. Keys are only ever added, so whichever the database speaks of is
- * among those that are read after it.
+ * Packs a snapshot of the database first. Keys are only ever added, so every key that the snapshot
+ * refers to is in the files that are read after it.
  */
 export async function* packFolder(
   folder: DataFolder,
@@ -50,7 +50,7 @@ export async function* packFolder(
   const zipped = createGzip();
   const piped = pipeline(tar, zipped);
   const written = writeEntries(tar, files);
-  // Either ends the stream that is read here, which then says why.
+  // A failure of either is passed to the reader of the stream.
   for (const work of [piped, written]) work.catch((error: Error) => zipped.destroy(error));
   for await (const chunk of zipped) yield chunk as Buffer;
 }
@@ -70,13 +70,13 @@ function filesBelow(folder: DataFolder, path: string): PackedFile[] {
   const found = fs.lstatSync(path);
   if (found.isDirectory())
     return fs.readdirSync(path).flatMap((name) => filesBelow(folder, join(path, name)));
-  // A draft is renamed or gone a moment later.
+  // A temporary file is about to be renamed or removed.
   return found.isFile() && !path.endsWith('.new')
     ? [{ name: relative(folder.root, path), path }]
     : [];
 }
 
-/** Writes the files below `target`, an empty folder: they and their names are on the disk when this resolves. */
+/** Unpacks into the empty folder `target`, and syncs the files and their directories. */
 export async function unpackInto(target: string, packed: AsyncIterable<Buffer>): Promise<void> {
   const tar = extract();
   const folders = new Set([target]);

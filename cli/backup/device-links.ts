@@ -1,4 +1,4 @@
-/** A disk that was added by its path is a symbolic link in `devices/`. A backup records these links, and a restore makes them again. */
+/** Backs up and restores the symbolic links in `devices/` of disks that were added by path. */
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Type } from 'typebox';
@@ -28,7 +28,7 @@ export function findDeviceLinks(folder: DataFolder): Record<string, string> {
   return Object.fromEntries(links);
 }
 
-/** Leaves what the operator has already put in a device's place. Changes nothing if a disk is missing. */
+/** Keeps entries that the operator has already created. Changes nothing if a disk is missing. */
 export function restoreDeviceLinks(folder: DataFolder, restored: DataFolder): void {
   const file = restored.path(deviceLinksFile);
   if (!fs.existsSync(file)) return;

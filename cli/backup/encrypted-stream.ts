@@ -1,6 +1,7 @@
 /**
- * A stream of bytes under a passphrase: docs/formats/control-backup.md. Each piece is authenticated with its place and with whether it is the
- * last, so that one that is cut short, put together from two or changed is refused; what was read of it before that is not to be used.
+ * Passphrase encryption of a byte stream (docs/formats/control-backup.md). Each chunk is
+ * authenticated with its index and a last-chunk flag, so truncation, splicing and changes are
+ * detected. The caller must discard all output after such a failure.
  */
 import { scrypt } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -13,7 +14,7 @@ const headBytes = magic.length + 2 + saltBytes;
 const pieceBytes = 1024 * 1024;
 /** 32 MiB and a tenth of a second for each guess of a passphrase. */
 const costLog2 = 15;
-/** Above this, reading the head would take gigabytes. */
+/** A higher cost in a header would need gigabytes of memory. */
 const costLog2Max = 20;
 
 type Bytes = AsyncIterable<Buffer>;
@@ -129,7 +130,7 @@ class Reader {
     this.chunks = bytes[Symbol.asyncIterator]();
   }
 
-  /** Undefined when there are not so many left. */
+  /** Undefined if fewer than `count` bytes remain. */
   async take(count: number): Promise<Buffer | undefined> {
     const parts = [this.held];
     for (let length = this.held.length; length < count; ) {

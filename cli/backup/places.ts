@@ -1,4 +1,4 @@
-/** The location of a backup: a file, or `s3://BUCKET/NAME` with the endpoint and keys from the AWS environment variables. */
+/** A backup's location: a file, or `s3://BUCKET/NAME` with the AWS environment variables. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -30,7 +30,7 @@ export function backupPlace(address: string, env: NodeJS.ProcessEnv = process.en
   };
 }
 
-/** Under its name only when it is whole and on the disk. */
+/** The file gets its final name only after it is complete and synced. */
 async function writeWhole(path: string, bytes: AsyncIterable<Buffer>): Promise<void> {
   const draft = `${path}.new`;
   const file = await fs.promises.open(draft, 'w', 0o600);

@@ -1,4 +1,4 @@
-/** Puts the files of a backup in the place of a data folder's own. */
+/** Replaces a data folder's files with those of a backup. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { Failure } from '#common';
@@ -10,8 +10,8 @@ import { leftOut } from './contents.ts';
 import { restoreDeviceLinks } from './device-links.ts';
 
 /**
- * What is there goes aside and stays; its folder is returned. `pileus.json` comes last: without it, a folder that was left half-way is no cloud's, and the same command
- * brings it to the end.
+ * Moves the current files aside and returns their folder. `pileus.json` is restored last, so an
+ * interrupted restore leaves no valid data folder, and repeating the command completes it.
  */
 export function replaceWith(folder: DataFolder, restored: DataFolder): string | undefined {
   const wanted = findCluster(restored);
@@ -46,7 +46,7 @@ export function replaceWith(folder: DataFolder, restored: DataFolder): string | 
       `${folder.root} is not a data folder: it contains ${foreign}. Pass an empty or new folder to --data`,
     );
   restoreDeviceLinks(folder, restored);
-  // Copies of what is replaced would be taken for the right ones.
+  // Redundant copies of the replaced files would otherwise be mistaken for current ones.
   const old = ['pileus.json', ...names, 'kept'].filter((name) => fs.existsSync(folder.path(name)));
   const aside = old.length === 0 ? undefined : freshFolder(folder);
   for (const name of new Set(old))

@@ -1,4 +1,4 @@
-/** `pileus bench …`: measures a cloud, ours or another; the workloads live in `bench/`. */
+/** `pileus bench …`: benchmarks Pileus or another store. The workloads are in `bench/`. */
 import { Command } from 'commander';
 
 export function benchCommand(): Command {
@@ -8,7 +8,7 @@ export function benchCommand(): Command {
     .allowUnknownOption()
     .argument('[args...]', 'see pileus bench --help')
     .action(async (args: string[]) => {
-      // Loaded only here: the benches use development packages.
+      // Loaded lazily, because the benchmarks need development packages.
       const { runBench } = await import('#bench');
       await runBench(args);
     });

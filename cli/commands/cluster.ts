@@ -1,4 +1,4 @@
-/** `pileus cluster …`: a cluster of simulated machines on this one, for trying out what several machines do. */
+/** `pileus cluster …`: a trial cluster of simulated machines on this machine. */
 import { Command, Option } from 'commander';
 import type { UpOptions } from '../test-cluster/cluster-actions.ts';
 import { groupCommand, integerArgument, jsonOption } from './options.ts';

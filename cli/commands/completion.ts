@@ -1,4 +1,4 @@
-/** `pileus completion SHELL`: a script that completes commands and options, made from their declarations. */
+/** `pileus completion SHELL`: generates a completion script from the command declarations. */
 import { Argument, Command } from 'commander';
 import { renderBash } from '../completion/bash.ts';
 import { renderFish } from '../completion/fish.ts';

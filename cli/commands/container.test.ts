@@ -1,4 +1,4 @@
-/** What `pileus container …` asks of a running cloud. */
+/** The calls that `pileus container …` sends to a running cloud. */
 import { expect, test } from 'vitest';
 import type { Container, ShardState } from '#objects';
 import { containerCalls } from '#server/data-plane/calls/container-calls';
@@ -23,7 +23,7 @@ function open(shards: number) {
     dispatch(calls, `container-${what}`, { account: 'AUTH_a', container: 'photos', ...args });
 }
 
-test('a container is split by four and merged into one unless told otherwise', async () => {
+test('by default a split quadruples the shards and a merge leaves one', async () => {
   const call = open(4);
   expect(await call('show')).toMatchObject({ shards: 4, objects: 7, bytes: 70 });
   expect(await call('split')).toMatchObject({ moving: { shards: 16 } });
@@ -35,7 +35,7 @@ test('a container is split by four and merged into one unless told otherwise', a
   await expect(call('split', { shards: 2 })).rejects.toThrow('container merge');
 });
 
-test('says in a line how far it is', () => {
+test('shows the progress of a resharding in one line', () => {
   const state = { account: 'AUTH_a', container: 'photos', shards: 1 };
   expect(renderShards(state)).toBe('AUTH_a/photos  1 shard');
   const moving = { shards: 8, step: 'move', rowsMoved: 12 } as const;

@@ -1,4 +1,4 @@
-/** `pileus demo`: a tour on a cloud of its own, with a printed transcript. */
+/** `pileus demo`: a tour of a temporary cloud, with a printed transcript. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -56,7 +56,7 @@ export function demoCommand(): Command {
     });
 }
 
-/** What a tour that failed left running: guests and daemons outlive the program by design, but not the demonstration. */
+/** Stops what a failed tour left running, since guests normally outlive the cloud's process. */
 async function endAll(data: string): Promise<void> {
   if (!fs.existsSync(data)) return;
   const folder = dataFolder(data);
@@ -68,7 +68,6 @@ async function endAll(data: string): Promise<void> {
   await waitFor(50, () => findRunning(folder) === undefined);
 }
 
-/** A port base whose ports nobody uses. */
 async function findPortBase(): Promise<number> {
   for (let base = 18_080; base < 64_000; base += 20) {
     try {

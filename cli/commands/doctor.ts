@@ -1,4 +1,4 @@
-/** `pileus doctor`: what is wrong, in order, and what to type. */
+/** `pileus doctor`: lists problems in order, each with a remedy. */
 import { Command } from 'commander';
 import type { Finding } from '../doctor/findings.ts';
 import { type DataOptions, dataOption, folderOf, jsonOption, print } from './options.ts';

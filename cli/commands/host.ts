@@ -1,4 +1,4 @@
-/** `pileus host …`: compute hosts beside this machine. */
+/** `pileus host …`: manages additional compute hosts. */
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';

@@ -1,4 +1,4 @@
-/** `pileus events` and `pileus audit`: what happened in a running cloud. */
+/** `pileus events` and `pileus audit`: the event and audit logs of a running cloud. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';

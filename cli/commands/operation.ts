@@ -1,4 +1,4 @@
-/** `pileus operation …`: long changes of a running cloud. */
+/** `pileus operation …`: the long-running operations of a cloud. */
 
 import { Command } from 'commander';
 import type { OperationDetail, OperationLine } from '#server/operator/answers';

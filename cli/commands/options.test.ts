@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { sizeArgument } from './options.ts';
 
-test('a size names its unit, or is plainly a count of bytes', () => {
+test('a size needs a unit unless it is clearly a byte count', () => {
   expect(sizeArgument('10GiB')).toBe(10 * 1024 ** 3);
   expect(sizeArgument('1.5g')).toBe(1.5 * 1024 ** 3);
   expect(sizeArgument('512B')).toBe(512);

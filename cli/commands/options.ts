@@ -10,7 +10,7 @@ export interface DataOptions {
   readonly data: string;
 }
 
-/** `--data DIR`: which cloud is meant; `openrc` sets the variable. */
+/** `--data DIR` selects the cloud. `openrc` sets its environment variable. */
 export function dataOption(): Option {
   return new Option('--data <dir>', "the cloud's data folder").env('PILEUS_DATA').default('./data');
 }
@@ -35,7 +35,7 @@ export function folderOf(options: DataOptions): DataFolder {
   return dataFolder(options.data);
 }
 
-/** A bare number below this is no size of a disk: whoever types `--size 10` means GiB, as other tools do. */
+/** A smaller number without a unit is refused: `--size 10` means GiB in other tools. */
 const bareBytesMin = 1024 ** 2;
 
 /** Commander parser of a disk's size, such as `256MiB`. */
@@ -46,7 +46,7 @@ export function sizeArgument(text: string): number {
   return bytes;
 }
 
-/** The same of any count of bytes, such as a rate. */
+/** Commander parser of any byte count, such as a rate. */
 export function bytesArgument(text: string): number {
   const bytes = parseBytes(text);
   if (bytes === undefined || bytes <= 0)

@@ -1,9 +1,9 @@
-/** Users choose names, and operators read them: text must not move the cursor, change the terminal or begin a line of its own. */
+/** Escapes control characters, so that names chosen by users cannot affect a terminal. */
 
-/** Control characters, line separators, and what overrides the direction of text. */
+/** Control characters, line separators and bidirectional overrides. */
 const controls = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
 
-/** As JSON writes it, so that JSON stays the same value. */
+/** A JSON escape, so that escaped JSON keeps its value. */
 const escaped = (character: string): string =>
   character === '\n' ? '\\n' : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
@@ -13,7 +13,7 @@ export const printableLine = (text: string): string => text.replace(controls, es
 export const printableText = (text: string): string =>
   text.replace(controls, (one) => (one === '\n' || one === '\t' ? one : escaped(one)));
 
-/** JSON data in which every string is one printable line, for a renderer that fills them into its own lines. */
+/** Makes every string in JSON data one printable line, before it is rendered. */
 export const printable = <T>(data: T): T =>
   JSON.parse(JSON.stringify(data), (_, one) =>
     typeof one === 'string' ? printableLine(one) : one,

@@ -1,4 +1,4 @@
-/** `pileus run ROLE… --config FILE`: one process of a cluster whose roles run apart; `pileus prepare` writes such files. */
+/** `pileus run` starts selected roles from a configuration file that `pileus prepare` writes. */
 
 import { Argument, Command } from 'commander';
 import { Failure } from '#common/failure';
@@ -7,7 +7,7 @@ import { commandName } from '#common/system/environment';
 import { ensureDataPlaneFlags } from '#server/process/supervisor';
 import { integerArgument, print } from './options.ts';
 
-/** Roles that share the control plane's database file and so run in one process for the time being. */
+/** These roles share the control plane's database file, so they run in one process. */
 const apiNodeRoles = ['proxy', 'controller', 'gateway'] as const;
 const roles = ['storage', 'compute', ...apiNodeRoles] as const;
 type Role = (typeof roles)[number];

@@ -1,4 +1,4 @@
-/** `pileus settings …`: what is in force, and what there is to set. */
+/** `pileus settings …`: shows the effective and the available settings. */
 import { Command } from 'commander';
 import {
   type DataOptions,
@@ -34,7 +34,7 @@ export function settingsCommand(): Command {
   return groupCommand('settings', 'show and explain settings', [show, reference]);
 }
 
-/** Addresses may hold passwords, and what is printed here is pasted into reports. */
+/** URLs may contain passwords, and this output gets pasted into bug reports. */
 function withoutSecrets(settings: unknown): unknown {
   const text = JSON.stringify(settings).replace(/(:\/\/[^/:@"\s]*):[^/@"\s]*@/g, '$1:***@');
   return JSON.parse(text);

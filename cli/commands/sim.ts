@@ -1,4 +1,4 @@
-/** `pileus sim`: clusters on virtual time, their own code on made-up disks and networks; the simulation lives in `test/sim/`. */
+/** `pileus sim`: runs the deterministic cluster simulations of `test/sim/`. */
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ interface SimOptions {
   readonly jobs?: number;
 }
 
-/** One process: prints what it says but its last line, and returns the days of that and how it ended. */
+/** Runs one process and prints its output, except the last line with the simulated days. */
 async function simulate(args: readonly string[]): Promise<{ days: number; status: number }> {
   const child = spawn(process.execPath, [...process.execArgv, runner, ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -76,7 +76,7 @@ export function simCommand(): Command {
       if (only !== undefined) args.push('--only', only);
       if (without !== undefined) args.push('--without', without);
       if (events === true) args.push('--events');
-      // Events of several clusters would run into each other.
+      // The events of several clusters would be interleaved.
       const jobs = events === true ? 1 : Math.min(options.jobs ?? availableParallelism(), seeds);
       const startedMs = performance.now();
       const runs = await Promise.all(

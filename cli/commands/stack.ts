@@ -1,4 +1,4 @@
-/** `pileus stack …`: what a change of a stack would do, and what one waits for. */
+/** `pileus stack …`: previews a stack update, and explains what a stack is waiting for. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { StackExplanation, StackPlanLine, StackReplay } from '#server/operator/answers';
 import { call } from '#server/operator/client';
@@ -65,7 +65,7 @@ export function stackCommand(): Command {
   ]);
 }
 
-/** What a stack shall be, where it is not what it is. */
+/** Adds the options that override the stack's current definition. */
 const withNews = (command: Command): Command =>
   command
     .option('-t, --template <file>', 'the new template (default: the current one)')

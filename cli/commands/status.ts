@@ -67,7 +67,7 @@ export function renderStatus(status: CloudStatus, showsAll = false): string {
 const renderRest = (count: number, what: string): string[] =>
   count > 0 ? [`  and ${count} more ${what}: ${commandName} status --all`] : [];
 
-/** Of many devices, only those that need attention are listed. */
+/** With many devices, only those that need attention are listed. */
 function renderDevices(status: CloudStatus, shownMax: number): string[] {
   const isMany = status.devices.length > shownMax;
   const listed = isMany ? status.devices.filter(needsAttention) : status.devices;

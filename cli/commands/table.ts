@@ -1,6 +1,6 @@
 import { printableLine } from './printable.ts';
 
-/** Rows of text under their headings, as wide as they must be. */
+/** Renders a text table whose columns fit their contents. */
 export function renderTable(
   headings: readonly string[],
   given: readonly (readonly (string | null)[])[],

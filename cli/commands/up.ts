@@ -1,9 +1,9 @@
 /**
- * `pileus up`: starts the cloud of a data folder, waits until it is healthy, says how to use it.
+ * `pileus up`: starts a cloud, waits until it is healthy, and prints how to use it.
  *
- *  1. Lock the folder, and look at it and the ports; anything wrong is one sentence and nothing was started.
- *  2. Start this program again with `--foreground`, under its supervisor and detached, its output going to the log.
- *  3. Ask its control socket until it is healthy, or it has ended: then its last words are the failure.
+ * 1. Lock and check the folder, and check the ports. After a failure here nothing is running.
+ * 2. Run this program detached with `--foreground`, under the supervisor, with output to a log.
+ * 3. Poll the control socket until the cloud is healthy. If it exits, report its last message.
  */
 
 import type { ChildProcess } from 'node:child_process';
@@ -94,7 +94,7 @@ export function upCommand(): Command {
       )
       .addOption(deviceOption('four devices in the data folder; first start only'))
       .addOption(regionOption('1; first start only'))
-      // What other tools call it, and the beginning of the long name.
+      // The name that other tools use, and a prefix of `--port-base`.
       .addOption(new Option('--port <n>').argParser(portArgument).hideHelp())
       .option('--foreground', 'run in the foreground, and log to standard output')
       .addOption(jsonOption())
@@ -110,7 +110,7 @@ export function upCommand(): Command {
           region: options.region,
           devices: options.device ?? [],
         };
-        // First of all: a bad variable is refused before anything is created.
+        // This comes first, so that a bad variable is refused before anything is created.
         const show = showing(options, { ...readFirstStart(), replicas: options.replicas });
         const supervisor = takeSupervisor();
         // Loaded first, so that the lock is held only briefly before the PID file is written.
@@ -122,7 +122,7 @@ export function upCommand(): Command {
           if (options.foreground === true) {
             if (supervisor === undefined) becomeSupervisor(folder.root, only);
             claimRunning(folder, supervisor.pid);
-            // Every module is loaded only in the process that runs them.
+            // Only the process that runs the cloud loads its modules.
             const { runCloud } = await import('#server/start/foreground');
             return runCloud(
               folder,
@@ -133,7 +133,7 @@ export function upCommand(): Command {
           await startDetached(folder, options, only);
         } else {
           await waitUntilHealthy(folder);
-          // A service that finds another one's cloud here has nothing to do, and has not failed.
+          // A systemd service that finds the cloud already running has not failed.
           tellReady();
         }
         const info = await call(folder, 'info');
@@ -143,7 +143,7 @@ export function upCommand(): Command {
   );
 }
 
-/** Only where an address was typed, and not in the foreground, whose output is a log. */
+/** Only with `--host`, and not in the foreground, where the output goes to a log. */
 async function invitationFor(folder: DataFolder, { host, foreground }: UpOptions) {
   const isAddress = host !== undefined && !['0.0.0.0', '::'].includes(host);
   if (!isAddress || foreground === true || findMemberId(folder) !== undefined) return undefined;
@@ -156,7 +156,7 @@ async function invitationFor(folder: DataFolder, { host, foreground }: UpOptions
   }
 }
 
-/** A cloud that was running already keeps its services. A release without the option has all of them. */
+/** A running cloud keeps its services. A release without `--only` runs all of them. */
 function refuseOtherServices({ only = 'all', data }: CloudInfo, wanted: Only | undefined): void {
   if (wanted === undefined || wanted === only) return;
   const remedy =
@@ -179,7 +179,7 @@ function showing(options: UpOptions, wishes: FirstStartOptions) {
       print({ ...info, invitation });
       warnings.unshift(...renderOutages(status));
     } else {
-      // A container's terminal is its log, and whoever passed a key knows it.
+      // A container's terminal is its log, and a user who passed a key already has it.
       const secrets = process.stdout.isTTY === true && wishes.key === undefined;
       print(renderWelcome(info, status, { secrets, notes: copiesNote(folder, status) }));
       if (invitation !== undefined) print(`\n${renderInvitation(invitation)}`);
@@ -195,7 +195,7 @@ export async function startDetached(
 ): Promise<void> {
   fs.mkdirSync(folder.path('log'), { recursive: true, mode: 0o700 });
   const words = folder.path('log', 'start.log');
-  // Why the last one ended by itself, if it did, stands there and nowhere else.
+  // This file is the only record of why the previous run exited.
   ifThere(() => fs.renameSync(words, folder.path('log', 'start.1.log')));
   const output = fs.openSync(words, 'w', 0o600);
   const args = ['up', '--foreground', '--data', folder.root];
@@ -211,10 +211,10 @@ export async function startDetached(
   await waitUntilHealthy(folder, child);
 }
 
-/** Without a child it was started by another command, which may have given up waiting. */
+/** Without `child`, another command started the cloud and may have stopped waiting. */
 export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess): Promise<void> {
   const words = folder.path('log', 'start.log');
-  // Of two that start at once one goes on, and both commands wait for that one.
+  // Of two concurrent starts only one continues, and both commands wait for it.
   const hasEnded = () =>
     (child === undefined || child.exitCode !== null || child.signalCode !== null) &&
     findRunning(folder) === undefined;
@@ -241,7 +241,7 @@ async function isReady(folder: DataFolder): Promise<boolean> {
   }
 }
 
-/** What the child said before it ended: its `pileus: …` sentence where there is one. */
+/** The child's last `pileus: …` message, or else the end of its output. */
 function lastWords(path: string): string {
   const text = fs.readFileSync(path, 'utf8').trim();
   const at = text.lastIndexOf('pileus: ');

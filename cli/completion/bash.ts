@@ -26,7 +26,7 @@ complete -o default -F _pileus pileus
 `;
 }
 
-/** With a blank before each word, as the scripts gather them. */
+/** Each word has a leading space, as in the generated scripts. */
 export const chainOf = ({ words }: CompletionNode): string =>
   `'${words.map((word) => ` ${word}`).join('')}'`;
 
@@ -35,7 +35,7 @@ const wordsOf = ({ commands, options }: CompletionNode): string[] => [
   ...options.flatMap(({ flags }) => flags),
 ];
 
-/** One of each name: what stands behind it is the same wherever it is taken. */
+/** An option takes the same kind of argument in every command, so one entry is enough. */
 export function uniqueOptions(tree: readonly CompletionNode[]): CompletionOption[] {
   const found = new Map<string, CompletionOption>();
   for (const option of tree.flatMap(({ options }) => options))

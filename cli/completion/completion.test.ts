@@ -1,4 +1,4 @@
-/** Each command and option that the program declares is offered by the shell's own completion. */
+/** Shell completion offers every declared command and option. */
 import { execFileSync } from 'node:child_process';
 import { Command, Option } from 'commander';
 import { expect, test } from 'vitest';
@@ -19,7 +19,7 @@ volume.addCommand(
 program.addCommand(volume).addCommand(new Command('up').option('--json', 'print JSON'));
 const tree = completionTree(program);
 
-/** What bash offers for the last of these words. */
+/** The completions of the last word. */
 function offered(...words: string[]): string[] {
   const script = `${renderBash(tree)}
     compopt() { :; }
@@ -37,7 +37,7 @@ test('bash completes commands, options and their values', () => {
   expect(offered('volume', 'create', '--')).toEqual(['--data', '--kind', '--help']);
   expect(offered('volume', 'create', '--kind', '')).toEqual(['fast', 'large']);
   expect(offered('volume', 'create', '--data', 'li')).toContain('lib');
-  // The value of an option is no command.
+  // An option's value is not treated as a command.
   expect(offered('volume', 'create', '--kind', 'up', '--j')).toEqual(['']);
 });
 

@@ -22,7 +22,7 @@ ${tree.flatMap(linesOf).join('\n')}
 
 function linesOf(node: CompletionNode): string[] {
   const at = `complete -c pileus -n "__pileus_at ${chainOf(node)}"`;
-  // Files are offered where a command takes words of its own.
+  // Files are offered only for commands without subcommands.
   const only = node.commands.length > 0 ? ' -f' : '';
   return [
     ...node.commands.map(({ name, about }) => `${at}${only} -a ${name} -d ${quoted(about)}`),

@@ -1,4 +1,4 @@
-/** What a shell has to know to complete a command line: read off the commands' declarations. */
+/** The command tree for shell completion, derived from the command declarations. */
 import type { Command, Option } from 'commander';
 
 export interface CompletionOption {
@@ -9,7 +9,7 @@ export interface CompletionOption {
 }
 
 export interface CompletionNode {
-  /** The words that lead here: none for the program itself, `volume create` for one of its commands. */
+  /** The command's path, such as `volume create`. Empty for the program itself. */
   readonly words: readonly string[];
   readonly commands: readonly { readonly name: string; readonly about: string }[];
   readonly options: readonly CompletionOption[];

@@ -18,7 +18,7 @@ export interface LineOptions {
   readonly timeoutMs?: number;
 }
 
-/** Only meant to end a command that hangs: on an overloaded machine the start of `openstack` alone can take minutes. */
+/** Only for hangs: on an overloaded machine, even starting `openstack` can take minutes. */
 const timeoutMs = 900_000;
 const outputBytesMax = 1024 * 1024;
 
@@ -31,14 +31,14 @@ export const demoFailure = (cause: string): Failure =>
 
 export class Shell {
   private readonly options: ShellOptions;
-  /** What every line finds in its environment, beside this process's own. */
+  /** Added to the environment of every command. */
   readonly variables: Record<string, string> = {};
 
   constructor(options: ShellOptions) {
     this.options = options;
   }
 
-  /** Runs it to its end and returns what it printed; fails unless it exits 0. */
+  /** Returns the command's output. Fails unless it exits with 0. */
   async line(text: string, options: LineOptions = {}): Promise<string> {
     const { say } = this.options;
     if (options.quietly !== true) say(`\n$ ${text}`);

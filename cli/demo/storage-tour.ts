@@ -1,4 +1,7 @@
-/** The tour of `pileus demo --only storage`: an object, a volume made from it, and both after a kill. It needs no root, and no client but curl. */
+/**
+ * The tour of `pileus demo --only storage`: an object, a volume created from it, and both after
+ * `kill -9`. It needs only curl, and no root.
+ */
 import { join } from 'node:path';
 import { Failure } from '#common/failure';
 import type { CloudInfo } from '#server/operator/answers';

@@ -1,6 +1,6 @@
 /**
- * The tour that `pileus demo` gives, which is the README's: a network, a server, ssh to it, a disk for it, the whole cloud killed under it,
- * an image of it, its end. Every line is one that a person types; the openstack client is the real one.
+ * The tour of `pileus demo`, as in the README: it creates a network, a server and a volume, kills
+ * the cloud, takes an image and deletes the server, with the real `openstack` client.
  */
 
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ const ssh =
   'ssh -i key -o BatchMode=yes -o ConnectTimeout=120 -o LogLevel=ERROR -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null';
 
 export interface TourOptions {
-  /** Everything that it makes is in here. */
+  /** Contains all files of the tour. */
   readonly folder: string;
   readonly portBase: number;
   readonly say: (line: string) => void;
@@ -114,7 +114,7 @@ class Tour {
     );
   }
 
-  /** From the command to the guest's answer. */
+  /** Creates the server and waits until the guest responds. */
   async server(): Promise<string> {
     const { shell } = this;
     const startedMs = performance.now();
@@ -126,7 +126,7 @@ class Tour {
     );
     await shell.line(`openstack server add floating ip web ${address}`);
     this.say(`\n$ ssh -i key root@${address} hostname`);
-    // A short limit for the TCP connection only: the SSH handshake of an emulated guest can be slow.
+    // Only the TCP connect gets a short limit: an emulated guest's SSH handshake is slow.
     await shell.until(
       `timeout 3 bash -c ': < /dev/tcp/${address}/22'`,
       'the guest to open port 22',
@@ -139,7 +139,7 @@ class Tour {
     return address;
   }
 
-  /** How long the operation took that made the server, as the cloud has it written down. */
+  /** The recorded duration of the operation that created the server. */
   private async ownShare(serverId: string): Promise<string> {
     const made = await this.lastOperation(serverId);
     if (!made?.ended_at)
@@ -169,7 +169,7 @@ class Tour {
     return answer;
   }
 
-  /** The whole cloud dies; the guest does not, and goes on as soon as the cloud is back. */
+  /** Kills the cloud. The guest survives, and continues once the cloud has restarted. */
   async pullThePlug(address: string): Promise<void> {
     this.say(`\n$ kill -9 ${this.pid}`);
     process.kill(this.pid, 'SIGKILL');

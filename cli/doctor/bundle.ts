@@ -1,4 +1,4 @@
-/** Logs and state of a cloud for a report to others: an archive without its secrets, and without what its users have stored or named. */
+/** The support bundle: a cloud's logs and state, without secrets, user data or users' names. */
 
 import * as fs from 'node:fs';
 import * as os from 'node:os';
@@ -14,7 +14,7 @@ import { call } from '#server/operator/client';
 import type { Finding } from './findings.ts';
 import { redactorOf } from './redactor.ts';
 
-/** Of each log, its end. */
+/** Only the end of each log is included. */
 const logBytesMax = 4 * 1024 * 1024;
 
 export async function writeBundle(
@@ -50,7 +50,7 @@ export async function writeBundle(
 
 const json = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
-/** A cloud that cannot answer is worth a report all the more. */
+/** A failed call is recorded, since a bundle matters most when the cloud is broken. */
 const answer = (folder: DataFolder, name: CallName): Promise<string> =>
   call(folder, name).then(json, (error: unknown) => json({ failed: messageOf(error) }));
 

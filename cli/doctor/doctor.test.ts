@@ -29,7 +29,7 @@ const ofCloud = async (folder: ReturnType<typeof dataFolder>) =>
   // Findings about the test machine itself are ignored.
   (await findings(folder)).filter(({ what }) => !/ are free/.test(what));
 
-test('what must be right first is said first, with what to do', async () => {
+test('lists causes before their effects, each with a remedy', async () => {
   const newer = madeFolder({ ...cluster, formatVersion: 99 });
   expect(await ofCloud(newer)).toMatchObject([{ what: expect.stringContaining('newer version') }]);
 
@@ -55,7 +55,7 @@ test('what must be right first is said first, with what to do', async () => {
   ]);
 });
 
-test('doubtful documents are listed as plain text, and an incomplete scan says so', () => {
+test('lists invalid stored documents as plain text, and reports an incomplete scan', () => {
   const document = {
     resource: 'Bucket a\x1b[2J',
     cause: 'x\n2. \u202eü',
@@ -73,7 +73,7 @@ test('doubtful documents are listed as plain text, and an incomplete scan says s
   ]);
 });
 
-test('secrets are taken out by their value and by their names, and words that they share with others stay', () => {
+test('redacts secrets by value and by field name, and keeps common words', () => {
   const folder = madeFolder(cluster);
   const admin = {
     username: 'admin',

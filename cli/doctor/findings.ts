@@ -18,7 +18,7 @@ import { singleFailures } from './machines.ts';
 
 export interface Finding {
   readonly what: string;
-  /** What to type, or else to do. */
+  /** The remedy: a command or an instruction. */
   readonly do: string;
   /** Set when the finding is about a stored document, which it may quote. */
   readonly resource?: string;
@@ -29,14 +29,14 @@ const freeBytesWanted = 2 * 1024 * 1024 * 1024;
 
 type Warn = (text: string, level?: 'warning' | 'note') => void;
 
-/** `warn` receives what works, but not as well as it could, and notes on how it works. */
+/** `warn` receives warnings and notes, which are not problems. */
 export async function findings(folder: DataFolder, warn?: Warn): Promise<Finding[]> {
   const machine = await machineFindings(folder);
   const isRunning = (await findOccupant(folder)) !== undefined;
   const role = findRoleFolder(folder);
   if (role !== undefined) return [...machine, ...(await roleFindings(folder, role, warn))];
   const own = folderFindings(folder);
-  // Nothing can run on a folder that is not right.
+  // The cloud cannot run on an invalid folder, so further checks are pointless.
   if (own.length > 0) return [...machine, ...own];
   const cloud = isRunning ? await runningFindings(folder, warn) : await startFindings(folder);
   return [...machine, ...(await hostFindings(folder)), ...cloud];
@@ -120,7 +120,7 @@ async function startFindings(folder: DataFolder): Promise<Finding[]> {
   return [...found, { what: `The cloud is not running${last}`, do: up }];
 }
 
-/** The sentence with which a start ended; undefined when it came up. */
+/** The error message of the last start, or undefined if it succeeded. */
 function lastFailure(path: string): string | undefined {
   if (!fs.existsSync(path)) return undefined;
   const lines = fs.readFileSync(path, 'utf8').split('\n');
@@ -163,10 +163,10 @@ async function scanDocuments(folder: DataFolder): Promise<readonly DoubtfulDocum
   }
 }
 
-/** A problem that knows its remedy ends with it. */
+/** Separates a problem from its remedy, if it has one. */
 const remedyMark = '. Remedy: ';
 
-/** By the words of `status`; docs/operator/troubleshooting.md has the long answers. */
+/** Remedies by the text of a problem in `status`. See docs/operator/troubleshooting.md. */
 const advices: readonly (readonly [RegExp, string])[] = [
   [/ is full\b/, 'delete data, or add a disk: docs/operator/disks.md'],
   [

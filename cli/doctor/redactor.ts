@@ -1,10 +1,10 @@
-/** Takes secrets out of text that leaves the machine: those of this data folder by their value, others by what stands before them. */
+/** Redacts secrets in text: this data folder's by value, and others by their field name. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { DataFolder } from '#membership/folder/data-folder';
 
 const mark = '[secret]';
-/** Shorter texts are words that stand everywhere: `admin` is a user's name and may be a password. */
+/** Shorter values would match ordinary words: `admin` is a user name and may be a password. */
 const lengthMin = 6;
 
 const secretName = /pass(word|phrase)?|secret|token|credential|private|access_?key|sealing/i;
@@ -20,7 +20,7 @@ const named = [
 export function redactorOf(folder: DataFolder): (text: string) => string {
   const values = [...new Set(secretsIn(folder.path('secrets')))]
     .filter((value) => value.length >= lengthMin)
-    // One may be a part of another.
+    // Longest first, because one secret may contain another.
     .toSorted((one, other) => other.length - one.length);
   return (text) => {
     const known = values.reduce((left, value) => left.replaceAll(value, mark), text);
@@ -38,7 +38,7 @@ function secretsIn(path: string): string[] {
   });
 }
 
-/** As text, and as the ways in which bytes are written. */
+/** The content as text and in the usual byte encodings. */
 function formsOf(content: Buffer): string[] {
   const text = content.toString('utf8').trim();
   const forms = [text, content.toString('hex'), content.toString('base64')];
@@ -49,7 +49,7 @@ function formsOf(content: Buffer): string[] {
         if (typeof value === 'string' && (secretName.test(name) || /key/i.test(name)))
           forms.push(value);
   } catch (error) {
-    // Most are no JSON.
+    // Most secret files are not JSON.
     if (!(error instanceof SyntaxError)) throw error;
     forms.push(...text.split('\n').filter((line) => line.length > 20));
   }

@@ -7,16 +7,16 @@ import { root } from './test-files.ts';
 export interface Check {
   readonly name: string;
   readonly passed: boolean;
-  /** What the tool printed, and how it ended. */
+  /** The tool's output and exit status. */
   readonly output: string;
 }
 
-/** One after the other, since the tests run beside them. */
+/** Sequential, because the tests run at the same time. */
 export async function runChecks(): Promise<Check[]> {
   // Each further checker would repeat most of the work of the first.
   const types = (project: string, name: string) => [
     ...['--noEmit', '--checkers', '1', '-p', project],
-    // The launcher's cache belongs to this user, also when root runs the tests in another's clone.
+    // The launcher's cache belongs to this user, even when root tests another user's clone.
     ...[
       '--tsBuildInfoFile',
       join(process.env.NODE_COMPILE_CACHE ?? '.cache', `${name}.tsbuildinfo`),

@@ -1,4 +1,4 @@
-/** `toEqual` compares buffers byte by byte in JavaScript, which takes seconds for a megabyte. Equal ones need no diff. */
+/** A fast equality check for buffers. `toEqual` takes seconds for a megabyte. */
 import { expect } from 'vitest';
 
 /** Set-up files run again for each test file of a process. */

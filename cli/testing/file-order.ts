@@ -1,4 +1,4 @@
-/** The order in which vitest starts the files. It depends on the files and the seed, never on an earlier run. */
+/** The order of test files. It depends only on the files and the seed, not on earlier runs. */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';

@@ -21,7 +21,7 @@ export const isOnRequest = (kind: Kind): boolean => kind === 'release' || kind =
 export const startsClouds = (kind: Kind): boolean =>
   !['tidy', 'unit', 'formats', 'sim'].includes(kind);
 
-/** External suites, other people's images and engines, long recoveries, storms, and measurements. */
+/** External suites, third-party images and engines, long recoveries, storms and benchmarks. */
 const release = [
   'test/conformance/{tempest,guides,hypervisors,applications}/**',
   ...[

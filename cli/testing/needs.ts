@@ -1,6 +1,6 @@
 /**
- * What test files declare, and its installation. A need is `root`, `failover` (the programs of a
- * cluster member), a feature of `distribution.packages`, or the name of a Debian package.
+ * Installs the `@needs` of test files. A need is `root`, `failover` (the programs of a cluster
+ * member), a feature of `distribution.packages`, or the name of a Debian package.
  */
 import { Failure } from '#common/failure';
 import { ensurePackages, isInstalled, mayInstall, packagesFor } from '#common/system/packages';

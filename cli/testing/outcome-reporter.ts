@@ -1,4 +1,4 @@
-/** A reporter for vitest: writes what failed, and why, to a file that `pileus test` reads after the run. */
+/** A vitest reporter that writes failures to a file for `pileus test`. */
 import * as fs from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import type { Reporter, SerializedError, TestModule } from 'vitest/node';

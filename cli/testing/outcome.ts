@@ -1,10 +1,10 @@
-/** What `pileus test` and vitest tell each other, through files in a folder. */
+/** The files through which `pileus test` and vitest exchange the selection and the results. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { TestFile } from './test-files.ts';
 
 export interface Problem {
-  /** The file and the test, or the place of an error outside any test. */
+  /** The file and the test, or the location of an error outside any test. */
   readonly where: string;
   readonly message: string;
 }

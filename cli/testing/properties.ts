@@ -1,4 +1,7 @@
-/** Properties are tried on the same cases in every run, so that a rare one is not met by whoever changes something else; `pileus test --seed N` tries others. */
+/**
+ * Fixes the seed of property tests, so that a rare case does not fail an unrelated change. `pileus
+ * test --seed N` tries other cases.
+ */
 import fc from 'fast-check';
 
 fc.configureGlobal({ seed: Number(process.env.PILEUS_TEST_SEED ?? 1) });

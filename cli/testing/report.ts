@@ -36,7 +36,7 @@ export function renderReport(results: Results): string {
   const seconds = Math.round(results.seconds);
   const sections = [
     slowest(files),
-    // Repeated at the end, because logs are cut at their beginning.
+    // Repeated at the end, because CI logs are truncated at the start.
     ...failures(results),
     files
       .filter((file) => file.skipped.length > 0)

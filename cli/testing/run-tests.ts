@@ -1,4 +1,4 @@
-/** `pileus test`: selects test files, installs what they declare, runs them tier by tier, and reports. */
+/** `pileus test`: selects test files, installs their needs, runs each tier and reports. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { Failure } from '#common/failure';

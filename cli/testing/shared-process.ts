@@ -1,4 +1,4 @@
-/** Files that share a process must leave it as they found it. This fails the one that does not, instead of a later one. */
+/** Fails a test file that leaves a shared process changed, before it can break a later file. */
 import { afterAll, expect, vi } from 'vitest';
 
 const stateOfProcess = () => ({

@@ -1,4 +1,4 @@
-/** How long clients wait while one of four disks is slow, hangs and fails, with its index not cached. */
+/** Client latency while one of four disks is slow, hangs and fails, with a cold index. */
 // @needs root e2fsprogs libnbd-bin qemu-utils
 
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -16,7 +16,7 @@ afterAll(() => machine?.remove());
 const untilNotice = (pattern: RegExp) =>
   machine.untilDevice(({ state, notice = '' }) => state === 'failed' && pattern.test(notice));
 
-test('no request fails while it hangs, is named, and returns', async () => {
+test('no request fails while the disk hangs, is reported and recovers', async () => {
   const { disk } = machine;
   await machine.underLoad(
     async () => {
@@ -32,7 +32,7 @@ test('no request fails while it hangs, is named, and returns', async () => {
   expect(machine.failures).toEqual([]);
 });
 
-test('the cloud stops while it hangs, and starts again', async () => {
+test('the cloud stops and restarts while the disk hangs', async () => {
   const { cloud, disk } = machine;
   await machine.underLoad(async () => {
     disk.hang();
@@ -44,7 +44,7 @@ test('the cloud stops while it hangs, and starts again', async () => {
   await machine.expectNothingLost();
 });
 
-test('no request fails while it hangs and then fails', async () => {
+test('no request fails while the disk hangs and then fails', async () => {
   const { disk } = machine;
   await machine.underLoad(
     async () => {

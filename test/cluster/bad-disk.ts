@@ -74,7 +74,7 @@ export class BadDiskCloud {
     this.session = await this.cloud.session();
   }
 
-  /** Takes the steps under load. Every client must make progress after each. */
+  /** Runs the steps under load. Every client must make progress after each. */
   async underLoad(...steps: readonly (() => Promise<unknown>)[]): Promise<void> {
     const machine = new LoopbackMember(this.cloud);
     const { uri } = await machine.call('volume-export', { volume: 'load' });

@@ -1,6 +1,6 @@
 /**
- * Conditional requests are true: of many who create a key at once one wins, and a recorded history of conditional and plain requests has an
- * order; also while a storage process is stopped and started. PILEUS_RACES=1000 runs as many rounds as one likes.
+ * Conditional requests are linearizable, even while a storage process restarts. `PILEUS_RACES=1000`
+ * sets the number of rounds.
  */
 
 import { createHash } from 'node:crypto';
@@ -27,7 +27,7 @@ afterAll(async () => {
   await cloud.remove();
 });
 
-/** One round: who won, by what the key holds, and what everybody was told. How many were told that they did. */
+/** Checks the responses against the stored value. Returns how many clients saw success. */
 async function race(key: string): Promise<number> {
   const answers = await Promise.all(
     Array.from({ length: clients }, (_, client) =>
@@ -46,19 +46,19 @@ async function race(key: string): Promise<number> {
   const { body } = await s3.send({ method: 'GET', path: `/races/${key}` });
   const held = Number(/^client (\d+)$/.exec(body.toString())?.[1] ?? Number.NaN);
   expect(won.length, `winners of ${key}`).toBeLessThanOrEqual(1);
-  // Who was told nothing may have won; who was told no has not.
+  // A client without a response may have won, but a refused one has not.
   if (won.length === 1) expect(held).toBe(won[0]);
   else expect(open).toContain(held);
   return won.length;
 }
 
-test('of fifty who create a key at once exactly one wins', async () => {
+test('exactly one of fifty concurrent creates of a key succeeds', async () => {
   for (let round = 0; round < rounds; round++) {
     expect(await race(`whole-${round}`), `round ${round}`).toBe(1);
   }
 });
 
-test('also while a storage process is stopped and started', async () => {
+test('concurrent creates stay exclusive while a storage process restarts', async () => {
   for (let round = 0; round < Math.max(2, rounds / 4); round++) {
     const racing = race(`stopped-${round}`);
     cloud.signal('storage-2', 'SIGSTOP');
@@ -70,11 +70,11 @@ test('also while a storage process is stopped and started', async () => {
 });
 
 const etagOf = (text: string) => createHash('md5').update(text).digest('hex');
-/** Only orders the requests of a history. */
+/** A logical clock that orders the requests of a history. */
 let ticks = 0;
 const nextTick = () => ++ticks;
 
-/** A client that reads, writes, replaces and deletes one key, and writes down what it was told. */
+/** A client that reads, writes, replaces and deletes one key, and records the responses. */
 async function wander(key: string, client: number, steps: number): Promise<Operation[]> {
   const history: Operation[] = [];
   let seen: Value;
@@ -129,7 +129,7 @@ async function wander(key: string, client: number, steps: number): Promise<Opera
   return history;
 }
 
-test('a history of conditional and plain requests has an order', async () => {
+test('a history of conditional and plain requests is linearizable', async () => {
   for (let round = 0; round < Math.max(3, rounds / 4); round++) {
     const key = `history-${round}`;
     const running = Array.from({ length: 6 }, (_, client) => wander(key, client + round * 10, 14));

@@ -1,6 +1,6 @@
 /**
- * A guest's database goes on while the API node, which serves its disk, is killed and started again, and it is whole in the end. `PILEUS_FRONT_KILLS=50` is the
- * long form.
+ * A guest's database keeps running, and stays consistent, while the API node that serves its volume
+ * is killed repeatedly. `PILEUS_FRONT_KILLS=50` is the long run.
  */
 // @needs root guest postgresql libnbd-bin
 
@@ -16,7 +16,7 @@ import { faultsOfDatabase } from './database/whole-database.ts';
 
 const kills = Number(process.env.PILEUS_FRONT_KILLS ?? 3);
 const seed = Number(process.env.PILEUS_STORM_SEED ?? 1);
-/** From one start to the next kill: any moment of the database's work may be the one. */
+/** Commits between a start and the next kill. The number varies, to hit different moments. */
 const commitsBetweenMax = 6;
 
 let folder: string;
@@ -34,7 +34,7 @@ afterAll(async () => {
 });
 
 test(
-  'a database that writes on and on never notices that the front was killed',
+  'a busy database sees no error while its API node is killed',
   async () => {
     onTestFailed(() => {
       const logs = keepLogs(cloud.folder);
@@ -58,6 +58,6 @@ test(
     console.log(`seed ${seed}: ${kills} times killed, ${committed} commits`);
     expect(await faultsOfDatabase(folder, uri, committed)).toEqual([]);
   },
-  // Ends what hangs: a guest on a busy host needs ten minutes to its first commit.
+  // Only for hangs: a guest on a busy host needs ten minutes for its first commit.
   (kills * 300 + 3600) * 1000,
 );

@@ -50,7 +50,7 @@ async function writeAndRead(endpoint: string, bucket: string, stop: AbortSignal)
   return seen;
 }
 
-test('neither sees an error', { timeout: (kills * 10 + 1_800) * 1000 }, async () => {
+test('a database and an S3 client see no error while the control plane is killed', { timeout: (kills * 10 + 1_800) * 1000 }, async () => {
   const files = new DatabaseFiles(folder);
   const from = ['--from', files.path('database.raw')];
   const made = await cloud.pileus(['volume', 'create', '--name', 'ledger', ...from, '--json']);

@@ -1,4 +1,4 @@
-/** `pileus disk` on a running cloud with several workers: first on one machine, then on members. The tests run in order. */
+/** `pileus disk` with several workers, on one machine and on members. The tests run in order. */
 // @slow
 
 import * as fs from 'node:fs';

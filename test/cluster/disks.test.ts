@@ -1,4 +1,4 @@
-/** Disks of made-up machines, while a namespace of a process that is about to end has them mounted still. */
+/** Disks of simulated machines that are still mounted in the namespace of an exiting process. */
 // @needs root e2fsprogs
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
@@ -28,7 +28,7 @@ beforeEach(async () => {
   disk = diskOf(folder, 'machine', 'd1');
   makeDisk(disk, mebibytes);
   mountDisk(disk);
-  // Has mounts of its own, as they were when it began, and writes to the disk by them.
+  // The process keeps a private copy of the mounts, and writes to the disk through it.
   const script = `cd ${disk.place} && echo ready && read line && head -c 8388608 /dev/urandom > late`;
   holder = spawn('unshare', ['--mount', '--propagation', 'private', 'sh', '-c', script]);
   if (holder.stdout !== null) await once(holder.stdout, 'data');
@@ -45,13 +45,13 @@ const letGo = async () => {
   await once(holder, 'exit');
 };
 
-test('a disk is free when the kernel has let go of it', async () => {
+test('a disk is free only after the kernel has released it', async () => {
   let isFree = false;
   const freed = unmountDisk(disk).then(() => {
     isFree = true;
   });
   await until(() => !isMounted(disk.place));
-  // Gives a wrong early return the time to happen.
+  // Leaves time for an incorrect early return.
   await sleep(200);
   expect(isFree).toBe(false);
   await letGo();
@@ -60,7 +60,7 @@ test('a disk is free when the kernel has let go of it', async () => {
   expect(fs.statSync(join(disk.place, 'late')).size).toBe(8_388_608);
 });
 
-test('what is still written to a disk does not reach the one that was put in its place', async () => {
+test('late writes to a disk do not reach its replacement', async () => {
   spawnSync('umount', [disk.place]);
   makeDisk(disk, mebibytes);
   await letGo();

@@ -1,6 +1,6 @@
 /**
- * A machine is upgraded from Debian 12 to 13 and started again: Open vSwitch, OVN and QEMU are others, the data folder is the same. They are downloaded at
- * the first time:
+ * Restarts a data folder with the Open vSwitch, OVN and QEMU of Debian 13 instead of 12. The first
+ * run downloads them:
  *
  *     PILEUS_ENGINES=trixie ./pileus test --kind release engine-upgrade
  */
@@ -36,12 +36,12 @@ afterAll(async () => {
   await cloud?.remove();
 });
 
-/** Daemons of networks and guests, as a new start of the machine ends them. */
+/** Ends the network daemons and guests, as a reboot would. */
 function endAll(): void {
   for (const file of fs.globSync(['run/net/*/*.pid', 'guests/*/pid'], { cwd: cloud.data })) {
     const pid = Number(fs.readFileSync(join(cloud.data, file), 'utf8'));
     const line = `/proc/${pid}/cmdline`;
-    // A pid file may be stale, and its number another program's by now.
+    // A PID file may be stale, and its PID reused.
     const mark = file.startsWith('guests/') ? basename(dirname(file)) : cloud.data;
     if (pid > 1 && fs.existsSync(line) && fs.readFileSync(line, 'latin1').includes(mark))
       process.kill(pid, 'SIGKILL');
@@ -51,7 +51,7 @@ function endAll(): void {
 const reached = async (address: string) =>
   (await run('ping', ['-c', '1', '-W', '2', address])).code === 0;
 
-/** A server with a floating IP that answers. */
+/** Creates a server that responds on a floating IP. */
 async function serverAt(name: string, network: string): Promise<string> {
   await client.ok(
     `server create --image pileus-guest --flavor m1.tiny --network ${network} --wait ${name}`,
@@ -68,7 +68,7 @@ async function network(name: string, range: string): Promise<void> {
   await client.ok(`router add subnet out ${name}`);
 }
 
-test('networks, suspended and running servers outlive an upgrade of the engines', async () => {
+test('networks, suspended and running servers survive an upgrade of OVN and QEMU', async () => {
   await until(
     () => client.run('image show pileus-guest -f value -c status'),
     ({ stdout }) => stdout.trim() === 'active',

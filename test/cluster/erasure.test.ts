@@ -1,4 +1,4 @@
-/** As many devices as the code allows are emptied while the cloud is down; fragments are made anew while clients read and write, and then others may go. */
+/** Empties as many devices as the erasure code tolerates, rebuilds them under load, and repeats. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { until } from '#common/testing/until';
 import type { TestCloud } from '../support/cloud.ts';
 import { cloudStatus, startStorage } from '../support/light-clouds.ts';
 
-// Rows have five copies here, so that they too outlive the loss of two devices at once.
+// Rows have five replicas here, so that they also survive the loss of two devices.
 const settings = {
   cloud: { devices: 7, replicas: 5, partPower: 6 },
   proxy: { erasurePolicies: 'cold=4+2 deep=8+4' },
@@ -48,7 +48,7 @@ async function expectAllThere(): Promise<void> {
   }
 }
 
-/** Waits until everything is whole again. */
+/** Waits until repair has finished. */
 const whole = () =>
   until(
     () => cloudStatus(cloud),
@@ -64,7 +64,7 @@ async function emptied(...devices: readonly string[]): Promise<void> {
   await cloud.restart();
 }
 
-test('a policy that there are too few devices for is refused, others are told of', async () => {
+test('refuses a policy that needs more devices, and lists the others', async () => {
   const { url, token } = await cloud.session();
   const make = (name: string, policy: string) =>
     fetch(`${url}/${name}`, {
@@ -79,7 +79,7 @@ test('a policy that there are too few devices for is refused, others are told of
   expect(info.swift.policies.map(({ name }) => name)).toEqual(['default', 'cold', 'deep']);
 });
 
-test('two devices are emptied, and two others after they were made whole', async () => {
+test('data survives the loss of two devices, and of two others after repair', async () => {
   await write(0, 15);
   await emptied('d2', 'd5');
   await Promise.all([expectAllThere(), write(15, 25)]);

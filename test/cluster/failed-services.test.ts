@@ -1,4 +1,4 @@
-/** A service that fails to start is reported everywhere and stops nothing that can work without it. */
+/** A service that fails to start is reported, and independent services keep running. */
 // @needs images
 
 import * as fs from 'node:fs';
@@ -30,7 +30,7 @@ async function api(method: string, path: string, body?: object | Buffer) {
   return { status: response.status, text: await response.text() };
 }
 
-/** Starts again with these files in the data folder, and without those of the last time. */
+/** Restarts with these files in the data folder, after removing those of the last call. */
 async function restartWith(files: Record<string, string>, meanwhile?: () => Promise<void>) {
   await cloud.down();
   for (const name of ['backup-targets.yaml', 'policy.yaml', 'monitors', 'hosts.json'])
@@ -58,7 +58,7 @@ const available = (id: string) =>
     (status) => status === 'available',
   );
 
-/** Sets the finished operation back to its beginning, as if the cloud had stopped right after the request. */
+/** Resets the finished operation, as if the cloud had stopped right after the request. */
 async function leaveReimage(): Promise<void> {
   const db = new DatabaseSync(join(cloud.data, 'state', 'pileus.sqlite'));
   const { changes } = db
@@ -89,7 +89,7 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.remove());
 
-test('a bad backup-targets.yaml, a broken monitor and a port in use', async () => {
+test('reports a bad backup-targets.yaml, a broken monitor and a port in use', async () => {
   const taken = createServer();
   const port = portOf(cloud.portBase, 'dashboard');
   await restartWith(
@@ -140,7 +140,7 @@ test('a bad backup-targets.yaml, a broken monitor and a port in use', async () =
   expect(await reimage()).toMatchObject({ state: 'waiting', error: null });
 });
 
-test('volumes and storage nodes work without images and networks; what needs an image waits', async () => {
+test('volumes and storage nodes work without images and networks, and image operations wait', async () => {
   await restartWith({ 'policy.yaml': 'image: { no_such_rule: "@" }', 'hosts.json': '[]' });
   expect(await notRunning()).toEqual({
     image: 'failed',
@@ -167,7 +167,7 @@ test('volumes and storage nodes work without images and networks; what needs an 
   expect(JSON.stringify(waiting.error)).toContain('image failed to start');
 });
 
-test('the next start without the causes runs everything and finishes the operation', async () => {
+test('once the causes are fixed, a restart runs all services and finishes the operation', async () => {
   await restartWith({});
   expect(await notRunning()).toEqual({});
   await until(reimage, ({ state }) => state === 'succeeded');

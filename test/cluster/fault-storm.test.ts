@@ -1,7 +1,8 @@
 /**
- * Machines of three zones and two API nodes under mixed load, the ring changing all the while, and one fault after the other: nothing acknowledged is lost, nobody
- * is given wrong bytes, a guest's database is whole, and once all is healed the copies are the same everywhere.
- * PILEUS_STORM_SECONDS=3600 PILEUS_STORM_FAULT_SECONDS=20 PILEUS_STORM_SEED=7 make it a long one.
+ * Injects faults into three zones and two API nodes, under mixed load and ring changes. No
+ * acknowledged write is lost, no read is wrong, a guest's database stays consistent, and the
+ * replicas converge. A long run: PILEUS_STORM_SECONDS=3600 PILEUS_STORM_FAULT_SECONDS=20
+ * PILEUS_STORM_SEED=7.
  */
 // @needs root failover namespaces nftables faketime guest postgresql libnbd-bin
 
@@ -28,10 +29,10 @@ const stormMs = 1000 * numberOf('PILEUS_STORM_SECONDS', 45);
 const everyMs = 1000 * numberOf('PILEUS_STORM_FAULT_SECONDS', 4);
 const seed = numberOf('PILEUS_STORM_SEED', 1);
 const kinds = process.env.PILEUS_STORM_FAULTS?.split(',') ?? Object.keys(faults);
-/** After each, all is checked. */
+/** Everything is verified after each such period. */
 const stretchMs = 900_000;
 const restMs = numberOf('PILEUS_STORM_REST_MS', 300);
-/** Blobs whose deletion a fault or a ring change got in the way of stay for a day, and one disk may have to hold a whole copy. */
+/** Blobs whose deletion was interrupted stay for a day, and one disk may hold a full replica. */
 const diskMib = 2048 + Math.round((10_240 * stormMs) / 3_600_000);
 
 const settings = (stateUrl: string) => `
@@ -70,7 +71,7 @@ interface Parts {
   readonly database: DatabaseGuest;
 }
 
-/** A stretch of storm, and what holds once all has healed. */
+/** Runs one period of faults, and verifies the cluster after it has recovered. */
 async function weather(parts: Parts, random: Random, forMs: number): Promise<void> {
   const { figures, clients, ring, database } = parts;
   const stop = new AbortController();
@@ -80,7 +81,7 @@ async function weather(parts: Parts, random: Random, forMs: number): Promise<voi
     const { kept } = clients;
     await storm({ machines, figures, kept, random, kinds, everyMs, forMs, isOver, say });
   } catch (error) {
-    // A ring change that is stuck for the same reason would hide it.
+    // A ring change that is stuck for the same reason would hide this error.
     ring.giveUp(error);
     say(`the storm ends early: ${messageOf(error)}`);
     throw error;
@@ -112,7 +113,7 @@ async function startDatabase(): Promise<DatabaseGuest> {
 }
 
 test(
-  'a storm of faults',
+  'no acknowledged write is lost in a storm of faults',
   async () => {
     onTestFailed(() => {
       const logs = keepLogs(machines.folder);

@@ -42,7 +42,7 @@ function setUp() {
   return { root, socket, kill, open, damage };
 }
 
-test('the stores of a disk share one process, which stores any text and keeps to its folder', async () => {
+test('the stores of a disk share one process, which accepts any text and stays in its folder', async () => {
   const { root, socket, open } = setUp();
   const [index, other] = await Promise.all([open('a'), open('b')]);
   expect(pidsOf(socket)).toHaveLength(1);
@@ -67,7 +67,7 @@ test('the stores of a disk share one process, which stores any text and keeps to
   await Promise.all([index.close(), other.close()]);
 });
 
-test('after a crash of its process an index opens again by itself, unless it has lost batches', async () => {
+test('an index reopens after its process crashes, unless it has lost batches', async () => {
   const { root, kill, open, damage } = setUp();
   const [whole, short] = await Promise.all([open('whole'), open('short')]);
   for (const index of [whole, short]) await index.apply(new Map([['n01', 'link']]));

@@ -1,7 +1,6 @@
 /**
- * `kill -9` of the whole process again and again during mixed object and volume load. After each restart every
- * acknowledged object is there with the right bytes, every listing agrees with the objects, every flushed block is right.
- * `PILEUS_KILLS=20` is the long form.
+ * Repeats `kill -9` under object and volume load, and verifies acknowledged objects, listings and
+ * flushed blocks after each restart. `PILEUS_KILLS=20` is the long run.
  */
 // @needs fio python3-libnbd
 
@@ -44,7 +43,7 @@ const fio = (uri: string, more: readonly string[]) =>
     ...more,
   ]);
 
-test('nothing acknowledged or flushed is lost, however often', async () => {
+test('repeated kills lose no acknowledged or flushed write', async () => {
   const cloud = await startStorage('kill-nine');
   onTestFinished(() => cloud.remove());
   const first = await cloud.session();

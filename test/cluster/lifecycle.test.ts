@@ -1,4 +1,4 @@
-/** Start, stop and start again; and everything that must stop a start before anything listens. */
+/** Start, stop and restart, and the errors that must end a start before anything listens. */
 // @needs root
 
 import * as fs from 'node:fs';
@@ -13,7 +13,7 @@ import { S3Client } from '../support/s3-client.ts';
 const scratch = scratchFolder('lifecycle');
 afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
 
-/** One clear sentence on standard error, a code that is not 0 and not a crash's. */
+/** Expects one message on standard error, and an exit code that is neither 0 nor a crash's. */
 async function refusedStart(data: string, sentence: RegExp, portBase?: number): Promise<void> {
   const port = String(portBase ?? (await freePortBase()));
   const ran = await pileus(['up', '--data', data, '--port-base', port]);
@@ -28,7 +28,7 @@ async function refusedStart(data: string, sentence: RegExp, portBase?: number): 
   expect([0, 1, 70]).not.toContain(ran.code);
 }
 
-/** What is in the files that only the cloud may read, but for certificates and the administrator's name. */
+/** The contents of the cloud's private files, except certificates and the administrator's name. */
 function secretsOf(data: string): string[] {
   const folder = join(data, 'secrets');
   const names = fs.readdirSync(folder).filter((name) => !name.endsWith('.pem'));
@@ -41,14 +41,14 @@ function secretsOf(data: string): string[] {
   });
 }
 
-describe('a cloud on a folder of its own', () => {
+describe('a cloud with its own data folder', () => {
   let cloud: TestCloud;
   beforeAll(async () => {
     cloud = await startSimulated('lifecycle', { cloud: { workers: 1 } });
   });
   afterAll(() => cloud.remove());
 
-  test('starts from nothing, again, stops, and comes back with its data', async () => {
+  test('starts on an empty folder, tolerates a second up, and restarts with its data', async () => {
     const { info } = cloud;
     expect(Object.keys(info.endpoints)).toEqual(
       expect.arrayContaining(['s3', 'swift_auth_v1', 'identity', 'nbd', 'metrics']),
@@ -81,7 +81,7 @@ describe('a cloud on a folder of its own', () => {
     expect(status.devices).toHaveLength(4);
   });
 
-  test('tells metrics and health, and makes users with keys', async () => {
+  test('serves metrics and health, and creates users with keys', async () => {
     expect(await (await fetch(cloud.info.endpoints.metrics)).text()).toMatch(/^# HELP /m);
     expect((await fetch(cloud.info.endpoints.health)).status).toBe(200);
     const args = [
@@ -113,7 +113,7 @@ describe('a cloud on a folder of its own', () => {
     expect(twice.code).not.toBe(0);
     expect(twice.stderr).toMatch(/^pileus: .*Duplicate entry found with name ada/);
 
-    // What is sent to others for a report names nothing that opens this cloud.
+    // The support bundle must not contain any credential of this cloud.
     const report = join(scratch, 'report.tar.gz');
     await pileus(['doctor', '--bundle', report, '--data', cloud.data]);
     const told = await runOk('tar', ['xzOf', report]);
@@ -123,7 +123,7 @@ describe('a cloud on a folder of its own', () => {
     expect(secrets.filter((secret) => told.includes(secret))).toEqual([]);
   });
 
-  test('starts again when its devices are full, so that somebody can delete', async () => {
+  test('restarts with full devices, so that data can be deleted', async () => {
     await cloud.down();
     const before = `${cloud.data}-before`;
     fs.renameSync(cloud.data, before);
@@ -140,7 +140,7 @@ describe('a cloud on a folder of its own', () => {
   });
 });
 
-describe('a start that cannot succeed', () => {
+describe('a start is refused for', () => {
   test('a wrong setting', async () => {
     const data = join(scratch, 'wrong-setting');
     fs.mkdirSync(data);
@@ -174,13 +174,13 @@ describe('a start that cannot succeed', () => {
     await refusedStart(data, /written by a newer version of Pileus/);
   });
 
-  test('a folder with something else in it', async () => {
+  test('a folder with unrelated files', async () => {
     const data = join(scratch, 'other');
     fs.mkdirSync(data);
     fs.writeFileSync(join(data, 'thesis.tex'), '');
     await refusedStart(data, /is not a Pileus data folder/);
     fs.rmSync(join(data, 'thesis.tex'));
-    // Disks that hold something.
+    // Devices that contain foreign files.
     fs.mkdirSync(join(data, 'devices/d1/photos'), { recursive: true });
     await refusedStart(data, /is not a Pileus data folder/);
   });

@@ -1,4 +1,4 @@
-/** One storage process is killed, another time frozen, under load: nothing acknowledged is lost, clients see no error. */
+/** Kills and freezes storage processes under load. Clients see no error and lose no write. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ const front = () => join(cloud.folder, 'front');
 const status = () => cloudStatus({ data: front() });
 const untilMissed = () =>
   until(status, ({ devices }) => devices.some(({ state }) => state !== 'ok'));
-/** The next process may only leave when the last is back: of three copies two must be there. */
+/** The next process may stop only after this one is back: a quorum is two of three replicas. */
 const untilBack = () =>
   until(status, ({ devices }) => devices.every(({ state }) => state === 'ok'));
 
@@ -35,7 +35,7 @@ beforeAll(async () => {
 
 afterAll(() => cloud.remove());
 
-/** Takes the steps under load, which must make progress after each. Any error status fails it. */
+/** Runs the steps under load, which must progress after each. Any error status fails the test. */
 async function under(
   container: string,
   seed: number,
@@ -60,19 +60,19 @@ async function under(
   return load;
 }
 
-test('killed', async () => {
+test('clients see no error when a storage process is killed', async () => {
   const load = await under('killed', 0, () => cloud.killNine('storage-2'), untilMissed);
   await cloud.startProcess('storage-2', ['storage']);
   await untilBack();
   expect(await load.check(await cloud.session())).toEqual([]);
 });
 
-test('frozen, then thawed', async () => {
+test('clients see no error when a storage process is frozen and resumed', async () => {
   const send = (signal: NodeJS.Signals) => async () => cloud.signal('storage-3', signal);
   await under('frozen', 1, send('SIGSTOP'), untilMissed, send('SIGCONT'), untilBack);
 });
 
-test('its log is deleted: doctor names the device, and a restart refills it', async () => {
+test('doctor names a device whose log was deleted, and a restart refills it', async () => {
   const untilHealthy = () => until(status, ({ healthy }) => healthy);
   await untilHealthy();
   const log = join(cloud.folder, 'storage-1/devices/d1/log');

@@ -1,7 +1,7 @@
 /**
- * Clients that write, overwrite, delete and read over Swift and S3 at once, and know for every name what may be found: while the cluster is hurt no reader
- * may be given bytes that nobody wrote, over S3 none that were replaced, and in the end nothing acknowledged may be missing. What was done to a name is
- * remembered, and told with what is wrong.
+ * Concurrent Swift and S3 clients with a model of the valid contents of each name. No read may
+ * return bytes that were never written, no S3 read may be stale, and no acknowledged write may be
+ * lost. A violation is reported with the name's history.
  */
 
 import { createHash } from 'node:crypto';
@@ -46,13 +46,13 @@ export class MixedLoad {
   readonly wrong: string[] = [];
   acknowledged = 0;
   answered = 0;
-  /** Answers 5xx or none at all, with what was asked. */
+  /** Requests that got a 5xx status or no response. */
   readonly refused: string[] = [];
   private readonly session: Session;
   private readonly options: Required<LoadOptions>;
   private readonly s3: S3Client;
   private readonly names = new Map<string, Known>();
-  /** How many answers took so many milliseconds. */
+  /** Response counts by latency in milliseconds. */
   private latencies = new Map<number, number>();
   private readonly startedMs = performance.now();
 
@@ -72,7 +72,7 @@ export class MixedLoad {
       await fetch(`${this.session.url}/${name}`, { method: 'PUT', headers });
   }
 
-  /** `width` clients, each with names of its own, until `signal` aborts. */
+  /** Runs `width` clients with disjoint names until `signal` aborts. */
   async run(width: number, signal: AbortSignal): Promise<void> {
     const lanes = Array.from({ length: width }, (_, lane) => this.lane(lane, signal));
     await Promise.all(lanes);
@@ -114,7 +114,7 @@ export class MixedLoad {
       if (answer.status >= 500) this.refused.push(`${method} ${known.path} ${answer.status}`);
       return answer;
     } catch (error) {
-      // The API node was killed, or is not there yet.
+      // The API node was killed or has not started yet.
       if (!(error instanceof Error)) throw error;
       said = error.message;
       this.refused.push(`${method} ${known.path} ${said}`);
@@ -184,12 +184,12 @@ export class MixedLoad {
     const found = await this.read(known);
     if (found === undefined) return;
     const isFresh = found === known.settled || known.possible.includes(found);
-    // Swift's writes may have gone to stand-ins that a reader does not reach: older bytes are allowed, others are not.
+    // Swift writes may be on handoffs that a read misses, so any earlier content is valid.
     if (!isFresh && !(known.isSwift && known.ever.has(found)))
       this.blame(known, `found ${found}, expected ${known.settled}`);
   }
 
-  /** After healing: what is not as it was promised. */
+  /** Returns the violations. Call it after the cluster has recovered. */
   async check(): Promise<readonly string[]> {
     for (const known of this.names.values()) {
       const found = await this.read(known);
@@ -214,7 +214,7 @@ export class MixedLoad {
     return 0;
   }
 
-  /** For figures of a stretch of time. */
+  /** Starts a new measurement period. */
   forgetLatencies(): void {
     this.latencies = new Map();
   }

@@ -1,4 +1,4 @@
-/** Clusters of made-up machines that are made on one machine at the same time. */
+/** Simulated clusters that are created concurrently on one machine. */
 // @needs root namespaces
 
 import { afterAll, expect, test } from 'vitest';
@@ -15,7 +15,7 @@ afterAll(() => {
   for (const these of made) removeNamespaces(these, []);
 });
 
-test('two clusters never get one network, not even before the first has its address', async () => {
+test('two clusters never share a subnet, even before the first has its address', async () => {
   const claim = (kind: string) => {
     const these = claimNetwork(`${kind}${process.pid.toString(36)}`);
     made.push(these);

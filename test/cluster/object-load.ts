@@ -1,4 +1,4 @@
-/** Mixed object load that knows, for every name, what a reader may find after the server died at any moment. */
+/** Mixed object load with a model of the valid contents of each name after a crash. */
 
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,8 +12,8 @@ interface Known {
   /** The last acknowledged content. */
   settled: Content;
   /**
-   * Contents of writes that were sent and not answered, the oldest first: any of them may take effect, also long after others have read the
-   * settled one (they are under way for good, as far as anybody can know), until a newer one does.
+   * Unanswered writes, oldest first. Each may take effect at any later time, even after reads of
+   * the settled content, until a newer write does.
    */
   possible: Content[];
 }
@@ -28,19 +28,19 @@ export class ObjectLoad {
   acknowledged = 0;
   /** Pause after each acknowledged write, for load that only accompanies a long wait. */
   restMs = 0;
-  /** Writes that were answered 503: whoever sends them tries again, and until then either content is right. */
+  /** Writes that returned 503. Until the retry succeeds, either content is valid. */
   refused = 0;
 
   private readonly mayRefuse: boolean;
 
-  /** `mayRefuse`: machines of the cluster come and go meanwhile. */
+  /** `mayRefuse` accepts 503 responses, for tests that stop machines. */
   constructor(container: string, seed: number, mayRefuse = false) {
     this.container = container;
     this.mayRefuse = mayRefuse;
     this.random = seededRandom(seed);
   }
 
-  /** Puts, overwrites and deletes with `width` at a time until the server goes away or `signal` aborts. */
+  /** Runs `width` clients until the server exits or `signal` aborts. */
   async run(
     session: { url: string; token: string },
     width: number,
@@ -50,7 +50,7 @@ export class ObjectLoad {
     await Promise.all(lanes);
   }
 
-  // Each lane has names of its own, so that no two writes of one name are in flight together.
+  // Lanes have disjoint names, so that a name never has two writes in flight.
   private async lane(
     session: { url: string; token: string },
     lane: number,
@@ -100,7 +100,7 @@ export class ObjectLoad {
     return answer.statusCode;
   }
 
-  /** What is wrong after a restart: names whose bytes are not what was promised, and names that a listing has wrong. */
+  /** Returns the names whose content or listing entry is wrong after a restart. */
   async check(session: { url: string; token: string }): Promise<string[]> {
     const wrong: string[] = [];
     for (const [name, known] of this.names) {
@@ -141,7 +141,7 @@ export class ObjectLoad {
   }
 }
 
-/** What was found is from then on what must be found, or something newer. */
+/** Later reads must return this content or a newer one. */
 function accept(known: Known, found: Content): boolean {
   if (found === known.settled) return true;
   const at = known.possible.lastIndexOf(found);
@@ -151,7 +151,7 @@ function accept(known: Known, found: Content): boolean {
   return true;
 }
 
-/** The server went away in mid-request: what happens when it is killed. */
+/** Whether the connection broke, as it does when the server is killed. */
 function isGone(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   return [

@@ -1,6 +1,6 @@
 /**
- * Requests that ask for too much, against a real cloud that runs the joined program. It prints what each took, and what it added to the
- * waits of another project. Times count here, so it needs a machine that does nothing else.
+ * Sends oversized requests to a real cloud, and prints their duration and their effect on another
+ * project's latency. It asserts on times, so it needs an idle machine.
  */
 // @needs servers
 
@@ -81,7 +81,7 @@ async function prepareMeasures(
   prepared.add(before);
 }
 
-test('queries, writes, reports and access rules', async () => {
+test('oversized queries, writes, reports and access rules stay within their limits', async () => {
   printHead();
   for (const [name, { before, request, refusal }] of Object.entries(oversizedMeasures)) {
     await prepareMeasures(before);
@@ -92,7 +92,7 @@ test('queries, writes, reports and access rules', async () => {
   await check('access-rules', await member.pastAccessRules(), [401]);
 });
 
-test('templates', async () => {
+test('oversized templates stay within their limits', async () => {
   printHead();
   for (const [name, { before, request, refusal }] of Object.entries(oversizedRequests)) {
     await prepare(before?.().map(member.toStacks) ?? []);
@@ -100,7 +100,7 @@ test('templates', async () => {
   }
 });
 
-test('random queries and templates', async () => {
+test('random queries and templates stay within their limits', async () => {
   printHead();
   await prepareMeasures(storedCounters);
   for (const seed of seedsOf({ usual: 20, all: 200 })) {

@@ -1,6 +1,6 @@
 /**
- * kill -9 in the middle of load leaves blobs that no row refers to. They go, in bounded time, and nothing else does: objects, a volume, its snapshot and
- * a clone hold what they held; once those are deleted, no device has a blob left.
+ * Garbage collection removes the orphaned blobs of a `kill -9` in bounded time. It keeps those of
+ * objects, a volume, its snapshot and a clone until these are deleted.
  */
 // @needs libnbd-bin
 
@@ -55,7 +55,7 @@ const contentOf = async (uri: string, name: string) => {
   return fs.readFileSync(path);
 };
 
-/** Objects under load, with the server killed in the middle of it. */
+/** Kills the server during object load. */
 async function loadAndKill(load: ObjectLoad): Promise<void> {
   const stop = new AbortController();
   const running = load.run(await cloud.session(), 8, stop.signal);
@@ -80,14 +80,14 @@ async function family(first: Buffer, second: Buffer) {
   await runOk('nbdcopy', ['--flush', source, disk.nbd]);
 }
 
-test('what a kill leaves behind goes, and nothing that is referred to', async () => {
+test('collects the orphans of a kill, and no referenced blob', async () => {
   const { url, token } = await cloud.session();
   await fetch(`${url}/load`, { method: 'PUT', headers: { 'x-auth-token': token } });
   const random = seededRandom(5);
   const [first, second] = [random.bytes(16 * mib), random.bytes(16 * mib)];
   await family(first, second);
   const load = new ObjectLoad('load', 3);
-  // Whether a kill falls between a body and its row is chance: on a slow machine few do.
+  // Only some kills fall between a body and its row, and few do on a slow machine.
   for (let round = 0, left = false; !left && round < roundsMax; round++) {
     await loadAndKill(load);
     await sleep(2000);

@@ -1,4 +1,4 @@
-/** A device is emptied while the cloud is down, later another is lost as well; bytes are flipped while it runs. */
+/** Repair of emptied and lost devices, and of corrupted bytes. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -54,7 +54,7 @@ function empty(device: string): void {
   fs.rmSync(join(cloud.data, 'devices', device), { recursive: true });
 }
 
-test('an emptied device is refilled, so that another may be lost', async () => {
+test('an emptied device is refilled, so that the loss of another is tolerated', async () => {
   await cloud.down();
   empty('d2');
   await cloud.restart();
@@ -65,7 +65,7 @@ test('an emptied device is refilled, so that another may be lost', async () => {
   expect(done.copies.copiedBytes).toBeGreaterThan(1_000_000);
   await cloud.down();
   empty('d3');
-  // With nobody to refill it, this one answers no reader: what is read comes from the others.
+  // With repair off, this device serves no reads, so they come from the other devices.
   fs.writeFileSync(join(cloud.data, 'settings.yaml'), settings(false));
   await cloud.restart();
   expect((await status()).devices.filter(({ refilled }) => refilled !== undefined).length).toBe(1);
@@ -76,7 +76,7 @@ test('an emptied device is refilled, so that another may be lost', async () => {
   await untilStatus(({ devices }) => devices.every(({ refilled }) => refilled === undefined));
 });
 
-test('a disk that was replaced is refused when it comes back, since it has missed deletions', async () => {
+test('a replaced disk is refused when it returns, because it has missed deletions', async () => {
   const path = (name: string) => join(cloud.data, 'devices', name);
   const { url, token } = await cloud.session();
   const headers = { 'x-auth-token': token };
@@ -104,14 +104,14 @@ test('a disk that was replaced is refused when it comes back, since it has misse
   await expectAllThere();
 });
 
-/** Turns over one byte amid the stored bytes of an object, on the first device that has it in such a file. */
+/** Flips one byte of an object's stored data, on the first device that has it in `folder`. */
 function flipByte(folder: 'blobs' | 'log', marker: string): void {
   for (const name of ['d1', 'd2', 'd3', 'd4']) {
     const path = join(cloud.data, 'devices', name, folder);
     for (const entry of fs.readdirSync(path, { recursive: true, withFileTypes: true })) {
       if (!entry.isFile()) continue;
       const file = join(entry.parentPath, entry.name);
-      // The last is the one in use: on a busy host a write may have been repeated.
+      // A write may have been repeated on a busy host, and the last copy is the live one.
       const at = fs.readFileSync(file).lastIndexOf(marker);
       if (at < 0) continue;
       const descriptor = fs.openSync(file, 'r+');
@@ -123,7 +123,7 @@ function flipByte(folder: 'blobs' | 'log', marker: string): void {
   throw new Error(`no device has it in ${folder}`);
 }
 
-test('a flipped byte in a log or a blob is found and mended within a minute', async () => {
+test('a flipped byte in a log or a blob is detected and repaired within a minute', async () => {
   const flips = [
     ['blobs', 'object 4 object 4 '],
     ['log', 'object 2 object 2 '],

@@ -207,7 +207,7 @@ beforeAll(async () => {
 
 afterAll(() => cloud.remove());
 
-test('operations are held, and status and doctor say what to type', async () => {
+test('operations are held, and status and doctor show the remedy', async () => {
   const { cause, held } = await report();
   expect([cause, held.map(({ resource_id }) => resource_id).sort()]).toEqual([
     'command',
@@ -222,7 +222,7 @@ test('operations are held, and status and doctor say what to type', async () => 
   });
 });
 
-test('every key that stored data needs is there', async () => {
+test('every key that stored data needs is available', async () => {
   await api.ok('PUT', `/os-quota-sets/${api.project}`, { quota_set: { gigabytes: 100 } });
   for (const id of [made.rotated, made.retyped, made.newer]) await expectData(id);
   expect((await show('volume', made.retyped)).volume_type).toBe('sealed');
@@ -232,7 +232,7 @@ test('every key that stored data needs is there', async () => {
   );
 });
 
-test('what is safe was repaired', async () => {
+test('safe differences are repaired automatically', async () => {
   expect(await show('volume', made.grown)).toMatchObject({
     size: 3,
     status: 'in-use',
@@ -256,7 +256,7 @@ test('what is safe was repaired', async () => {
   await reaches('volume', made.backedUp, undefined);
 });
 
-test('a volume outlives its project, and is found although the database never knew that project', async () => {
+test('a volume is found although its project is missing from the restored database', async () => {
   const ids = [made.orphaned];
   expect(await control('recovery-adopt', { ids })).toMatchObject([
     { ok: false, result: expect.stringContaining('--project') },
@@ -266,7 +266,7 @@ test('a volume outlives its project, and is found although the database never kn
   await expectData(made.orphaned);
 });
 
-test('the operator decides the rest', async () => {
+test('the operator resolves the remaining differences', async () => {
   const { held, differences } = await report();
   const operationOf = (volume: string) =>
     held.find(({ resource_id }) => resource_id === volume)?.id ?? '';
@@ -296,7 +296,7 @@ test('the operator decides the rest', async () => {
   await control('recovery-delete', { ids: null });
   await reaches('volume', made.deleted, undefined);
   await expectData(made.newer);
-  // The deleted volume's key went with it, or it would be listed.
+  // The deleted volume's key was deleted with it, or it would be listed.
   expect(await control('recovery-finish', { force: false })).toMatchObject([
     { detail: expect.stringContaining('"operator"') },
   ]);
@@ -305,7 +305,7 @@ test('the operator decides the rest', async () => {
   ).toEqual([]);
 });
 
-test('an older copy of the database is noticed, and an ordinary start is not taken for one', async () => {
+test('an older copy of the database is detected, without a false alarm at a normal start', async () => {
   const [state, copy] = [join(cloud.data, 'state'), join(cloud.data, '..', 'state')];
   cloud.killNine();
   fs.cpSync(state, copy, { recursive: true });

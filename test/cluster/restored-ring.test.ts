@@ -1,4 +1,4 @@
-/** A backup that was made while the cloud ran is put back after a disk was replaced and another one added since. */
+/** Restores an online backup after one disk was replaced and another added. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -45,7 +45,7 @@ async function expectAllThere(): Promise<void> {
   }
 }
 
-test('the ring and the disks are as they were last, and nothing is to be emptied', async () => {
+test('the latest ring and disks are kept, and no disk has to be emptied', async () => {
   const backup = join(cloud.data, '..', 'backup');
   await cloud.pileus(['backup', backup], passphrase);
   await cloud.down();
@@ -64,7 +64,7 @@ test('the ring and the disks are as they were last, and nothing is to be emptied
   await expectAllThere();
 });
 
-test('the number of a device that has gone is given to no other', async () => {
+test('the ID of a removed device is not reused', async () => {
   await cloud.pileus(['ring', 'apply', '--remove', 'd5', '--wait']);
   expect((await cloud.pileus(['ring', 'add-device', '--zone', '5'])).trim()).toBe('d6');
   await untilHealthy();

@@ -1,6 +1,6 @@
 /**
- * A device is added, one is drained, one removed while it is dead, copies are made and given up, a change is paused and undone, and the whole is killed in the
- * middle of one, while clients write and read over Swift and S3. None of them sees an error, and what a plan says is what is moved.
+ * Ring changes under Swift and S3 load: adding, draining and removing devices, changing the replica
+ * count, pause, undo and a crash. Clients see no error, and the moves match the plan.
  */
 
 import * as fs from 'node:fs';
@@ -62,7 +62,7 @@ afterAll(async () => {
 const ring = async <T>(...args: string[]): Promise<T> =>
   JSON.parse(await cloud.pileus(['ring', ...args, '--json'])) as T;
 
-/** At once: a change may be over before another program has started. */
+/** A direct call, because a change may finish before a command has started. */
 const control = async <T>(
   name: 'apply' | 'status' | 'pause' | 'resume' | 'undo',
   args: Record<string, unknown> = {},
@@ -99,7 +99,7 @@ function expectForetold(plan: Plan, moved: Progress): void {
   expect(Math.abs(moved.moved_bytes / plan.bytes - 1)).toBeLessThan(0.02);
 }
 
-test('a device is added, drained and removed, and clients see none of it', async () => {
+test('a device is added, drained and removed without a client error', async () => {
   await underLoad(async () => {
     const nowhere = ['ring', 'add-device', '/no/such/folder', '--zone', '5'];
     await expect(cloud.pileus(nowhere)).rejects.toThrow('does not exist. Create it');
@@ -119,7 +119,7 @@ test('a device is added, drained and removed, and clients see none of it', async
   await expectAllKept();
 });
 
-test('a fourth copy, and back to three: paused on the way, and undone', async () => {
+test('a change to four replicas is paused and undone', async () => {
   await underLoad(async () => {
     const wish = { weights: {}, remove: [] };
     const more = await control<Plan>('apply', { ...wish, replicas: 4 });
@@ -139,7 +139,7 @@ test('a fourth copy, and back to three: paused on the way, and undone', async ()
   await expectAllKept();
 });
 
-test('killed in the midst of a change, it goes on; a dead device is taken out', async () => {
+test('a change resumes after a kill, and a dead device is removed', async () => {
   await ring<Plan>('apply', '--weight', 'd1=50');
   await firstWave();
   cloud.killNine();

@@ -1,4 +1,4 @@
-/** `pileus bench scale` at a tiny size. The command itself verifies every object that it reads, and the outcome of every round. */
+/** `pileus bench scale` at a tiny size. The command verifies its own reads and rounds. */
 // @slow
 
 import * as fs from 'node:fs';
@@ -49,7 +49,7 @@ test('builds sharded stores in one run, and measures them in another', async () 
   expect(fs.globSync('*/data/run/pid', { cwd: folder })).toEqual([]);
 });
 
-test('refuses stores that the file system has no room for', async () => {
+test('refuses stores that do not fit on the file system', async () => {
   const refused = await scale('--small', '999999999', '--large', '1000000000', '--replicas', '16');
   expect(refused.stderr).toContain('and the stores need');
   expect(fs.globSync('store-*-r16-*', { cwd: folder })).toEqual([]);

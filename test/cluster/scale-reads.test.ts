@@ -1,4 +1,4 @@
-/** `pileus bench scale --only reads`: what requests read from the disks, counted below the file system. */
+/** `pileus bench scale --only reads`: disk reads per request, counted at the block layer. */
 // @needs root e2fsprogs
 
 import * as fs from 'node:fs';

@@ -1,6 +1,7 @@
 /**
- * Servers are made and deleted on two hosts while the controller, the compute host, hypervisors and ovn-controller are killed one after the
- * other: whatever became of each, it says so, and when all are deleted nothing of them is left. `STORM_SERVERS=50` is the long form.
+ * Creates and deletes servers on two hosts while the controller, the compute host, hypervisors and
+ * ovn-controller are killed in turn. Each server must report its true state, and deletion must
+ * leave nothing behind. `STORM_SERVERS=50` is the long run.
  */
 // @needs root servers networks procps python3-openstackclient
 
@@ -59,7 +60,7 @@ function hypervisors(): number[] {
   });
 }
 
-/** Devices of this cloud's hosts that guests hang on. */
+/** The tap devices of this cloud's guests. */
 function taps(): string[] {
   const folders = ['run/net/h', 'hosts/other/data/run/net'].map((name) => join(cloud.data, name));
   return folders.flatMap((folder) => {
@@ -74,7 +75,7 @@ function taps(): string[] {
   });
 }
 
-/** Guests' ports that OVN still switches, with the leases it would give them. */
+/** Guest ports that still exist in OVN, with their DHCP leases. */
 function switched(): string[] {
   const db = `--db=unix:${join(cloud.data, 'run/net/c/ovn.sock')}`;
   const find = ['--bare', '--columns=name', 'find', 'Logical_Switch_Port', 'type=""'];
@@ -102,7 +103,7 @@ const kill = async (file: string): Promise<void> => {
     spawnSync('kill', ['-9', fs.readFileSync(file, 'utf8').trim().split(' ')[0] ?? '']);
 };
 
-/** What is killed, one after the other, while servers come and go. */
+/** The kills, which run in turn while servers are created and deleted. */
 const blows: readonly (() => Promise<void>)[] = [
   async () => {
     await host?.killNine();
@@ -123,7 +124,7 @@ const blows: readonly (() => Promise<void>)[] = [
   },
 ];
 
-it('leaves nothing behind, whatever is killed', async () => {
+it('deleted servers leave no resources behind, whichever process is killed', async () => {
   const imageRef = await image();
   const made = await client.call<{ network: { id: string } }>('POST', '/network/v2.0/networks', {
     network: { name: 'storm' },
@@ -153,7 +154,7 @@ it('leaves nothing behind, whatever is killed', async () => {
   const storm = (async () => {
     for (let number = 0; number < wanted; number++) {
       const server = await create(number);
-      // Every other one goes again, in the middle of whatever happens to it.
+      // Every second server is deleted in whatever state it has reached.
       if (server !== undefined && number % 2 === 1)
         await client.attempt('DELETE', `/compute/v2.1/servers/${server.server.id}`);
       if (server === undefined) await sleep(500);
@@ -191,7 +192,7 @@ it('leaves nothing behind, whatever is killed', async () => {
     '/compute/v2.1/limits',
   );
   expect(limits.absolute).toMatchObject({ totalInstancesUsed: 0, totalCoresUsed: 0 });
-  // The image's own stays.
+  // The image's volume remains.
   const volumes: unknown = JSON.parse(await cloud.pileus(['volume', 'list', '--json']));
   expect((volumes as { name: string }[]).filter(({ name }) => !/image/.test(name))).toEqual([]);
   const under = ['operation', 'list', '--state', 'in:waiting,running,undoing', '--json'];

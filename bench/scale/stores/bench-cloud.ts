@@ -1,4 +1,4 @@
-/** A storage-only cloud that a benchmark starts, stops and kills, through the launcher of any checkout. */
+/** A storage-only cloud that a benchmark starts, stops and kills, from any checkout. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure, pollUntil, systemClock } from '#common';

@@ -11,7 +11,7 @@ export type BuilderTask = { readonly read: BucketQuery } | { readonly fill: Fill
 
 export interface BuilderMessage {
   readonly buckets?: readonly Bucket[];
-  /** Objects that were dealt with since the last message. */
+  /** Objects processed since the last message. */
   readonly objects?: number;
 }
 

@@ -37,7 +37,7 @@ interface Manifest {
   readonly added: number;
 }
 
-/** Raised when the dataset changes, so that kept stores are not read with the wrong expectations. */
+/** Raise this when the dataset changes, so that older stores are not reused. */
 const version = 1;
 const shardObjectsMax = 500_000;
 const progressEveryMs = 10_000;
@@ -73,7 +73,7 @@ export class BuiltStore {
     return this.#manifest()?.added ?? 0;
   }
 
-  /** Records that so many new objects are about to be written, and returns how many were before. */
+  /** Reserves numbers for new objects, and returns how many were added before. */
   add(objects: number): number {
     const { added } = this;
     const manifest: Manifest = { version, spec: this.spec, added: added + objects };
@@ -91,7 +91,7 @@ export class BuiltStore {
     throw new Failure('conflict', 'bench-other-store', message);
   }
 
-  /** Applies at the next start. Buckets keep their shards, so that no measurement includes a resharding. */
+  /** Applies at the next start. Resharding stays off, so that no measurement includes it. */
   configure(more: { readonly storage?: object; readonly replicator?: object } = {}): void {
     const { replicas, workers } = this.spec;
     this.cloud.configure({
@@ -187,14 +187,14 @@ export class BuiltStore {
   }
 }
 
-/** Ends only when the process has, so that its files can be removed. */
+/** Settles only after the process has exited, so that its files can be removed. */
 async function runTask(
   task: BuilderTask,
   signal: AbortSignal,
   onMessage: (message: BuilderMessage) => void,
 ): Promise<void> {
   signal.throwIfAborted();
-  // A batch of writes then dies in the young generation.
+  // A batch of writes is then collected in V8's young generation.
   const execArgv = ['--disable-warning=ExperimentalWarning', '--min-semi-space-size=64'];
   const child = fork(join(import.meta.dirname, 'builder-main.ts'), { execArgv });
   const kill = () => child.kill('SIGKILL');

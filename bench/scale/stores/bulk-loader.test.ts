@@ -51,7 +51,7 @@ async function readIndex() {
   return entries.filter(([key]) => /^[abfr]/.test(key));
 }
 
-it('writes the index that the store rebuilds from the same log, and a store that takes more blobs', async () => {
+it('writes the same index as a rebuild from the log, and leaves the store writable', async () => {
   await (await open()).close();
   for (const first of [0, 600]) {
     const sizes = { logFileBytes: 64 * 1024, indexWriteBufferBytes: 2 ** 20 };

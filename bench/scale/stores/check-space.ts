@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { Failure, renderBytes } from '#common';
 import type { StoreSpec } from './dataset.ts';
 
-/** Per replica of an object, averaged over the dataset: its log record, its index entry, and a tenth of a blob file. */
+/** The average per replica: a log record, an index entry and a tenth of a blob file. */
 export const replicaBytes = 900;
 const replicaInodes = 0.105;
 /** For the devices' reserve and the writes of the measurements. */

@@ -1,4 +1,4 @@
-/** The objects of a built store. Name and body are functions of an object's number, so any of them can be read and verified. */
+/** The objects of a built store. Names and bodies derive from the object's number. */
 import { hashName } from '../../bodies.ts';
 import type { ObjectName } from './s3-requests.ts';
 
@@ -18,7 +18,7 @@ const inlineBodies = Array.from({ length: 4093 }, (_, at) =>
   Buffer.from(`body ${at}`.padEnd(32, '.')),
 );
 
-/** Gives a store at least as many log files per object as twelve full 20 TB disks have for 500 million objects. */
+/** At least as many log files per object as 500 million objects on twelve 20 TB disks. */
 export const builtLogFileBytes = 384 * 1024;
 
 export const devicesOf = ({ mounts, replicas }: StoreSpec): number =>
@@ -26,7 +26,7 @@ export const devicesOf = ({ mounts, replicas }: StoreSpec): number =>
 
 export const bucketName = (bucket: number): string => `scale-${bucket}`;
 
-/** Objects are dealt to the buckets in turn. Within a bucket, keys sort by number. */
+/** Objects go to the buckets round-robin. Within a bucket, keys sort by number. */
 export function nameOf({ buckets }: StoreSpec, number: number): ObjectName {
   const digits = String(number).padStart(10, '0');
   const key = `photos/${digits.slice(0, 6)}/${digits.slice(6)}-${hashName(digits).toString(16)}.jpg`;

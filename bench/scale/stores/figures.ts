@@ -40,14 +40,14 @@ export class MeasuredStore {
     return watchPeaks(this.store.cloud, peaks, work);
   }
 
-  /** The number of a stored object. The golden ratio spreads successive ones evenly over the store. */
+  /** Picks a stored object. The golden ratio spreads successive picks evenly. */
   pick(): number {
     this.#picked += 1;
     return Math.floor(((this.#picked * 0.6180339887498949) % 1) * this.store.spec.objects);
   }
 }
 
-/** Both stores in turn, in reverse order in every other round, so that what disturbs the machine disturbs both alike. */
+/** Reverses the order in every other round, so that disturbances affect both stores alike. */
 export async function alternate(
   sides: readonly MeasuredStore[],
   { rounds, signal }: Measuring,
@@ -60,7 +60,7 @@ export async function alternate(
     }
 }
 
-/** Runs `work` with the logs and indexes uncached, and returns the server's processor time and the elapsed time. */
+/** Runs `work` with cold logs and indexes. Returns the server's CPU time and elapsed time. */
 export async function timeCold(side: MeasuredStore, part: Part, work: () => Promise<void>) {
   const { cloud } = side.store;
   await evict(side.store);

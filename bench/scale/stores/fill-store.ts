@@ -73,7 +73,7 @@ export interface Filling {
 
 const groupsWaitingMax = 3;
 const etags = new Map<Buffer, string>();
-/** For the first pass, where it saves most of LevelDB's rewriting. The others leave tables of the usual size. */
+/** Avoids most compactions in the first pass. Later passes leave tables of the usual size. */
 const largeWriteBufferBytes = 32 * 1024 * 1024;
 const defaults = defaultsOf(storageNodeSettings);
 
@@ -103,7 +103,7 @@ export async function readBuckets({ data, spec, account }: BucketQuery): Promise
   }
 }
 
-/** `onProgress` is told how many objects were dealt with since its last call. */
+/** `onProgress` receives the number of objects processed since its last call. */
 export async function fillStore(filling: Filling, onProgress: (objects: number) => void) {
   const { spec, buckets, device, store } = filling;
   const below = store === 0 ? [] : ['stores', `${store}`];

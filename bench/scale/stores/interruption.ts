@@ -1,4 +1,4 @@
-/** Signals and a closed standard error as an abort signal, so that a benchmark stops its clouds and removes its files. */
+/** Aborts a benchmark on a signal or a closed standard error, so that it can clean up. */
 import { Failure } from '#common';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -9,7 +9,7 @@ export async function interruptibly<T>(run: (signal: AbortSignal) => Promise<T>)
   const abort = () =>
     controller.abort(new Failure('closed', 'bench-interrupted', 'The benchmark was interrupted'));
   for (const name of signals) process.once(name, abort);
-  // It stays, since the last message may fail after the run has ended.
+  // The listener stays, because the last message may fail after the run has ended.
   process.stderr.on('error', abort);
   try {
     return await run(controller.signal);

@@ -39,7 +39,7 @@ export interface DiskUse {
 export interface ReadsRow {
   readonly request: Request;
   readonly state: State;
-  /** For each request, what each disk did. */
+  /** The activity of each disk, for each request. */
   readonly samples: DiskUse[][];
 }
 

@@ -1,4 +1,4 @@
-/** One round of garbage collection, repair or scrub in the running server, without pauses and with no other job beside it. */
+/** Measures one unpaced round of garbage collection, repair or scrub, with no other job. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '#common';
@@ -55,7 +55,7 @@ const withoutPauses = (declared: object): object =>
 /** A round that has skipped part of the store would look cheap, so its outcome is checked. */
 async function runRound({ store }: MeasuredStore, job: Job, { signal }: Run): Promise<void> {
   signal.throwIfAborted();
-  // The call has no other end than the server's.
+  // The call can be canceled only by killing the server.
   const kill = () => void store.cloud.kill();
   signal.addEventListener('abort', kill);
   const round = await call(dataFolder(store.cloud.data), 'replicator-round', { job }).finally(

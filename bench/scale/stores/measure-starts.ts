@@ -1,4 +1,4 @@
-/** The time from `pileus up` until a stored object is served: after an orderly stop, and after `kill -9` under writes. */
+/** The time from `up` until an object is served, after a clean stop and after `kill -9`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isFailure, pollUntil, systemClock, systemCodeOf } from '#common';
 import { dataFolder } from '#membership/folder/data-folder';
@@ -51,7 +51,7 @@ async function timeStart(side: MeasuredStore, session: S3Session): Promise<numbe
       isStarting = false;
     });
     const served = untilServed(side, session, () => isStarting);
-    // Both end before a failure of either stops the cloud.
+    // Both must settle before a failure of either stops the cloud.
     await Promise.allSettled([started, served]);
     await started;
     return ((await served) - startedMs) / 1000;
@@ -92,7 +92,7 @@ const isOutage = (error: unknown): boolean =>
   isFailure(error, 'unreachable') ||
   ['ECONNREFUSED', 'ECONNRESET', 'EPIPE'].includes(systemCodeOf(error) ?? '');
 
-/** Kills the cloud when `count` PUTs are acknowledged and more are in flight. A tenth of them write blob files. */
+/** Kills the cloud after `count` PUTs, with more in flight. A tenth write blob files. */
 async function killUnderWrites(side: MeasuredStore, session: S3Session, count: number) {
   const acknowledged: { name: ObjectName; body: Buffer }[] = [];
   const first = side.store.add(count + concurrency);

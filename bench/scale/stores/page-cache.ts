@@ -1,4 +1,4 @@
-/** Removes a store's own files from the page cache, and leaves the rest of the machine's cache alone. */
+/** Evicts only the store's own files from the page cache. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as yieldToSignals } from 'node:timers/promises';

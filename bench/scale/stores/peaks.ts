@@ -15,7 +15,7 @@ const sampleEveryMs = 100;
 
 export const noPeaks = (): Peaks => ({ memoryBytes: 0, residentBytes: 0, descriptors: 0 });
 
-/** Raises `peaks` to what the cloud uses while `work` runs. */
+/** Updates `peaks` with the cloud's usage while `work` runs. */
 export async function watchPeaks<T>(
   cloud: BenchCloud,
   peaks: Peaks,

@@ -45,7 +45,7 @@ describe('the report of bench scale', () => {
     expect(valueWith(1)).toMatchObject({ value: expect.closeTo(3 + 150), met: false });
   });
 
-  it('takes a falling line as flat', () => {
+  it('treats a negative slope as zero', () => {
     const rows = compare('start_after_kill', [3], [2]);
     const [row] = calculateLargeServer(rows, [specOf(1_000_000), specOf(10_000_000)]);
     expect(row?.value).toBe(6);

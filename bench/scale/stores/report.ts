@@ -1,4 +1,4 @@
-/** The result of `pileus bench scale`: ratios against their limits, and what the slopes imply for a large server. */
+/** The result of `pileus bench scale`: ratios, limits and an extrapolation. */
 import { defaultsOf } from '#common';
 import { replicatorSettings } from '#replicator/settings';
 import { median } from '../../compare.ts';
@@ -18,7 +18,7 @@ interface Judged {
   readonly id: string;
   readonly name: string;
   readonly unit: string;
-  /** Null for a row that only informs. */
+  /** Null for an informational row. */
   readonly limit: number | null;
   readonly met: boolean | null;
 }
@@ -41,7 +41,7 @@ export interface DiskReadsRow extends ReadsRow {
   readonly reads: number;
   readonly read_bytes: number;
   readonly writes: number;
-  /** Of the disk that a request read most often: the median and the maximum over the requests. */
+  /** Reads from each request's busiest disk: the median and the maximum over all requests. */
   readonly busiest_disk_reads: number;
   readonly busiest_disk_reads_max: number;
   readonly limit: number | null;
@@ -156,7 +156,7 @@ export function calculateLargeServer(
   ];
 }
 
-/** The limit applies to the median, since a background check of the index can fall into any one sample. */
+/** The limit applies to the median, since a background index check can affect any sample. */
 export function summarizeReads(row: ReadsRow): DiskReadsRow {
   const total = (field: 'reads' | 'read_bytes' | 'writes') =>
     middle(row.samples.map((disks) => sum(disks.map((disk) => disk[field]))));

@@ -1,4 +1,4 @@
-/** A backup of the control plane, as 88e80482 wrote it. */
+/** A control plane backup written by release 88e80482. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** `pileus backup` and `pileus restore`: what the control plane knows, in one encrypted file. */
+/** `pileus backup` and `pileus restore`: the control plane's state in one encrypted file. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -100,7 +100,7 @@ const noCloud = (folder: DataFolder): Failure =>
     `There is no cloud in ${folder.root}. Specify its data folder with --data`,
   );
 
-/** A folder beside what it is for, on the same file system, for its owner alone. */
+/** A private temporary folder next to the target, on the same file system. */
 async function withScratch<T>(
   folder: DataFolder,
   work: (scratch: string) => Promise<T>,

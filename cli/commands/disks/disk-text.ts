@@ -57,7 +57,7 @@ function renderSmart(reports: readonly SmartStatus[]): string {
   ].join(', ');
 }
 
-/** The devices of a machine that is down are left to that machine's line. */
+/** Devices of an unreachable machine are reported with that machine. */
 export const needsAttention = (device: DeviceLine): boolean =>
   !['ok', 'offline', 'catching up'].includes(conditionOf(device)) ||
   device.quarantined > 0 ||

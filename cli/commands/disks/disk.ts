@@ -103,7 +103,7 @@ async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void
   });
 }
 
-/** In the other conditions it may still recover by itself. */
+/** A device in any other condition may still recover by itself. */
 const hasFailed = ({ condition }: DeviceLine): boolean =>
   ['stopped', 'failed', 'failing', 'read-only'].includes(condition);
 

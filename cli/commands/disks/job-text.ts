@@ -4,7 +4,7 @@ import { renderBytes } from '#common/amounts';
 import type { NodeJob } from '#membership/nodes/peer-work';
 import { renderTable } from '../table.ts';
 
-/** More parts of one job, such as the scrub of each device, share a line. */
+/** A job with more parts, such as one scrub per device, is summarized in one line. */
 const partsMax = 3;
 
 export function renderJobs(

@@ -1,4 +1,4 @@
-/** `pileus address …`: the one address at which clients reach a cluster. */
+/** `pileus address …`: the cluster's virtual IP. */
 import { Command } from 'commander';
 import type { AddressReport } from '#failover/call-table';
 import { call } from '#server/operator/client';

@@ -44,7 +44,7 @@ export function failoverCommand(): Command {
       'install PostgreSQL, Patroni, etcd and keepalived now, for a member that will run offline or as an ordinary user',
     )
     .action(async () => {
-      // The Debian package installs nothing unasked; this command asks.
+      // The Debian package disables automatic installs, but this command is an explicit request.
       delete process.env.PILEUS_INSTALLS;
       const { installMemberPrograms } = await import('#failover/managed/install');
       const { postgres } = await installMemberPrograms();

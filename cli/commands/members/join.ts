@@ -1,4 +1,4 @@
-/** `pileus invite` and `pileus join`. The token says whether the machine becomes a member or a storage node. */
+/** `pileus invite` and `pileus join`. The token selects the role: member or storage node. */
 import { Command, InvalidArgumentError } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';

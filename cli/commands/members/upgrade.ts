@@ -1,4 +1,4 @@
-/** `pileus upgrade` and `pileus restart`. The controller does the work, so it continues if the command is interrupted. */
+/** `pileus upgrade` and `pileus restart`. The controller continues if they are interrupted. */
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';

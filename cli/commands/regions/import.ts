@@ -1,4 +1,4 @@
-/** `pileus container import …`: migrates a bucket from an S3 or Swift store while clients use it. */
+/** `pileus container import …`: migrates a bucket from S3 or Swift while it is in use. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { commandName } from '#common/system/environment';
@@ -131,7 +131,7 @@ const accountOf = async (project: string, options: Options): Promise<string> =>
     ? project
     : await call(folderOf(options), 'user-account', { project });
 
-/** An import, and those of its Swift segment containers: its large objects are not complete before them. */
+/** Includes the imports of Swift segment containers, which its large objects depend on. */
 async function withSegments(place: Place, options: Options): Promise<ImportStatus[]> {
   const main = await call(folderOf(options), 'import-show', place);
   const names = [`${main.bucket}_segments`, `${main.bucket}+segments`];
@@ -142,7 +142,7 @@ async function withSegments(place: Place, options: Options): Promise<ImportStatu
   return [main, ...segments];
 }
 
-/** An import that has ended is only shown. */
+/** An import that has ended is shown without a change. */
 async function change(
   place: Place,
   options: Options,

@@ -1,4 +1,4 @@
-/** `pileus policy …` and `pileus conflict …`: buckets with asynchronous copies in several regions. */
+/** `pileus policy …` and `pileus conflict …`: buckets replicated between regions. */
 import { Command } from 'commander';
 import { printable } from '#common/documents/printable';
 import { commandName } from '#common/system/environment';

@@ -1,4 +1,4 @@
-/** `pileus ring plan`, `apply`, `status`, `pause`, `resume`, `undo`, `add-device`: changes of a running cluster's ring. */
+/** The `pileus ring` commands that plan, apply and control changes of a running cluster. */
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import type { RingPlan } from '#membership/ring/ring-plan';

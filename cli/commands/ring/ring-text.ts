@@ -1,4 +1,4 @@
-/** Plans and progress of ring changes, for people. */
+/** Plans and progress of ring changes, as text. */
 
 import { renderBytes } from '#common/amounts';
 import type { RingProgress } from '#membership/ring/ring-change';

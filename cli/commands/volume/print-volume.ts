@@ -1,4 +1,4 @@
-/** A volume for people, or as JSON. */
+/** Prints a volume as text or JSON. */
 
 import { renderBytes } from '#common/amounts';
 import type { VolumeLine } from '#server/operator/answers';

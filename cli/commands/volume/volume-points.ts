@@ -48,7 +48,7 @@ function shown(name: string, about: string): Command {
     .addOption(jsonOption());
 }
 
-/** An instant: a date that JavaScript reads, or so many seconds, minutes, hours or days ago (`-90s`, `-2h`). */
+/** Parses a JavaScript date, or a relative time in s, m, h or d, such as `-90s`. */
 function instantArgument(text: string): number {
   const ago = /^-(\d+)([smhd])$/.exec(text);
   const units: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400 };

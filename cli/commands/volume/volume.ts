@@ -81,7 +81,7 @@ function createCommand(): Command {
         ...(retention === undefined ? {} : { retentionS: retention }),
       };
       const source = from === undefined ? {} : sourceOf(from);
-      // Looked for here and not in the cloud: installing would hold up its other work.
+      // Checked here, because an installation would block the cloud's other work.
       if (from?.startsWith('image:') === false && (await installsPackages(folderOf({ data }))))
         ensurePackages(packagesFor.images, 'making volumes from images');
       try {
@@ -99,11 +99,11 @@ function createCommand(): Command {
     });
 }
 
-/** With `--only storage` nothing is installed: raw images need no tool, and a qcow2 image is refused with the command that installs it. */
+/** `--only storage` installs nothing: a qcow2 image is refused with an install hint. */
 const installsPackages = async (folder: DataFolder): Promise<boolean> =>
   (await call(folder, 'info')).only !== 'storage';
 
-/** `image:NAME` is an image; a path that exists a file; anything else with a slash an object. */
+/** `image:NAME` is an image, an existing path a file, any other name with a slash an object. */
 function sourceOf(from: string): { file: string } | { object: string } | { image: string } {
   if (from.startsWith('image:')) return { image: from.slice('image:'.length) };
   return fs.existsSync(from) || !from.includes('/') ? { file: resolve(from) } : { object: from };

@@ -1,4 +1,4 @@
-/** The disks of a guest that runs a database: one with PostgreSQL's programs as they are on this machine, one with an empty ledger. */
+/** The disks of a database guest: this machine's PostgreSQL programs, and an empty ledger. */
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -16,7 +16,7 @@ const mebibyte = 1024 * 1024;
 const programsMib = 160;
 export const databaseMib = 256;
 
-/** Small memory, so that pages go to the disk and come back from it all the time. */
+/** Little memory, so that pages are constantly written and read again. */
 const settings = `
 listen_addresses = ''
 unix_socket_directories = '/tmp'
@@ -32,7 +32,7 @@ timezone = 'GMT'
 log_timezone = 'GMT'
 `;
 
-/** The guest's root: the programs, the libraries that the loader asks for, and an init that runs them. */
+/** The guest's root disk: the programs, their shared libraries and an init. */
 export function makeProgramsDisk(folder: string, busybox: string, file: string): void {
   const root = join(folder, 'programs');
   const put = (from: string, to = from) => {

@@ -1,4 +1,4 @@
-/** A guest under emulation that does nothing but enter numbers into a PostgreSQL, whose disk is a volume: it says of each that it is committed. */
+/** An emulated guest that inserts numbers into PostgreSQL on a volume and prints each commit. */
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -7,15 +7,15 @@ import { blockDevice } from '../../../compute-hooks/drivers/qemu/arguments.ts';
 import { Guest } from '../../../tools/guest-image/guest.ts';
 import { makeDatabaseDisk, makeProgramsDisk } from './database-disks.ts';
 
-/** While its disk stands still nothing is committed, and on a busy host an API node takes its time to start. */
+/** Commits pause with the volume, and an API node starts slowly on a busy host. */
 const silentMsMax = 300_000;
 
-/** On a busy host as the guest image has them: see its `extlinux.conf`. */
+/** The guest image's options for a busy host; see its `extlinux.conf`. */
 const kernelWords = 'console=ttyS0 panic=-1 tsc=unstable no_timer_check';
 
 const builder = join(import.meta.dirname, '../../../tools/guest-image/build.sh');
 
-/** Made once; guests do not change them, but for the database, which a volume is made of. */
+/** Built once. Guests change only the database, which is first copied to a volume. */
 export class DatabaseFiles {
   readonly folder: string;
 
@@ -33,7 +33,7 @@ export class DatabaseFiles {
 }
 
 export class DatabaseGuest {
-  /** `nbd+unix:///EXPORT?socket=PATH`, as the cloud says it. */
+  /** `nbd+unix:///EXPORT?socket=PATH`. */
   readonly uri: string;
   private readonly guest: Guest;
 
@@ -57,7 +57,7 @@ export class DatabaseGuest {
     return this.guest.isRunning;
   }
 
-  /** The number that was committed last, as far as anybody was told. */
+  /** The last number that the guest reported as committed. */
   get committed(): number {
     const said = this.guest.console;
     const end = said.lastIndexOf('\r\n');
@@ -77,12 +77,12 @@ export class DatabaseGuest {
     }
   }
 
-  /** On a host that gives it little time a guest is long on its way to the first commit, and says how far it is. */
+  /** Also advances before the first commit, which takes long on a busy host. */
   private get signOfLife(): number {
     return this.committed === 0 ? this.guest.console.length : this.committed;
   }
 
-  /** In order, with everything written; returns the last that was committed. */
+  /** Shuts down cleanly, and returns the last committed number. */
   async shutDown(): Promise<number> {
     await this.guest.poweroff();
     if (!this.guest.console.includes('unmounted'))
@@ -90,7 +90,7 @@ export class DatabaseGuest {
     return this.committed;
   }
 
-  /** What its kernel and its database said. */
+  /** Saves the output of the kernel and the database. */
   keepConsole(folder: string): void {
     fs.writeFileSync(join(folder, 'guest.log'), this.guest.console);
   }
@@ -100,7 +100,7 @@ export class DatabaseGuest {
   }
 }
 
-/** As servers have their disks. */
+/** The same block device options as for a server. */
 function deviceOf(uri: string): object {
   const { pathname, searchParams } = new URL(uri);
   const path = searchParams.get('socket') ?? '';

@@ -1,12 +1,12 @@
-/** A ledger that says of itself whether anything is missing: each entry is added to accounts that follow from its number. */
+/** A self-checking ledger: each entry updates accounts that are derived from its number. */
 
 const accounts = 20_000;
-/** Many pages are written for each commit, and wait for a flush that covers them. */
+/** Each commit writes many pages, all of which its flush must cover. */
 const touched = 20;
 const touchedBy = `(n * 7919 + k * 997) % ${accounts}`;
 const each = `generate_series(0, ${touched - 1}) k`;
 
-/** The accounts are more than the server keeps in memory, and an index changes with each of them. */
+/** The accounts do not fit in memory, and each update also changes an index. */
 export const ledgerTables = `
 CREATE TABLE accounts (id bigint PRIMARY KEY, balance bigint NOT NULL, about text NOT NULL);
 CREATE INDEX by_balance ON accounts (balance);
@@ -19,10 +19,10 @@ INSERT INTO accounts SELECT id, 0, repeat(md5(id::text), 10) FROM generate_serie
 ANALYZE accounts;
 `;
 
-/** Every number from 1 to the last was entered. */
+/** The count equals the maximum if no entry is missing. */
 export const entriesQuery = "SELECT count(*) || ' ' || coalesce(max(n), 0) FROM entries";
 
-/** How many accounts do not hold what was entered. */
+/** Counts the accounts whose balance differs from their entries. */
 export const wrongAccountsQuery = `
 SELECT count(*) FROM accounts FULL JOIN (
   SELECT ${touchedBy} AS id, sum(n) AS balance FROM entries, ${each} GROUP BY 1

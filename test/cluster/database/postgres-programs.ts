@@ -1,4 +1,4 @@
-/** This machine's own PostgreSQL: its programs, run as its user, for databases that guests go on with. */
+/** Runs this machine's PostgreSQL programs as their own user, on the databases of guests. */
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ export interface Output {
   readonly output: string;
 }
 
-/** What it says goes to a file, since a server that it starts would hold a pipe open. */
+/** Output goes to a file, because a started server would keep a pipe open. */
 export function runPostgres(folder: string, program: string, ...args: string[]): Output {
   const said = join(folder, `${program}.said`);
   const out = fs.openSync(said, 'w');
@@ -45,7 +45,7 @@ export function runPostgresOk(folder: string, program: string, ...args: string[]
   return output;
 }
 
-/** Runs `work` beside a server on a database, which is shut down in order afterwards. */
+/** Runs `work` while a server is up, and then shuts the server down cleanly. */
 export function withServer<T>(folder: string, data: string, work: () => T): T {
   const options = `-k ${folder} -c listen_addresses= -c fsync=off`;
   const log = join(folder, 'server.log');

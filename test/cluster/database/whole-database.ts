@@ -1,4 +1,4 @@
-/** Whether a database is whole after its guest has gone: by the file system's own check, the database's own, and what was promised. */
+/** Checks a stopped guest's file system, database and acknowledged commits. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { mountDisk, unmountDisk } from '../../../cli/test-cluster/disks.ts';
 import { entriesQuery, wrongAccountsQuery } from './ledger.ts';
 import { ask, postgresUser, runPostgres, withServer } from './postgres-programs.ts';
 
-/** Says what is wrong with the ledger on a volume whose guest said last that `committed` is committed. */
+/** Returns the problems found. `committed` is the last commit that the guest reported. */
 export async function faultsOfDatabase(
   folder: string,
   uri: string,

@@ -1,4 +1,4 @@
-/** A member of a project of its own, who sends the requests of the tests of limits. */
+/** A user in a separate project, who sends the oversized requests. */
 import { fetch } from '#common/testing/http';
 import type { MeteringRequest } from '../../../cloud/metering/testing/oversized.ts';
 import type { OversizedRequest } from '../../../cloud/orchestration/testing/oversized.ts';

@@ -1,4 +1,4 @@
-/** What a request does to a cloud: its memory over all processes, and the waits of another project's object and volume. */
+/** Measures a request's effect on the cloud's memory and on another project's latency. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,7 +8,7 @@ import { S3Client } from '../../support/s3-client.ts';
 
 export interface Effects {
   readonly peakMib: number;
-  /** The longest of each. */
+  /** Maximum latencies. */
   readonly getMs: number;
   readonly flushMs: number;
 }

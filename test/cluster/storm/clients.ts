@@ -1,4 +1,4 @@
-/** All who ask, each of whom knows what he must find. */
+/** All clients of a storm. Each verifies its own reads. */
 import { seededRandom } from '#common';
 import { KeptObjects } from './kept-objects.ts';
 import { SharedCounter } from './shared-counter.ts';
@@ -10,7 +10,7 @@ const lanes = 8;
 
 export interface ClientsOptions {
   readonly seed: number;
-  /** Between two requests of each, on average. */
+  /** The average pause between the requests of one client. */
   readonly restMs: number;
 }
 
@@ -29,7 +29,7 @@ export class Clients {
     this.counter = new SharedCounter(client);
   }
 
-  /** Writes. */
+  /** The number of acknowledged writes. */
   get acknowledged(): number {
     return this.load.acknowledged + this.versions.acknowledged + this.counter.acknowledged;
   }
@@ -55,7 +55,7 @@ export class Clients {
     ]);
   }
 
-  /** After healing; everything that was wrong at any time. */
+  /** Returns all violations so far. Call it after the cluster has recovered. */
   async check(): Promise<readonly string[]> {
     await this.load.check();
     await this.kept.checkAll();

@@ -1,4 +1,4 @@
-/** Reads everything from every device and says what is not, byte for byte, on those devices that the ring names and nowhere else. */
+/** Reads all devices, and reports replicas that are missing, differ or are misplaced. */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ import { dataOf } from '../../../cli/test-cluster/test-cluster.ts';
 import { untilWhole } from './storm.ts';
 import type { StormMachines } from './storm-machines.ts';
 
-/** By record: what each device has. */
+/** Each device's version of each record. */
 type Found = Map<string, { readonly hash: number; readonly by: Map<number, string> }>;
 
 export interface Copies {
@@ -28,8 +28,8 @@ export interface Copies {
 }
 
 /**
- * Blobs that nothing refers to any more are still being deleted, on one device after the other: wrong is what has not changed after another comparison by the
- * cluster itself.
+ * Unreferenced blobs are still being deleted, device by device. A difference counts only if it
+ * remains after another repair round.
  */
 export async function compareCopies(machines: StormMachines): Promise<Copies> {
   const first = await readCopies(machines);
@@ -139,7 +139,7 @@ async function digestOfRow(device: DeviceService, key: RowKey): Promise<string> 
   return digestOf(Buffer.from(what), meta ?? Buffer.alloc(0), body);
 }
 
-/** A byte that was turned over in the last moment, and that nobody has read yet, is found by this reading; afterwards it is mended. */
+/** This read may be the first to detect a recent flipped byte, which is then repaired. */
 async function orBad<T>(read: () => Promise<T>): Promise<T | 'bad'> {
   try {
     return await read();

@@ -1,4 +1,4 @@
-/** An API node, asked over Swift and S3 with a deadline. */
+/** Swift and S3 requests to one API node, with a deadline. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Agent, request } from 'undici';

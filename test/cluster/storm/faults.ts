@@ -1,6 +1,4 @@
-/**
- * What can happen to a cluster, one at a time, and how it ends. All faults stay within one zone, so that every partition keeps two of its three copies.
- */
+/** The faults of a storm. Each stays within one zone, so two of three replicas remain. */
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -13,9 +11,9 @@ import type { KeptObjects } from './kept-objects.ts';
 import { runOn, type StormMachine, type StormMachines } from './storm-machines.ts';
 
 export interface Fault {
-  /** Who was hurt, and how exactly. */
+  /** The affected machine or disk, with details. */
   readonly where: string;
-  /** Resolves when what a person would have to do is done; that everything is whole again may take longer. */
+  /** Performs the operator's part of the recovery. Repair may take longer. */
   end(): Promise<void>;
 }
 
@@ -28,12 +26,12 @@ export interface Victim {
 
 type Strike = (victim: Victim) => Promise<Fault>;
 
-/** What a full disk has left: more than the file system needs to say so itself, less than any log grows by. */
+/** Free space on a full disk: enough for the file system, too little for any log to grow. */
 const spareBytes = 256 * 1024;
 
 const nothing = async () => undefined;
 
-/** Debian's libfaketime: the clock of a process says what a file says. */
+/** Debian's libfaketime, which reads a process's clock offset from a file. */
 const clockLibrary = '/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1';
 
 /** The machine's clock jumps ahead, then as far behind, while it runs. */
@@ -70,7 +68,9 @@ function oneOf(machines: readonly Machine[], random: Random): Machine {
   return machines[random.below(machines.length)] as Machine;
 }
 
-/** After these a device has less than it acknowledged: all others must have everything before. */
+/**
+ * These faults lose acknowledged data on a device, so all other replicas must be complete first.
+ */
 export const losing: ReadonlySet<string> = new Set(['disk replaced', 'disk read-only']);
 
 export const faults: Readonly<Record<string, Strike>> = {
@@ -123,7 +123,7 @@ export const faults: Readonly<Record<string, Strike>> = {
     return { where: `zone ${machine.zone}`, end };
   },
   'clock jumps': ({ machines, machine }) => jumpClock(machines, machine, 3600),
-  // S3 refuses requests that were signed 15 minutes ago or hence.
+  // S3 refuses requests with a clock skew of 15 minutes.
   "front's clock jumps": ({ machines, random }) =>
     jumpClock(machines, oneOf(machines.fronts, random), 600),
   'byte in the log': (victim) => flipStored(victim, 'log'),

@@ -1,14 +1,11 @@
-/**
- * How many requests were answered and how soon: by kind of request, and by the fault that was in force when they were made; and how soon after the end of
- * each fault all devices were well.
- */
+/** Success rates and latencies by request kind and active fault, and recovery times. */
 
-/** Nobody answered. */
+/** The status recorded for a request without a response. */
 export const unanswered = 0;
 
 interface Tally {
   asked: number;
-  /** Not answered, or with 5xx. */
+  /** Requests with a 5xx status or no response. */
   failed: number;
   readonly tookMs: number[];
 }

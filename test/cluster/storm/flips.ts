@@ -1,4 +1,4 @@
-/** Single bytes that go bad on disks, amid the stored bytes of an object. */
+/** Corrupts single bytes of an object's stored data. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -9,10 +9,13 @@ export interface Flip {
   readonly at: number;
 }
 
-/** Turns a byte over within what `marker` begins, in the file that got it last, since that copy is the one in use; undefined when none has it. */
+/**
+ * Flips a byte after `marker` in the latest file that has it, which holds the live copy. Undefined
+ * if no file has it.
+ */
 export async function flipWithin(folder: string, marker: string): Promise<Flip | undefined> {
   for (const file of filesIn(folder).reverse()) {
-    // The clients run in this process, and their requests are timed.
+    // Yields to the clients, whose requests are timed in this process.
     await nextTurn();
     // The device may remove it meanwhile.
     const flip = ifThere(() => {

@@ -1,10 +1,10 @@
-/** Objects that are written once and read ever after: bytes of theirs are turned over on disks, and nobody may ever be given them. */
+/** Write-once objects whose replicas get corrupted. No read may return corrupt bytes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { unanswered } from './figures.ts';
 import { bodyOf, writeOf } from './labelled-body.ts';
 import type { StormClient } from './storm-client.ts';
 
-/** A row with its body inside, a blob in the log, a blob with a file of its own. */
+/** An inline body, a blob in the log, and a blob with its own file. */
 const lengths = [3000, 100_000, 1_200_000];
 const count = 45;
 const write = 1;
@@ -28,7 +28,7 @@ export class KeptObjects {
     }
   }
 
-  /** What an object's bytes begin with, of those that were not asked for yet on this device. */
+  /** Yields the leading bytes of each object that was not yet used for this device. */
   *markersFor(device: string): Generator<string> {
     for (const name of this.names) {
       const key = `${device} ${name}`;

@@ -1,17 +1,17 @@
-/** What may be found under one name: the write that was acknowledged last, or one of those that nobody answered. */
+/** The valid contents of one name: the last acknowledged write, or an unanswered one. */
 
-/** The write that is no write: nothing was ever there. */
+/** The write number of a name that was never written. */
 export const absent = 0;
 const gone = -1;
 const rememberedMax = 40;
 
 export class KnownName {
   readonly name: string;
-  /** By write: how long its body is; below zero for those that leave nothing there. */
+  /** The body length of each write. Negative for a deletion. */
   readonly lengths = new Map<number, number>([[absent, gone]]);
   readonly etags = new Map<number, string>();
   settled = absent;
-  /** Refused in doubt or never answered, the oldest first: each may take effect until something newer is acknowledged or seen. */
+  /** Writes in doubt, oldest first. Each may apply until a newer one is acknowledged or read. */
   possible: number[] = [];
   private readonly history: string[] = [];
 
@@ -23,7 +23,7 @@ export class KnownName {
     return this.possible.length === 0;
   }
 
-  /** When that is certain. */
+  /** True only if the object certainly exists. */
   get isThere(): boolean {
     return this.lengths.get(this.settled) !== gone;
   }
@@ -42,12 +42,12 @@ export class KnownName {
     this.possible = [];
   }
 
-  /** It is known to have changed nothing. */
+  /** For a write that is known to have had no effect. */
   withdraw(write: number): void {
     this.possible = this.possible.filter((one) => one !== write);
   }
 
-  /** Whether a reader who is shown the newest may find this; what was seen stays. */
+  /** Whether a consistent read may return this write. If so, later reads cannot go back. */
   admits(write: number): boolean {
     const at = this.possible.indexOf(write);
     if (at >= 0) {
