@@ -6,9 +6,9 @@ import { Failure, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { markerPathIn } from '#membership/folder/restore-marker';
 import type { ControllerMember } from '#membership/members/member-interfaces';
-import type { FailoverContext } from './failover-member.ts';
+import { sqlitePathIn } from './database/sqlite-file.ts';
+import type { FailoverContext } from './election/failover-member.ts';
 import { openSqliteLog } from './ring-log/sqlite-log.ts';
-import { sqlitePathIn } from './sqlite-file.ts';
 
 interface AccessParts {
   readonly folder: DataFolder;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { FailoverStatus } from './failover-mode.ts';
+import type { FailoverStatus } from './election/failover-mode.ts';
 import { forecast } from './failover-report.ts';
 
 const armed: FailoverStatus = {

@@ -5,11 +5,11 @@ import { pipeline } from 'node:stream/promises';
 import { Failure, Gate, ifReachable, randomHex, systemClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import { hasQuorum } from '#membership/members/voters';
-import type { FailoverMember } from './failover-member.ts';
-import type { FailoverMode, FailoverStatus, RecoverReport } from './failover-mode.ts';
+import { removeSqlite } from './database/sqlite-file.ts';
+import type { FailoverMember } from './election/failover-member.ts';
+import type { FailoverMode, FailoverStatus, RecoverReport } from './election/failover-mode.ts';
+import { waitFor } from './election/wait-for.ts';
 import { forceRing } from './forced-ring.ts';
-import { removeSqlite } from './sqlite-file.ts';
-import { waitFor } from './wait-for.ts';
 
 /** Answered by the controller. */
 interface ControllerCalls {

@@ -1,14 +1,17 @@
 /** The member role that chooses the controller. `DESIGN.md` compares its three modes. */
 import { Failure, systemClock, Undo } from '#common';
 import type { failoverCallTable } from './call-table.ts';
+import type { FailoverMember } from './election/failover-member.ts';
+import type { FailoverMode } from './election/failover-mode.ts';
 import { Failover } from './failover.ts';
-import type { FailoverMember } from './failover-member.ts';
-import type { FailoverMode } from './failover-mode.ts';
 import { forecast, meterFailover } from './failover-report.ts';
 import { checkPrograms } from './managed/join-check.ts';
 import type { ManagedFailover } from './managed/managed-failover.ts';
 import { PlanStore } from './managed/plan-store.ts';
 import { ManualFailover } from './ring-log/manual-failover.ts';
+
+export type { CopierReply, CopierRequest } from './managed/copier.ts';
+export type { FailoverMember };
 
 interface Modes {
   mode(): FailoverMode;

@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { extract, type Pack, pack } from 'tar-stream';
 import { Failure } from '#common';
-import { snapshotSqlite } from '#failover/sqlite-file';
+import { snapshotSqlite } from '#failover/database/sqlite-file';
 import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/record/member-id';
 import { call } from '#server/operator/client';

@@ -4,8 +4,8 @@ import { Failure, isFailure, systemClock } from '#common';
 import type { MemberContext, MemberRole } from '#membership/members/member-interfaces';
 import type { ControlStatus } from '#membership/status/status-parts';
 import type { ArgumentsOf } from '#wire/operator/call-table';
-import type { AddressReport, failoverCallTable } from '../call-table.ts';
 import { findOwner } from './address-in-use.ts';
+import type { AddressReport, addressCallTable } from './call-table.ts';
 import { VirtualIp, virtualIpKey } from './virtual-ip.ts';
 import { badAddress } from './vrrp-plan.ts';
 
@@ -26,7 +26,7 @@ export const addressRole: MemberRole = async (member, opened) => {
     held: async () => virtualIp.held,
   });
   member.addStatus(async () => statusOf(member, virtualIp));
-  member.addCalls<typeof failoverCallTable>({
+  member.addCalls<typeof addressCallTable>({
     'address-show': () => report(member, virtualIp),
     'address-set': (wanted) => setAddress(member, virtualIp, wanted),
     'address-unset': async () => {
@@ -40,7 +40,7 @@ export const addressRole: MemberRole = async (member, opened) => {
 async function setAddress(
   member: MemberContext,
   virtualIp: VirtualIp,
-  { address, name, external = false }: ArgumentsOf<typeof failoverCallTable, 'address-set'>,
+  { address, name, external = false }: ArgumentsOf<typeof addressCallTable, 'address-set'>,
 ): Promise<AddressReport> {
   const isVirtual = isIP(address) !== 0 && !external;
   for (const host of [address, name ?? address])

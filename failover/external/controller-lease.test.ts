@@ -2,7 +2,7 @@
 // @needs postgresql
 import { expect, onTestFinished, test } from 'vitest';
 import { postgresServer } from '../../cloud/state/testing/engines.ts';
-import { SqlSession } from '../sql-session.ts';
+import { SqlSession } from '../database/sql-session.ts';
 import { ControllerLease } from './controller-lease.ts';
 
 test('one member holds the lease until it expires or is passed on, and only that one takes terms', async () => {

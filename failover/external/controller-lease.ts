@@ -1,7 +1,7 @@
 /** The controller's lease: one row in the operator's database, timed by the database's clock. */
 import { Failure } from '#common';
-import { leaseMs } from '../candidate.ts';
-import type { SqlSession } from '../sql-session.ts';
+import type { SqlSession } from '../database/sql-session.ts';
+import { leaseMs } from '../election/candidate.ts';
 
 const expiry = `now() + interval '${leaseMs} milliseconds'`;
 

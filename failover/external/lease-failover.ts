@@ -1,16 +1,16 @@
 /** Failover with the operator's PostgreSQL (`state.url`): the controller is the member that holds a lease in it. */
 import { ifReachable, repeat, systemClock, type Undo } from '#common';
 import { hasQuorum, reachableSuccessors } from '#membership/members/voters';
-import { Candidate, type Election, leaseMs } from '../candidate.ts';
-import type { FailoverMember } from '../failover-member.ts';
+import { SqlSession } from '../database/sql-session.ts';
+import { Candidate, type Election, leaseMs } from '../election/candidate.ts';
+import type { FailoverMember } from '../election/failover-member.ts';
 import {
   type FailoverMode,
   type ForcedLead,
   lostTermsMax,
   type ModeStatus,
-} from '../failover-mode.ts';
-import { SqlSession } from '../sql-session.ts';
-import { waitFor } from '../wait-for.ts';
+} from '../election/failover-mode.ts';
+import { waitFor } from '../election/wait-for.ts';
 import { ControllerLease } from './controller-lease.ts';
 
 export class LeaseFailover implements FailoverMode {

@@ -1,6 +1,6 @@
 /** The configuration of etcd, Patroni and PostgreSQL. docs/decisions/0059-controller-failover.md explains the values. */
 import type { Member } from '#membership/members/member-interfaces';
-import { leaseMs } from '../candidate.ts';
+import { leaseMs } from '../election/candidate.ts';
 import type { EngineFolder } from './engine-folder.ts';
 import { endpointOf, type Plan, urlOf } from './plan.ts';
 

@@ -6,8 +6,8 @@ import { assert, ifReachable, ifThere, systemClock } from '#common';
 import { ChildDaemon } from '#common/system/child-daemon';
 import { startTimeOf } from '#common/system/processes';
 import { issueCertificate } from '#wire';
-import type { FailoverMember } from '../failover-member.ts';
-import { waitFor } from '../wait-for.ts';
+import type { FailoverMember } from '../election/failover-member.ts';
+import { waitFor } from '../election/wait-for.ts';
 import { EngineClient } from './engine-client.ts';
 import {
   type ConfigParts,

@@ -9,23 +9,23 @@ import {
   systemClock,
   type Undo,
 } from '#common';
-import { Candidate, type Election } from '../candidate.ts';
-import type { FailoverMember } from '../failover-member.ts';
+import { SqlSession } from '../database/sql-session.ts';
+import { Candidate, type Election } from '../election/candidate.ts';
+import type { FailoverMember } from '../election/failover-member.ts';
 import {
   type FailoverMode,
   type ForcedLead,
   lostTermsMax,
   type ModeStatus,
-} from '../failover-mode.ts';
-import { SqlSession } from '../sql-session.ts';
-import { waitFor } from '../wait-for.ts';
+} from '../election/failover-mode.ts';
+import { waitFor } from '../election/wait-for.ts';
 import { withCopier } from './copier.ts';
 import type { NodeState } from './engine-client.ts';
 import { Engines } from './engines.ts';
 import { createFromReplica, createFromSqlite, logins } from './new-generation.ts';
 import { isVoter, type Plan } from './plan.ts';
+import { PlanReconciler, type ReplicaCalls, replicaService } from './plan-reconciler.ts';
 import type { PlanStore } from './plan-store.ts';
-import { Reconciler, type ReplicaCalls, replicaService } from './reconciler.ts';
 
 const promotionMsMax = 30_000;
 const confirmEveryMs = 2_500;
@@ -46,7 +46,7 @@ export class ManagedFailover implements FailoverMode {
     inFlightMax: 1,
     waitingMax: 4,
   });
-  private reconciler: Reconciler;
+  private reconciler: PlanReconciler;
   private node: NodeState | undefined;
   private failure:
     | { readonly reason: string; readonly atMs: number; readonly pauseMs: number }
@@ -61,7 +61,7 @@ export class ManagedFailover implements FailoverMode {
     this.member = member;
     this.plans = plans;
     this.engines = engines;
-    this.reconciler = new Reconciler(member);
+    this.reconciler = new PlanReconciler(member);
     this.admin = new SqlSession(engines.files.url(logins.admin), 15_000);
     this.candidate = new Candidate({
       election: this.election(),
@@ -237,7 +237,7 @@ export class ManagedFailover implements FailoverMode {
 
   /** The commit waits for a standby, which a deposed primary does not have. */
   private async takeTerm(above: number): Promise<number> {
-    this.reconciler = new Reconciler(this.member);
+    this.reconciler = new PlanReconciler(this.member);
     // Patroni reports a primary before the promotion has ended.
     const promoting = async () =>
       (await this.admin.query('select 1 where pg_is_in_recovery()')).length > 0

@@ -8,10 +8,10 @@
 import * as fs from 'node:fs';
 import { Failure, ifReachable, randomHex, systemClock } from '#common';
 import { createAuthority } from '#wire';
-import type { FailoverMember } from '../failover-member.ts';
-import { SqlSession } from '../sql-session.ts';
-import { sqlitePathIn } from '../sqlite-file.ts';
-import { waitFor } from '../wait-for.ts';
+import { SqlSession } from '../database/sql-session.ts';
+import { sqlitePathIn } from '../database/sqlite-file.ts';
+import type { FailoverMember } from '../election/failover-member.ts';
+import { waitFor } from '../election/wait-for.ts';
 import { withCopier } from './copier.ts';
 import { type Engines, validDays } from './engines.ts';
 import { ensurePrograms } from './install.ts';

@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { ifThere } from '#common';
 import { syncFolder, writePrivate } from '#membership/folder/data-folder';
 import { markerPathIn } from '#membership/folder/restore-marker';
-import type { FailoverMember } from '../failover-member.ts';
-import { retireSqlite, sqlitePathIn } from '../sqlite-file.ts';
+import { retireSqlite, sqlitePathIn } from '../database/sqlite-file.ts';
+import type { FailoverMember } from '../election/failover-member.ts';
 import { type Plan, parsePlan } from './plan.ts';
 
 export const planKey = 'database';

@@ -4,15 +4,14 @@ import type { Undo } from '#common';
 import { ifReachable, repeat, systemClock } from '#common';
 import { markerPathIn } from '#membership/folder/restore-marker';
 import { hasQuorum, reachableSuccessors } from '#membership/members/voters';
-import type { FailoverMember } from '../failover-member.ts';
+import { snapshotSqlite, sqlitePathIn } from '../database/sqlite-file.ts';
+import type { FailoverMember } from '../election/failover-member.ts';
 import {
   type FailoverMode,
   type ForcedLead,
   lostTermsMax,
   type ModeStatus,
-} from '../failover-mode.ts';
-
-import { snapshotSqlite, sqlitePathIn } from '../sqlite-file.ts';
+} from '../election/failover-mode.ts';
 import { LogRows } from './log-rows.ts';
 import { dropLog, salvageLog, takeLogTerm } from './ring-log.ts';
 

@@ -6,7 +6,7 @@ import { createGunzip, createGzip } from 'node:zlib';
 import { type CommitLog, type LoggedStatement, readLogPosition, replayLog } from '#cloud/state';
 import { Failure, isFailure, type Logger, startWorker, systemClock, type Undo } from '#common';
 import { syncFolder } from '#membership/folder/data-folder';
-import { removeSqlite, retireSqlite, snapshotSqlite } from '../sqlite-file.ts';
+import { removeSqlite, retireSqlite, snapshotSqlite } from '../database/sqlite-file.ts';
 import { LogRows, type LogRowsParts } from './log-rows.ts';
 import { type LocalCopy, type OpenOptions, RingLog } from './ring-log.ts';
 

@@ -8,7 +8,7 @@ import {
   systemClock,
   systemDisk,
 } from '#common';
-import type { CopierReply, CopierRequest } from '#failover/managed/copier';
+import type { CopierReply, CopierRequest } from '#failover/open-failover';
 import { allMigrations } from '../control-plane/services/migrations.ts';
 
 const { copyDatabase } = await loadCopier();

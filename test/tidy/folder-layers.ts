@@ -3,6 +3,7 @@
  * for the files at the module's root.
  */
 export const folderLayers: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  failover: [['.'], ['managed', 'external', 'ring-log'], ['election', 'database', 'address']],
   server: [
     ['start'],
     ['member'],

@@ -1,6 +1,6 @@
 /** `pileus failover …` and `pileus recover`: which member runs the control plane. */
 import { Command } from 'commander';
-import type { FailoverStatus, RecoverReport } from '#failover/failover-mode';
+import type { FailoverStatus, RecoverReport } from '#failover/call-table';
 import { call } from '#server/operator/client';
 import {
   type DataOptions,

@@ -1,6 +1,11 @@
 /** Real `Candidate`s over a model of the lease that Patroni or an operator's database provides. No member is told that it was deposed. */
 import { Failure, silentLogger } from '#common';
-import { Candidate, type CandidateParts, type Election, leaseMs } from '#failover/candidate';
+import {
+  Candidate,
+  type CandidateParts,
+  type Election,
+  leaseMs,
+} from '#failover/election/candidate';
 import type { Scene } from './scene.ts';
 
 interface Elector {

@@ -1,5 +1,5 @@
 /** Planted bugs of terms, leases and the SQLite log. */
-const candidate = 'failover/candidate.ts';
+const candidate = 'failover/election/candidate.ts';
 const log = 'failover/ring-log/ring-log.ts';
 
 const edits = [

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Failure, ifReachable, isFailure, systemClock } from '#common';
 import type { Member } from '#membership/members/member-interfaces';
-import type { FailoverMember } from '../failover-member.ts';
-import type { ModeStatus, ReplicaLine } from '../failover-mode.ts';
+import type { FailoverMember } from '../election/failover-member.ts';
+import type { ModeStatus, ReplicaLine } from '../election/failover-mode.ts';
 
 import type {
   ClusterState,
@@ -30,7 +30,7 @@ const goneAfterMs = 600_000;
 const stuckAfterMs = 90_000;
 const settledEveryMs = 15_000;
 
-export class Reconciler {
+export class PlanReconciler {
   private readonly member: FailoverMember;
   private readonly reachedMs = new Map<string, number>();
   private readonly stuckSinceMs = new Map<string, number>();
