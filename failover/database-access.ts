@@ -19,7 +19,7 @@ interface AccessParts {
 
 export async function databaseAccess(
   { folder, salt, member, tables }: AccessParts,
-  { settings, random, log }: FailoverContext,
+  { settings, clock, random, log }: FailoverContext,
   opened: Undo,
 ): Promise<Partial<StateOptions>> {
   const url = member.databaseUrl;
@@ -32,6 +32,6 @@ export async function databaseAccess(
   if (url !== '') return { settings: { ...settings.state, url } };
   const isRestored = fs.existsSync(markerPathIn(folder));
   const path = sqlitePathIn(folder);
-  const parts = { path, tables, secret: salt, random, log, term: member.term, isRestored };
+  const parts = { path, tables, secret: salt, clock, random, log, term: member.term, isRestored };
   return { commitLog: await openSqliteLog(parts, opened) };
 }

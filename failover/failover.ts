@@ -2,46 +2,59 @@
 
 import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
-import { Failure, Gate, ifReachable, randomHex, systemClock } from '#common';
+import { Failure, Gate, ifReachable, pollUntil, randomHex } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import { hasQuorum } from '#membership/members/voters';
 import { removeSqlite } from './database/sqlite-file.ts';
 import type { FailoverMember } from './election/failover-member.ts';
-import type { FailoverMode, FailoverStatus, RecoverReport } from './election/failover-mode.ts';
-import { waitFor } from './election/wait-for.ts';
+import {
+  type FailoverMode,
+  type FailoverStatus,
+  type PendingItem,
+  pendingReplicas,
+  type RecoverReport,
+} from './election/failover-mode.ts';
+import { pollEveryMs, waitFor } from './election/wait-for.ts';
 import { forceRing } from './forced-ring.ts';
+import type { ModeSelector } from './mode-selector.ts';
 
-/** Answered by the controller. */
+interface ControllerStatus extends FailoverStatus {
+  /** `pending` with its causes. A controller of the previous release omits it. */
+  readonly pendingItems?: readonly PendingItem[];
+}
+
 interface ControllerCalls {
   /** Undefined from a member that does not lead. */
-  status(): Promise<FailoverStatus | undefined>;
+  status(): Promise<ControllerStatus | undefined>;
   handOver(to: string): Promise<void>;
   exportDatabase(): Promise<AsyncIterable<Buffer>>;
 }
 
+type MemberParts = Pick<
+  FailoverMember,
+  'context' | 'folder' | 'only' | 'peers' | 'leadership' | 'membership'
+>;
+type Losses = Pick<RecoverReport, 'removedMembers' | 'losses'>;
+
 const service = 'failover';
 const reconnectMs = 8_000;
+const electionMsMax = 45_000;
 const takeoverMsMax = 120_000;
 
 const refusal = (code: string, message: string) => new Failure('conflict', code, message);
 
 export class Failover {
-  private readonly member: FailoverMember;
-  private readonly mode: () => FailoverMode;
-  private readonly pending: () => readonly string[];
+  private readonly member: MemberParts;
+  private readonly modes: Pick<ModeSelector, 'mode' | 'pending'>;
   private readonly turn = new Gate({
     name: 'change of the controller',
     inFlightMax: 1,
     waitingMax: 4,
   });
 
-  constructor(
-    member: FailoverMember,
-    parts: { mode(): FailoverMode; pending(): readonly string[] },
-  ) {
+  constructor(member: MemberParts, modes: Pick<ModeSelector, 'mode' | 'pending'>) {
     this.member = member;
-    this.mode = parts.mode;
-    this.pending = parts.pending;
+    this.modes = modes;
     member.peers.offer<ControllerCalls>(service, {
       status: async () => this.ifController(),
       handOver: (to) => this.turn.within(() => this.leading().handOver(to)),
@@ -49,41 +62,39 @@ export class Failover {
     });
   }
 
-  ifController(): FailoverStatus | undefined {
+  ifController(): ControllerStatus | undefined {
     const { leadership, peers } = this.member;
     if (!leadership.isLeading()) return undefined;
-    const status = this.mode().status();
+    const status = this.modes.mode().status();
+    const pendingItems = [...status.pending, ...this.modes.pending()];
     return {
       ...status,
       controller: peers.self.name,
       serving: leadership.controlPlane().isListening,
       term: leadership.highestTerm(),
-      pending: [...status.pending, ...this.pending()],
+      pending: pendingItems.map(({ text }) => text),
+      pendingItems,
     };
   }
 
   async status(): Promise<FailoverStatus> {
-    const { leadership, peers } = this.member;
-    const isThere = peers.isReachable(this.controllerName);
-    const status = isThere ? await ifReachable(this.controller.status()) : undefined;
-    const { database } = this.mode().status();
-    const none = {
-      controller: null,
-      serving: false,
-      automatic: false,
-      successors: [],
-      replicas: [],
-    };
-    return (
-      status ?? { ...none, database, term: leadership.highestTerm(), pending: [this.vacancy()] }
-    );
+    const { pendingItems: _, ...status } = await this.controllerStatus();
+    return status;
+  }
+
+  async pendingItems(): Promise<readonly PendingItem[]> {
+    const { pendingItems, pending, replicas } = await this.controllerStatus();
+    if (pendingItems !== undefined) return pendingItems;
+    // In every release, `pending` begins with one line for each unhealthy replica.
+    const unhealthy = pendingReplicas(replicas);
+    return pending.map((text, index) => ({ ...unhealthy[index], text }));
   }
 
   /** What happens, or must be done, while there is no controller. */
   vacancy(): string {
     if (!hasQuorum(this.member.peers))
       return 'no controller can be chosen without a quorum: start the other members, or run pileus recover --accept-loss if they are lost for good';
-    return this.mode().takeOver === undefined
+    return this.modes.mode().takeOver === undefined
       ? 'the members are electing a controller'
       : `the controller ${this.controllerName} is not running: start it, or run pileus recover on another member`;
   }
@@ -110,21 +121,18 @@ export class Failover {
       );
     }
     await this.controller.handOver(to);
-    return this.served(to);
+    return this.waitUntilServing(to);
   }
 
   recover(acceptLoss: boolean): Promise<RecoverReport> {
     return this.turn.within(async () => {
-      const { peers } = this.member;
+      const { peers, context } = this.member;
       const { name } = peers.self;
       // Just after a start, living members are not connected yet.
-      if (acceptLoss && !hasQuorum(peers)) await systemClock.sleep(reconnectMs);
+      if (acceptLoss && !hasQuorum(peers)) await context.clock.sleep(reconnectMs);
       const before = await this.status();
-      const mode = this.mode();
-      let outcome: Pick<RecoverReport, 'removedMembers' | 'losses'> = {
-        removedMembers: [],
-        losses: [],
-      };
+      const mode = this.modes.mode();
+      let outcome: Losses = { removedMembers: [], losses: [] };
       if (!hasQuorum(peers)) outcome = await this.force(acceptLoss);
       else if (acceptLoss && this.hasLostPartitions()) {
         if (before.serving && before.controller !== name)
@@ -146,18 +154,37 @@ export class Failover {
           'failover-is-automatic',
           "The members have a quorum and elect a controller by themselves within a minute. If they do not, see pileus status, or add --accept-loss to continue with this member's copy of the database",
         );
-      return { ...outcome, controller: name, term: (await this.served(name)).term };
+      return { ...outcome, controller: name, term: (await this.waitUntilServing(name)).term };
     });
   }
 
   /** Writes the controller's database as a SQLite file on this member. False for an operator's database. */
   async exportTo(path: string): Promise<boolean> {
-    if (this.mode().exportTo === undefined) return false;
+    if (this.modes.mode().exportTo === undefined) return false;
     await pipeline(
       await this.controller.exportDatabase(),
       fs.createWriteStream(path, { mode: 0o600, flags: 'wx' }),
     );
     return true;
+  }
+
+  private async controllerStatus(): Promise<ControllerStatus> {
+    const { leadership, peers } = this.member;
+    const isReachable = peers.isReachable(this.controllerName);
+    const status = isReachable ? await ifReachable(this.controller.status()) : undefined;
+    const { database } = this.modes.mode().status();
+    return (
+      status ?? {
+        controller: null,
+        serving: false,
+        automatic: false,
+        successors: [],
+        replicas: [],
+        database,
+        term: leadership.highestTerm(),
+        pending: [this.vacancy()],
+      }
+    );
   }
 
   private get controllerName(): string {
@@ -169,7 +196,7 @@ export class Failover {
   }
 
   private leading(): FailoverMode {
-    if (this.member.leadership.isLeading()) return this.mode();
+    if (this.member.leadership.isLeading()) return this.modes.mode();
     throw new Failure(
       'busy',
       'not-the-controller',
@@ -180,10 +207,8 @@ export class Failover {
   private async *exported(): AsyncIterable<Buffer> {
     const { folder, context, leadership } = this.member;
     // Until then a new controller's SQLite file may be out of date.
-    await waitFor(
-      async () =>
-        leadership.controlPlane().isListening ? undefined : 'the control plane is not running',
-      45_000,
+    await waitFor({ clock: context.clock, limitMs: electionMsMax }, async () =>
+      leadership.controlPlane().isListening ? undefined : 'the control plane is not running',
     );
     const path = folder.path('run', `export-${randomHex(context.random, 8)}.sqlite`);
     try {
@@ -194,19 +219,20 @@ export class Failover {
     }
   }
 
-  /** With five members or more, a minority of them can hold a majority of a partition. */
-  private hasLostPartitions(): boolean {
-    const { peers, membership } = this.member;
-    const silent = peers.list().flatMap(({ name }) => (peers.isReachable(name) ? [] : name));
-    return silent.length > 0 && withoutMachines(membership.map, silent).losses.length > 0;
+  private unreachableMembers(): string[] {
+    const { peers } = this.member;
+    return peers.list().flatMap(({ name }) => (peers.isReachable(name) ? [] : name));
   }
 
-  private async force(
-    acceptLoss: boolean,
-  ): Promise<Pick<RecoverReport, 'removedMembers' | 'losses'>> {
-    const { peers, leadership, membership } = this.member;
-    const silent = () => peers.list().flatMap(({ name }) => (peers.isReachable(name) ? [] : name));
-    const lost = silent();
+  /** With five members or more, a minority of them can hold a majority of a partition. */
+  private hasLostPartitions(): boolean {
+    const lost = this.unreachableMembers();
+    return lost.length > 0 && withoutMachines(this.member.membership.map, lost).losses.length > 0;
+  }
+
+  private async force(acceptLoss: boolean): Promise<Losses> {
+    const { leadership, membership, context } = this.member;
+    const lost = this.unreachableMembers();
     const servers = `servers on ${lost.join(', ')}: their memory, and recent writes to volumes with durability local`;
     const forced = (map: ClusterMap) => withoutMachines(map, lost);
     let { losses } = forced(membership.map);
@@ -225,17 +251,13 @@ export class Failover {
       losses = result.losses;
       return result.map;
     };
-    const ofDatabase = await this.mode().force((term, prepare) =>
+    const ofDatabase = await this.modes.mode().force((term, prepare) =>
       leadership.lead(term, {
         lost,
         rewriteMap,
         prepare: async () => {
-          await waitFor(
-            async () =>
-              forced(membership.map).losses.length === 0
-                ? undefined
-                : 'the new ring is not in force',
-            takeoverMsMax,
+          await waitFor({ clock: context.clock, limitMs: takeoverMsMax }, async () =>
+            forced(membership.map).losses.length === 0 ? undefined : 'the new ring is not in force',
           );
           await prepare();
         },
@@ -248,34 +270,33 @@ export class Failover {
   }
 
   /** The members have a quorum, and the database cluster may have none. An election that is under way gets its time first. */
-  private async forceDatabase(): Promise<Pick<RecoverReport, 'removedMembers' | 'losses'>> {
-    const elected = waitFor(
-      async () => ((await this.status()).controller === null ? 'no controller' : undefined),
-      45_000,
-    );
-    if (await ifReachable(elected.then(() => true)))
+  private async forceDatabase(): Promise<Losses> {
+    const { clock } = this.member.context;
+    const polling = { clock, everyMs: pollEveryMs, limitMs: electionMsMax };
+    if (await pollUntil(polling, async () => (await this.status()).controller !== null))
       throw refusal(
         'controller-runs',
         `There is nothing to recover: the members have elected ${this.controllerName}. See pileus status`,
       );
-    const losses = await this.mode().force((term, prepare) =>
-      this.member.leadership.lead(term, { prepare }),
-    );
+    const losses = await this.modes
+      .mode()
+      .force((term, prepare) => this.member.leadership.lead(term, { prepare }));
     return { removedMembers: [], losses };
   }
 
-  private async served(by: string): Promise<FailoverStatus> {
-    await waitFor(async () => {
+  private async waitUntilServing(member: string): Promise<FailoverStatus> {
+    await waitFor({ clock: this.member.context.clock, limitMs: takeoverMsMax }, async () => {
       const { controller, serving } = await this.status();
-      return controller === by && serving
+      return controller === member && serving
         ? undefined
-        : `the control plane has not started on ${by}`;
-    }, takeoverMsMax);
+        : `the control plane has not started on ${member}`;
+    });
     return this.status();
   }
 }
 
 function withoutMachines(map: ClusterMap, lost: readonly string[]): ReturnType<typeof forceRing> {
+  // The map lists a removed member as `NAME-removed-ID` until its devices are drained.
   const gone = map.nodes.filter(({ name }) => lost.includes(name) || /-removed-\w{4}$/.test(name));
   return forceRing(map, new Set(gone.flatMap(({ devices }) => devices)));
 }

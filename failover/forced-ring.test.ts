@@ -1,35 +1,13 @@
 import { expect, test } from 'vitest';
-import { buildRing } from '#ring';
 import { forceRing } from './forced-ring.ts';
+import { mapOf } from './testing/sample-map.ts';
 
-/** Two devices on each machine; the first `lost` machines are lost. */
+/** The first `lost` machines are lost. */
 function force(machines: number, lost: number) {
-  const devices = Array.from({ length: 2 * machines }, (_, id) => {
-    const [zone, ip] = [id >> 1, `10.0.0.${id >> 1}`];
-    return {
-      id,
-      zone,
-      ip,
-      region: 1,
-      port: 1,
-      replicationIp: ip,
-      replicationPort: 1,
-      device: `d${id + 1}`,
-      weight: 1,
-      meta: '',
-    };
-  });
-  const { ring } = buildRing({
-    partPower: 6,
-    replicas: 3,
-    overload: 0,
-    minPartHours: 0,
-    seed: 0,
-    devices,
-  });
-  const gone = new Set(devices.slice(0, 2 * lost).map(({ id }) => id));
-  const { map, losses } = forceRing({ clusterId: 'cluster1', epoch: 1, ring, nodes: [] }, gone);
-  return { before: ring, after: map.ring, gone, losses };
+  const before = mapOf([...'abcde'].slice(0, machines));
+  const gone = new Set(before.nodes.slice(0, lost).flatMap(({ devices }) => devices));
+  const { map, losses } = forceRing(before, gone);
+  return { before: before.ring, after: map.ring, gone, losses };
 }
 
 test.each([

@@ -1,12 +1,12 @@
 /** The cluster's shared address: the calls behind `pileus address …`, and its lines in `status`. */
 import { isIP } from 'node:net';
-import { Failure, isFailure, systemClock } from '#common';
-import type { MemberContext, MemberRole } from '#membership/members/member-interfaces';
+import { Failure, isFailure, pollUntil, unlessLate } from '#common';
+import type { MemberRole } from '#membership/members/member-interfaces';
 import type { ControlStatus } from '#membership/status/status-parts';
 import type { ArgumentsOf } from '#wire/operator/call-table';
 import { findOwner } from './address-in-use.ts';
 import type { AddressReport, addressCallTable } from './call-table.ts';
-import { VirtualIp, virtualIpKey } from './virtual-ip.ts';
+import { type AddressMember, VirtualIp, virtualIpKey } from './virtual-ip.ts';
 import { badAddress } from './vrrp-plan.ts';
 
 interface AddressCalls {
@@ -18,7 +18,7 @@ const service = 'address';
 const electionMsMax = 30_000;
 const hostName = /^(?:[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?\.)*[a-z](?:[a-z\d-]{0,61}[a-z\d])?$/i;
 
-export const addressRole: MemberRole = async (member, opened) => {
+export const addressRole: MemberRole<AddressMember> = async (member, opened) => {
   const virtualIp = new VirtualIp(member);
   opened.add(() => virtualIp.close());
   member.peers.offer<AddressCalls>(service, {
@@ -38,7 +38,7 @@ export const addressRole: MemberRole = async (member, opened) => {
 
 /** The catalog changes last, when the address answers. */
 async function setAddress(
-  member: MemberContext,
+  member: AddressMember,
   virtualIp: VirtualIp,
   { address, name, external = false }: ArgumentsOf<typeof addressCallTable, 'address-set'>,
 ): Promise<AddressReport> {
@@ -58,7 +58,7 @@ async function setAddress(
 }
 
 async function checkVirtualIp(
-  member: MemberContext,
+  member: AddressMember,
   virtualIp: VirtualIp,
   address: string,
 ): Promise<void> {
@@ -67,7 +67,8 @@ async function checkVirtualIp(
       'A virtual IP must be an IPv4 address. For IPv6, use a host name, or a load balancer with --external',
     );
   const plan = await virtualIp.prepare(address);
-  const owner = virtualIp.address === address ? undefined : await findOwner(plan);
+  const owner =
+    virtualIp.address === address ? undefined : await findOwner(plan, member.context.clock);
   if (owner !== undefined)
     throw badAddress(
       `${address} is in use by the machine with MAC address ${owner}. Choose an unused address, or add --external if that is your load balancer`,
@@ -75,14 +76,15 @@ async function checkVirtualIp(
   await Promise.all(reachable(member).map(({ calls }) => calls.prepare(address)));
 }
 
-async function awaitHolder(member: MemberContext, address: string): Promise<void> {
-  const endMs = systemClock.monotonicMs() + electionMsMax;
-  for (let holders: string[] = []; holders.length !== 1; ) {
-    if (systemClock.monotonicMs() > endMs)
-      throw new Failure('unreachable', 'address-not-held', holderProblem(address, holders));
-    await systemClock.sleep(500);
+async function awaitHolder(member: AddressMember, address: string): Promise<void> {
+  const polling = { clock: member.context.clock, everyMs: 500, limitMs: electionMsMax };
+  let holders: string[] = [];
+  const isHeld = await pollUntil(polling, async () => {
     holders = await holdersOf(member, address);
-  }
+    return holders.length === 1;
+  });
+  if (!isHeld)
+    throw new Failure('unreachable', 'address-not-held', holderProblem(address, holders));
 }
 
 const holderProblem = (address: string, holders: readonly string[]): string =>
@@ -90,7 +92,7 @@ const holderProblem = (address: string, holders: readonly string[]): string =>
     ? `No member holds the virtual IP ${address}. \`pileus status\` shows why`
     : `The members ${holders.join(', ')} all hold the virtual IP ${address}. Allow VRRP (IP protocol 112) between them`;
 
-async function report(member: MemberContext, { address }: VirtualIp): Promise<AddressReport> {
+async function report(member: AddressMember, { address }: VirtualIp): Promise<AddressReport> {
   return {
     address: member.address.get() ?? null,
     virtualIp: address ?? null,
@@ -98,7 +100,7 @@ async function report(member: MemberContext, { address }: VirtualIp): Promise<Ad
   };
 }
 
-async function holdersOf(member: MemberContext, address: string): Promise<string[]> {
+async function holdersOf(member: AddressMember, address: string): Promise<string[]> {
   const answers = reachable(member).map(async ({ name, calls }) => {
     try {
       return (await calls.held()) === address ? [name] : [];
@@ -110,7 +112,7 @@ async function holdersOf(member: MemberContext, address: string): Promise<string
   return (await Promise.all(answers)).flat();
 }
 
-function reachable({ peers }: MemberContext): { name: string; calls: AddressCalls }[] {
+function reachable({ peers }: AddressMember): { name: string; calls: AddressCalls }[] {
   return peers
     .list()
     .filter(({ name }) => peers.isReachable(name))
@@ -118,7 +120,7 @@ function reachable({ peers }: MemberContext): { name: string; calls: AddressCall
 }
 
 async function statusOf(
-  member: MemberContext,
+  member: AddressMember,
   { address, problem, held }: VirtualIp,
 ): Promise<Partial<ControlStatus>> {
   const { name } = member.peers.self;
@@ -126,8 +128,7 @@ async function statusOf(
     return { outages: [`${name} cannot take over the virtual IP ${address}: ${problem}`] };
   if (held !== undefined) {
     // A member that has just gone silent must not delay `status`.
-    const late = systemClock.sleep(300).then(() => []);
-    const holders = await Promise.race([holdersOf(member, held), late]);
+    const holders = (await unlessLate(member.context.clock, 300, holdersOf(member, held))) ?? [];
     return holders.length > 1 ? { outages: [holderProblem(held, holders)] } : {};
   }
   if (member.address.get() !== undefined || member.peers.list().length < 3) return {};

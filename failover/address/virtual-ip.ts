@@ -1,22 +1,27 @@
 /** A member's part in the virtual IP: it runs keepalived while it can serve objects, and listens on the address once it has held it. */
 import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
-import { Failure, messageOf, systemClock } from '#common';
+import { backoffMs, Failure, messageOf, unlessLate } from '#common';
 import { findProgram, installAdvice } from '#common/system/distribution';
 import { installPackages, mayInstall, packagesFor } from '#common/system/packages';
 import type { MemberContext } from '#membership/members/member-interfaces';
 import { Keepalived } from './keepalived.ts';
 import { badAddress, planVrrp, type VrrpPlan } from './vrrp-plan.ts';
 
+export type AddressMember = Pick<
+  MemberContext,
+  'context' | 'folder' | 'peers' | 'shared' | 'address' | 'isServing' | 'addStatus' | 'addCalls'
+>;
+
 export const virtualIpKey = 'virtual-ip';
 
 const tickMs = 500;
-const retryMsMax = 30_000;
+const backoff = { firstMs: tickMs, maxMs: 30_000 };
 
 export class VirtualIp {
   /** Why this member cannot take the address. */
   problem: string | undefined;
-  private readonly member: MemberContext;
+  private readonly member: AddressMember;
   private readonly closing = new AbortController();
   private readonly running: Promise<void>;
   private keepalived: Keepalived | undefined;
@@ -24,7 +29,7 @@ export class VirtualIp {
   private listeners: { readonly address: string; close(): void } | undefined;
   private wake: () => void = () => undefined;
 
-  constructor(member: MemberContext) {
+  constructor(member: AddressMember) {
     this.member = member;
     this.running = this.run();
   }
@@ -72,17 +77,16 @@ export class VirtualIp {
   }
 
   private async run(): Promise<void> {
-    let retryMs = tickMs;
+    let retries = 0;
     while (!this.closing.signal.aborted) {
       try {
-        if (await this.step()) [this.problem, retryMs] = [undefined, tickMs];
+        if (await this.step()) [this.problem, retries] = [undefined, 0];
         await this.pause(tickMs);
       } catch (error) {
         this.problem = messageOf(error);
         this.member.context.log.warn({ err: error }, 'cannot take part in the virtual IP');
         await this.stopKeepalived();
-        await this.pause(retryMs);
-        retryMs = Math.min(retryMsMax, 2 * retryMs);
+        await this.pause(backoffMs(retries++, backoff));
       }
     }
   }
@@ -133,10 +137,8 @@ export class VirtualIp {
   private async pause(ms: number): Promise<void> {
     if (this.closing.signal.aborted) return;
     const { promise, resolve: wake } = Promise.withResolvers<void>();
-    const timer = systemClock.after(ms, wake);
     this.wake = wake;
-    await promise;
-    timer.cancel();
+    await unlessLate(this.member.context.clock, ms, promise);
   }
 }
 

@@ -1,18 +1,27 @@
-/** What this module needs of a member, beyond what every role receives. */
+/** The parts of a cluster member that failover uses. */
 import type { StateSettings } from '#cloud/state/settings';
 import type { ProcessContext } from '#common';
-import type { MembershipSettings } from '#membership/context';
-import type { MemberContext } from '#membership/members/member-interfaces';
+import type { Leadership, MemberContext } from '#membership/members/member-interfaces';
 
-export type FailoverContext = ProcessContext<
-  MembershipSettings & {
-    readonly state: StateSettings;
-    readonly control: { readonly failover: boolean };
-  }
+interface FailoverSettings {
+  readonly state: StateSettings;
+  readonly control: { readonly failover: boolean };
+}
+
+export type FailoverContext = Pick<
+  ProcessContext<FailoverSettings>,
+  'settings' | 'clock' | 'random' | 'log' | 'metrics'
 >;
 
-export interface FailoverMember extends MemberContext {
+type Hooks = 'addStatus' | 'addCalls' | 'addToControlPlane' | 'addJoinStep' | 'onJoin';
+
+export interface FailoverMember
+  extends Pick<MemberContext, 'folder' | 'only' | 'salt' | 'peers' | Hooks> {
   readonly context: FailoverContext;
-  /** Answers the requests of `managed/copier.ts`. It knows the schema of every service. */
+  readonly leadership: Omit<Leadership, 'follow' | 'switchover'>;
+  readonly shared: Pick<MemberContext['shared'], 'get' | 'set' | 'follow'>;
+  readonly membership: Pick<MemberContext['membership'], 'map'>;
+  readonly cluster: Pick<MemberContext['cluster'], 'tables'>;
+  /** The program behind `managed/copier.ts`. It is in `server/`, which has every schema. */
   readonly copierProgram: URL;
 }

@@ -24,7 +24,25 @@ export interface FailoverStatus {
   readonly pending: readonly string[];
 }
 
-export type ModeStatus = Omit<FailoverStatus, 'controller' | 'serving' | 'term'>;
+/** A line of `FailoverStatus.pending`. Only the causes that affect a join have a name. */
+export interface PendingItem {
+  readonly text: string;
+  readonly cause?: 'replica-down' | 'migration-failed';
+}
+
+export interface ModeStatus
+  extends Pick<FailoverStatus, 'database' | 'automatic' | 'successors' | 'replicas'> {
+  readonly pending: readonly PendingItem[];
+}
+
+/** One item for each replica that is not healthy, in the order of `replicas`. */
+export const pendingReplicas = (replicas: readonly ReplicaLine[]): PendingItem[] =>
+  replicas
+    .filter(({ state }) => state !== 'running' && state !== 'streaming')
+    .map(({ name, role, state }) => ({
+      text: `the database ${role} on ${name} is ${state}`,
+      ...(state === 'unreachable' && { cause: 'replica-down' }),
+    }));
 
 export interface RecoverReport {
   readonly controller: string;

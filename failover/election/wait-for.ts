@@ -1,19 +1,19 @@
-/** The waits of a failover, which fail with what they were waiting for. */
-import { Failure, pollUntil, systemClock } from '#common';
+/** Waits for one step of a failover, and names that step in the timeout error. */
+import { Failure, type Polling, pollUntil } from '#common';
 
-/** Polls until `pending` returns nothing, or fails with what it returned last. */
+export const pollEveryMs = 250;
+
+/** Polls until `pending` returns undefined. At the limit, fails with its last result. */
 export async function waitFor(
+  polling: Omit<Polling, 'everyMs'>,
   pending: () => Promise<string | undefined>,
-  timeoutMs: number,
-  signal?: AbortSignal,
 ): Promise<void> {
   let reason: string | undefined;
-  const polling = { clock: systemClock, everyMs: 250, limitMs: timeoutMs, signal };
-  await pollUntil(polling, async () => {
+  await pollUntil({ ...polling, everyMs: pollEveryMs }, async () => {
     reason = await pending();
     return reason === undefined;
   });
   if (reason === undefined) return;
-  const message = `Gave up after ${timeoutMs / 1000} s: ${reason}. Check pileus status and the log folder`;
+  const message = `Gave up after ${polling.limitMs / 1000} s: ${reason}. Check pileus status and the log folder`;
   throw new Failure('busy', 'failover-timeout', message);
 }

@@ -1,5 +1,5 @@
 /** Failover with the operator's PostgreSQL (`state.url`): the controller is the member that holds a lease in it. */
-import { ifReachable, repeat, systemClock, type Undo } from '#common';
+import { ifReachable, repeat, type Undo } from '#common';
 import { hasQuorum, reachableSuccessors } from '#membership/members/voters';
 import { SqlSession } from '../database/sql-session.ts';
 import { Candidate, type Election, leaseMs } from '../election/candidate.ts';
@@ -21,28 +21,20 @@ export class LeaseFailover implements FailoverMode {
 
   constructor(member: FailoverMember, opened: Undo) {
     const { peers, leadership } = member;
-    const { log, settings } = member.context;
+    const { clock, log, settings } = member.context;
     const session = new SqlSession(settings.state.url, 5_000);
     this.member = member;
     this.lease = new ControllerLease(session, peers.self.name);
     const election = this.election();
-    this.candidate = new Candidate({ election, leadership, log, clock: systemClock });
+    this.candidate = new Candidate({ election, leadership, log, clock });
     opened.add(() => session.close());
     opened.add(async () => {
       await this.candidate.close();
       // Otherwise the lease expires.
       if (this.hasLease) await ifReachable(election.handOver(undefined));
     });
-    repeat(
-      {
-        clock: systemClock,
-        name: 'controller-election',
-        everyMs: 1_000,
-        log,
-        run: () => this.candidate.step(),
-      },
-      opened,
-    );
+    const run = () => this.candidate.step();
+    repeat({ clock, log, name: 'controller-election', everyMs: 1_000, run }, opened);
   }
 
   status(): ModeStatus {
@@ -69,7 +61,7 @@ export class LeaseFailover implements FailoverMode {
         ? undefined
         : 'another member is alive and renews the controller lease';
     return this.candidate.whilePaused(async () => {
-      await waitFor(held, 2 * leaseMs);
+      await waitFor({ clock: this.member.context.clock, limitMs: 2 * leaseMs }, held);
       await lead(
         await this.lease.takeTerm(this.member.leadership.highestTerm() + lostTermsMax),
         async () => {},

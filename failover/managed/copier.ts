@@ -1,6 +1,7 @@
 /** The data plane's end of `copier-main.ts`. */
 import { fork } from 'node:child_process';
 import { Failure } from '#common';
+import type { FailoverMember } from '../election/failover-member.ts';
 
 type Location = { readonly path: string } | { readonly url: string };
 
@@ -14,16 +15,13 @@ const lifeMsMax = 3_600_000;
 
 /** `work` sends one request at a time. */
 export async function withCopier(
-  program: URL,
-  work: (ask: (request: CopierRequest) => Promise<object>) => Promise<void>,
+  { copierProgram, context }: Pick<FailoverMember, 'copierProgram' | 'context'>,
+  work: (send: (request: CopierRequest) => Promise<object>) => Promise<void>,
   signal?: AbortSignal,
 ): Promise<void> {
   const execArgv = process.execArgv.filter((flag) => !flag.startsWith('--inspect'));
-  const child = fork(program, [String(process.pid)], {
-    execArgv,
-    signal,
-    timeout: lifeMsMax,
-  });
+  const child = fork(copierProgram, [String(process.pid)], { execArgv, signal });
+  const deadline = context.clock.after(lifeMsMax, () => child.kill());
   const ended = new Promise<CopierReply>((resolve) => {
     child.on('error', ({ message }) => resolve({ error: message }));
     child.once('exit', (status, killed) =>
@@ -43,6 +41,7 @@ export async function withCopier(
       throw new Failure('unreachable', 'state-copy-failed', reply.error);
     });
   } finally {
+    deadline.cancel();
     child.kill('SIGKILL');
   }
 }

@@ -5,16 +5,16 @@ import { text } from 'node:stream/consumers';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure, messageOf } from '#common';
+import { type Clock, Failure, isFailure, messageOf } from '#common';
 import type { Member } from '#membership/members/member-interfaces';
 import { type EtcdMember, urlOf } from './plan.ts';
 
 const { Optional: optional } = Type;
-const word = optional(Type.String());
+const optionalString = optional(Type.String());
 
 const NodeState = Type.Object({
   state: Type.String(),
-  role: word,
+  role: optionalString,
   xlog: optional(
     Type.Object({
       location: optional(Type.Unknown()),
@@ -23,7 +23,13 @@ const NodeState = Type.Object({
     }),
   ),
   replication: optional(
-    Type.Array(Type.Object({ application_name: word, state: word, sync_state: word })),
+    Type.Array(
+      Type.Object({
+        application_name: optionalString,
+        state: optionalString,
+        sync_state: optionalString,
+      }),
+    ),
   ),
 });
 export type NodeState = Static<typeof NodeState> & { readonly isLeader: boolean };
@@ -32,8 +38,8 @@ const ClusterState = Type.Object({
   members: Type.Array(
     Type.Object({
       name: Type.String(),
-      role: word,
-      state: word,
+      role: optionalString,
+      state: optionalString,
       lag: optional(Type.Unknown()),
       tags: optional(Type.Object({ nofailover: optional(Type.Boolean()) })),
     }),
@@ -51,7 +57,7 @@ const MemberList = Type.Object({
   members: Type.Array(
     Type.Object({
       ID: Type.String(),
-      name: word,
+      name: optionalString,
       peerURLs: Type.Array(Type.String()),
       isLearner: optional(Type.Boolean()),
     }),
@@ -72,14 +78,16 @@ interface Call {
 
 export class EngineClient {
   private readonly agent: Agent;
+  private readonly clock: Clock;
 
-  constructor(tls: SecureContextOptions) {
+  constructor(tls: SecureContextOptions, clock: Clock) {
+    this.clock = clock;
     this.agent = new Agent({ secureContext: createSecureContext(tls), maxCachedSessions: 0 });
   }
 
   async node(member: Member): Promise<NodeState> {
-    const answer = await this.send(`${urlOf(member, 'patroni')}/primary`, { alsoAccept: 503 });
-    return { ...parse(NodeState, answer), isLeader: answer.status === 200 };
+    const response = await this.send(`${urlOf(member, 'patroni')}/primary`, { alsoAccept: 503 });
+    return { ...parse(NodeState, response), isLeader: response.status === 200 };
   }
 
   async cluster(member: Member): Promise<ClusterState> {
@@ -119,41 +127,78 @@ export class EngineClient {
   }
 
   async etcdLeader(at: Member): Promise<string | undefined> {
-    return parse(Type.Object({ leader: word }), await this.etcd(at, 'maintenance/status')).leader;
+    return parse(Type.Object({ leader: optionalString }), await this.etcd(at, 'maintenance/status'))
+      .leader;
   }
 
-  etcd(at: Member, path: string, body: object = {}): Promise<Answer> {
+  /** A linearizable read, which succeeds only on an etcd that is up to date. */
+  async checkEtcdQuorum(at: Member): Promise<void> {
+    await this.etcd(at, 'kv/range', { key: 'AA==' });
+  }
+
+  async addEtcdLearner(at: Member, url: string): Promise<void> {
+    await this.etcd(at, 'cluster/member/add', { peerURLs: [url], isLearner: true });
+  }
+
+  async changeEtcdMember(
+    at: Member,
+    action: 'promote' | 'remove',
+    id: string | undefined,
+  ): Promise<void> {
+    await this.etcd(at, `cluster/member/${action}`, { ID: id });
+  }
+
+  async transferEtcdLeadership(leader: Member, toId: string | undefined): Promise<void> {
+    await this.etcd(leader, 'maintenance/transfer-leadership', { targetID: toId });
+  }
+
+  private etcd(at: Member, path: string, body: object = {}): Promise<EngineResponse> {
     return this.send(`${urlOf(at, 'etcd')}/v3/${path}`, { body });
   }
 
   private async send(
     url: string,
     { body, method = body ? 'POST' : 'GET', timeoutMs = 4_000, alsoAccept }: Call = {},
-  ): Promise<Answer> {
+  ): Promise<EngineResponse> {
+    const aborting = new AbortController();
+    const deadline = this.clock.after(timeoutMs, () => aborting.abort());
     try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        request(url, { method, agent: this.agent, signal: AbortSignal.timeout(timeoutMs) }, resolve)
+      const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
+        request(url, { method, agent: this.agent, signal: aborting.signal }, resolve)
           .on('error', reject)
           .end(body && JSON.stringify(body));
       });
-      const answer = { url, status: response.statusCode ?? 0, text: await text(response) };
-      if (answer.status === 200 || answer.status === alsoAccept) return answer;
-      throw new Error(`${answer.status} ${answer.text.slice(0, 200)}`);
+      const response = { url, status: incoming.statusCode ?? 0, text: await text(incoming) };
+      if (response.status === 200 || response.status === alsoAccept) return response;
+      throw refusalOf(response);
     } catch (error) {
+      if (isFailure(error)) throw error;
       throw new Failure('unreachable', 'engine-unavailable', `${url}: ${messageOf(error)}`, {
         cause: error,
       });
+    } finally {
+      deadline.cancel();
     }
   }
 }
 
-interface Answer {
+interface EngineResponse {
   readonly url: string;
   readonly status: number;
   readonly text: string;
 }
 
-function parse<Schema extends TSchema>(schema: Schema, { url, text }: Answer): Static<Schema> {
+/** The fact `etcdError` holds etcd's own error message, for `pileus failover status`. */
+function refusalOf({ url, status, text }: EngineResponse): Failure {
+  const facts = { etcdError: /etcdserver: ([^"]*)/.exec(text)?.[1] };
+  const message = `${url}: ${status} ${text.slice(0, 200)}`;
+  return new Failure('unreachable', 'engine-unavailable', message, { facts, worded: true });
+}
+
+function parse<Schema extends TSchema>(
+  schema: Schema,
+  { url, text }: EngineResponse,
+): Static<Schema> {
   const document: unknown = JSON.parse(text, (_key, value) => value ?? undefined);
   if (Value.Check(schema, document)) return document;
   throw new Failure(

@@ -2,9 +2,9 @@
 
 import { lookup } from 'node:dns/promises';
 import * as fs from 'node:fs';
-import { assert, ifReachable, ifThere, systemClock } from '#common';
+import { assert, ifReachable, ifThere } from '#common';
 import { ChildDaemon } from '#common/system/child-daemon';
-import { startTimeOf } from '#common/system/processes';
+import { signalPid, startTimeOf } from '#common/system/processes';
 import { issueCertificate } from '#wire';
 import type { FailoverMember } from '../election/failover-member.ts';
 import { waitFor } from '../election/wait-for.ts';
@@ -39,7 +39,7 @@ export class Engines {
   private readonly patroni: ChildDaemon;
   private prepared: Prepared | undefined;
   private readonly missedProbes = { etcd: 0, patroni: 0 };
-  private probedMs = systemClock.monotonicMs();
+  private probedMs: number;
 
   constructor(member: FailoverMember) {
     this.member = member;
@@ -50,9 +50,10 @@ export class Engines {
         graceMs,
         pidFile: folder.path('run', `${name}.pid`),
         logFile: folder.path('log', `${name}.log`),
-        clock: systemClock,
+        clock: context.clock,
         log: context.log,
       });
+    this.probedMs = context.clock.monotonicMs();
     this.files = new EngineFolder(folder, peers.self.portBase);
     this.etcd = daemon('etcd', 3_000);
     this.patroni = daemon('patroni', 10_000);
@@ -130,6 +131,7 @@ export class Engines {
     signal: AbortSignal | undefined,
   ): Promise<Prepared> {
     const { files, member } = this;
+    const { clock, random } = member.context;
     const { host } = member.peers.self;
     const programs = await ensurePrograms(major, signal);
     const { address } = await lookup(host);
@@ -139,13 +141,13 @@ export class Engines {
       validDays,
       name: certificateName,
       hosts: [...new Set([host, address])],
-      clock: systemClock,
-      random: member.context.random,
+      clock,
+      random,
     });
     files.write('ca.pem', authority.certificate);
     files.write('member.key', key);
     files.write('member.pem', certificate);
-    const client = new EngineClient({ ca: authority.certificate, cert: certificate, key });
+    const client = new EngineClient({ ca: authority.certificate, cert: certificate, key }, clock);
     return { generation, programs, address, client };
   }
 
@@ -179,8 +181,8 @@ export class Engines {
   /** Without a quorum neither daemon serves after a start, so silence then means nothing. */
   private async killIfHung(): Promise<void> {
     const { peers, context } = this.member;
-    if (systemClock.monotonicMs() - this.probedMs < probeEveryMs) return;
-    this.probedMs = systemClock.monotonicMs();
+    if (context.clock.monotonicMs() - this.probedMs < probeEveryMs) return;
+    this.probedMs = context.clock.monotonicMs();
     if (
       2 * peers.list().filter(({ name }) => peers.isReachable(name)).length <=
       peers.list().length
@@ -203,8 +205,11 @@ export class Engines {
   private async stopPostmaster(): Promise<void> {
     const pid = this.findPostmaster();
     if (pid === undefined) return;
-    process.kill(pid, 'SIGQUIT');
-    await waitFor(async () => startTimeOf(pid) && `PostgreSQL (pid ${pid}) has not exited`, 8_000);
+    signalPid(pid, 'SIGQUIT');
+    await waitFor(
+      { clock: this.member.context.clock, limitMs: 8_000 },
+      async () => startTimeOf(pid) && `PostgreSQL (pid ${pid}) has not exited`,
+    );
   }
 
   private findPostmaster(): number | undefined {

@@ -1,12 +1,13 @@
 /** Failover with the PostgreSQL that Pileus runs: the controller is the member whose PostgreSQL is primary. */
 import {
   assert,
+  backoffMs,
+  type Clock,
   Failure,
   Gate,
   ifReachable,
   messageOf,
   repeat,
-  systemClock,
   type Undo,
 } from '#common';
 import { SqlSession } from '../database/sql-session.ts';
@@ -39,6 +40,7 @@ export class ManagedFailover implements FailoverMode {
   readonly member: FailoverMember;
   readonly plans: PlanStore;
   readonly engines: Engines;
+  private readonly clock: Clock;
   private readonly candidate: Candidate;
   private readonly admin: SqlSession;
   private readonly engineTurn = new Gate({
@@ -52,13 +54,15 @@ export class ManagedFailover implements FailoverMode {
     | { readonly reason: string; readonly atMs: number; readonly pauseMs: number }
     | undefined;
   private twoSinceMs: number | undefined;
-  private controllerSeenMs = systemClock.monotonicMs();
+  private controllerSeenMs: number;
 
   constructor(member: FailoverMember, plans: PlanStore, opened: Undo) {
     const { peers, leadership } = member;
-    const { log } = member.context;
+    const { clock, log } = member.context;
     const engines = new Engines(member);
     this.member = member;
+    this.clock = clock;
+    this.controllerSeenMs = clock.monotonicMs();
     this.plans = plans;
     this.engines = engines;
     this.reconciler = new PlanReconciler(member);
@@ -67,7 +71,7 @@ export class ManagedFailover implements FailoverMode {
       election: this.election(),
       leadership,
       log,
-      clock: systemClock,
+      clock,
       prepare: () => plans.publish(),
     });
     peers.offer<ReplicaCalls>(replicaService, {
@@ -77,36 +81,13 @@ export class ManagedFailover implements FailoverMode {
     opened.add(() => this.admin.close());
     opened.add(() => engines.stop());
     opened.add(() => this.candidate.close());
-    repeat(
-      {
-        clock: systemClock,
-        name: 'database-engines',
-        everyMs: 1_000,
-        log,
-        run: (signal) => this.engineTurn.within(() => this.supervise(signal)),
-      },
-      opened,
+    const every = (everyMs: number, name: string, run: (signal: AbortSignal) => Promise<void>) =>
+      repeat({ clock, log, name, everyMs, run }, opened);
+    every(1_000, 'database-engines', (signal) =>
+      this.engineTurn.within(() => this.supervise(signal)),
     );
-    repeat(
-      {
-        clock: systemClock,
-        name: 'controller-election',
-        everyMs: 500,
-        log,
-        run: async () => plans.current() && this.candidate.step(),
-      },
-      opened,
-    );
-    repeat(
-      {
-        clock: systemClock,
-        name: 'database-cluster',
-        everyMs: 1_000,
-        log,
-        run: () => this.reconcile(),
-      },
-      opened,
-    );
+    every(500, 'controller-election', async () => plans.current() && this.candidate.step());
+    every(1_000, 'database-cluster', () => this.reconcile());
   }
 
   get databaseUrl(): string {
@@ -127,7 +108,7 @@ export class ManagedFailover implements FailoverMode {
       automatic: false,
       successors: [],
       replicas: [],
-      pending: ['the members are electing a database primary'],
+      pending: [{ text: 'the members are electing a database primary' }],
     };
   }
 
@@ -147,9 +128,9 @@ export class ManagedFailover implements FailoverMode {
   }
 
   exportTo(path: string): Promise<void> {
-    return withCopier(this.member.copierProgram, async (ask) => {
-      await ask({ migrate: { path } });
-      await ask({ copy: { source: { url: this.databaseUrl }, target: { path } } });
+    return withCopier(this.member, async (send) => {
+      await send({ migrate: { path } });
+      await send({ copy: { source: { url: this.databaseUrl }, target: { path } } });
     });
   }
 
@@ -214,7 +195,7 @@ export class ManagedFailover implements FailoverMode {
           this.node = undefined;
           return 'lost';
         }
-        const nowMs = systemClock.monotonicMs();
+        const nowMs = this.clock.monotonicMs();
         const isSteady = this.node?.isLeader && this.member.leadership.isLeading();
         if (isSteady && nowMs - askedMs < confirmEveryMs) return 'unknown';
         askedMs = nowMs;
@@ -243,7 +224,7 @@ export class ManagedFailover implements FailoverMode {
       (await this.admin.query('select 1 where pg_is_in_recovery()')).length > 0
         ? 'PostgreSQL is still a standby'
         : undefined;
-    await waitFor(promoting, promotionMsMax);
+    await waitFor({ clock: this.clock, limitMs: promotionMsMax }, promoting);
     const [row] = await this.admin.query<{ term: number }>(
       'update controller_term set term = greatest(term, $1) + 1 returning term',
       [above],
@@ -255,7 +236,7 @@ export class ManagedFailover implements FailoverMode {
   private async supervise(signal: AbortSignal): Promise<void> {
     const { plans, engines, failure } = this;
     const { leadership, peers, context } = this.member;
-    if (failure !== undefined && systemClock.monotonicMs() - failure.atMs < failure.pauseMs) return;
+    if (failure !== undefined && this.clock.monotonicMs() - failure.atMs < failure.pauseMs) return;
     plans.dropIfVoid();
     const plan = plans.current();
     const isMember = peers.list().some(({ id }) => id === peers.self.id);
@@ -273,10 +254,10 @@ export class ManagedFailover implements FailoverMode {
       if (signal.aborted) return;
       context.log.error({ err: error }, 'cannot run the database engines');
       // Each attempt to copy pauses the APIs.
-      const pauseMsMax =
+      const maxMs =
         error instanceof Failure && error.code === 'state-copy-failed' ? retryMsMax : 20_000;
-      const pauseMs = Math.min(pauseMsMax, 4 * (failure?.pauseMs ?? 500));
-      this.failure = { reason: messageOf(error), atMs: systemClock.monotonicMs(), pauseMs };
+      const pauseMs = backoffMs(2, { firstMs: failure?.pauseMs ?? 500, maxMs });
+      this.failure = { reason: messageOf(error), atMs: this.clock.monotonicMs(), pauseMs };
       if (plans.current() === undefined) await engines.stop();
     }
   }
@@ -292,8 +273,8 @@ export class ManagedFailover implements FailoverMode {
     const [first, ...others] = this.member.peers.list();
     const isStandby = node.replication?.some((one) => one.application_name === first?.name);
     if (first !== undefined && others.length === 1 && isVoter(plan, first) && isStandby) {
-      this.twoSinceMs ??= systemClock.monotonicMs();
-      if (systemClock.monotonicMs() - this.twoSinceMs < replacementMs) return;
+      this.twoSinceMs ??= this.clock.monotonicMs();
+      if (this.clock.monotonicMs() - this.twoSinceMs < replacementMs) return;
       this.twoSinceMs = undefined;
       return this.handOver(first.name);
     }
@@ -307,7 +288,7 @@ export class ManagedFailover implements FailoverMode {
     const { client } = this.engines;
     const voters = peers.list().filter((member) => isVoter(plan, member));
     const silent = voters.filter(({ name }) => !peers.isReachable(name));
-    const nowMs = systemClock.monotonicMs();
+    const nowMs = this.clock.monotonicMs();
     const isFirst = voters.find((voter) => !silent.includes(voter))?.id === peers.self.id;
     if (!isFirst || silent.length === 0 || 2 * silent.length >= voters.length)
       this.controllerSeenMs = nowMs;

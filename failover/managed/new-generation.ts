@@ -6,7 +6,7 @@
  *  3. One file write switches over. After a crash before it SQLite is in force, and all starts again.
  */
 import * as fs from 'node:fs';
-import { Failure, ifReachable, randomHex, systemClock } from '#common';
+import { Failure, ifReachable, randomHex } from '#common';
 import { createAuthority } from '#wire';
 import { SqlSession } from '../database/sql-session.ts';
 import { sqlitePathIn } from '../database/sqlite-file.ts';
@@ -41,20 +41,20 @@ export async function createFromSqlite(parts: GenerationParts, signal: AbortSign
   const plan = await newPlan(member, (await ensurePrograms(undefined, signal)).postgres.major);
   const source = { path: sqlitePathIn(member.folder) };
   await withCopier(
-    member.copierProgram,
-    async (ask) => {
+    member,
+    async (send) => {
       await startAlone(parts, plan, signal);
       await createDatabase(engines);
-      await ask({ migrate: { url: engines.files.url(logins.service) } });
+      await send({ migrate: { url: engines.files.url(logins.service) } });
       const copy = async () => {
-        const startedMs = systemClock.monotonicMs();
+        const startedMs = context.clock.monotonicMs();
         context.log.info('copying the database to PostgreSQL');
-        if (!isLive) await ask({ migrate: source });
-        const report = await ask({
+        if (!isLive) await send({ migrate: source });
+        const report = await send({
           copy: { source, target: { url: engines.files.url(logins.copier) } },
         });
         context.log.info(
-          { ...report, tookMs: Math.round(systemClock.monotonicMs() - startedMs) },
+          { ...report, tookMs: Math.round(context.clock.monotonicMs() - startedMs) },
           'copied the database to PostgreSQL',
         );
       };
@@ -87,7 +87,7 @@ export async function createFromReplica(parts: GenerationParts, old: Plan): Prom
 }
 
 async function newPlan({ context, peers }: FailoverMember, major: number): Promise<Plan> {
-  const { random } = context;
+  const { clock, random } = context;
   const generation = randomHex(random, 8);
   return {
     format: 'pileus-database-plan',
@@ -96,7 +96,7 @@ async function newPlan({ context, peers }: FailoverMember, major: number): Promi
     major,
     authority: await createAuthority({
       cluster: `database ${generation}`,
-      clock: systemClock,
+      clock,
       random,
       validDays,
     }),
@@ -117,7 +117,7 @@ function startAlone(
     const node = await ifReachable(engines.client.node(member.peers.self));
     return node?.isLeader ? undefined : 'PostgreSQL has not started';
   };
-  return waitFor(pending, startMsMax, signal);
+  return waitFor({ clock: member.context.clock, limitMs: startMsMax, signal }, pending);
 }
 
 async function createDatabase({ files }: Engines): Promise<void> {

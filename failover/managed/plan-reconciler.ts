@@ -1,10 +1,9 @@
 /** On the controller: adapts the replicas, etcd's members and the commit quorum to the cluster's members, one step at a time. */
 import { isDeepStrictEqual } from 'node:util';
-import { Failure, ifReachable, isFailure, systemClock } from '#common';
+import { Failure, ifReachable, isFailure } from '#common';
 import type { Member } from '#membership/members/member-interfaces';
 import type { FailoverMember } from '../election/failover-member.ts';
-import type { ModeStatus, ReplicaLine } from '../election/failover-mode.ts';
-
+import { type ModeStatus, pendingReplicas, type ReplicaLine } from '../election/failover-mode.ts';
 import type {
   ClusterState,
   EngineClient,
@@ -25,27 +24,29 @@ export interface ReplicaCalls {
   ): Promise<{ hasEtcdData: boolean } | undefined>;
 }
 
+export type EngineCalls = Omit<EngineClient, 'node' | 'switchover'>;
+type MemberParts = Pick<FailoverMember, 'context' | 'peers' | 'shared'>;
+
 const goneAfterMs = 600_000;
 /** A running standby that does not stream for so long needs WAL that the primary no longer has. */
 const stuckAfterMs = 90_000;
 const settledEveryMs = 15_000;
 
 export class PlanReconciler {
-  private readonly member: FailoverMember;
+  private readonly member: MemberParts;
   private readonly reachedMs = new Map<string, number>();
   private readonly stuckSinceMs = new Map<string, number>();
   private seen: { cluster: ClusterState; sync: SyncConfig; atMs: number } | undefined;
   private problem: string | undefined;
 
-  constructor(member: FailoverMember) {
+  constructor(member: MemberParts) {
     this.member = member;
   }
 
-  async step(plan: Plan, client: EngineClient, node: NodeState): Promise<void> {
+  async step(plan: Plan, client: EngineCalls, node: NodeState): Promise<void> {
     const { self } = this.member.peers;
     const replicas = this.wantedReplicas(plan);
-    const isFresh =
-      this.seen !== undefined && systemClock.monotonicMs() - this.seen.atMs < settledEveryMs;
+    const isFresh = this.seen !== undefined && this.nowMs() - this.seen.atMs < settledEveryMs;
     if (
       isFresh &&
       isDeepStrictEqual(replicas, plan.replicas) &&
@@ -54,16 +55,16 @@ export class PlanReconciler {
       return;
     try {
       const sync = await this.adaptQuorum({ ...plan, replicas }, client, node).catch(
-        (error: unknown) => this.note(error),
+        (error: unknown) => this.recordProblem(error),
       );
       if (sync !== undefined) {
-        this.seen = { sync, cluster: await client.cluster(self), atMs: systemClock.monotonicMs() };
+        this.seen = { sync, cluster: await client.cluster(self), atMs: this.nowMs() };
         this.problem = undefined;
       }
       await this.adaptEtcd(plan, replicas, client);
       await this.repairStandbys(plan, client, node);
     } catch (error) {
-      this.note(error);
+      this.recordProblem(error);
     }
   }
 
@@ -92,23 +93,24 @@ export class PlanReconciler {
       .filter(({ role, state }) => role === 'standby' && state === 'streaming')
       .map(({ name }) => name);
     const isStrict = this.seen?.sync.synchronous_mode_strict === true;
-    const pending = replicas
-      .filter(({ state }) => state !== 'running' && state !== 'streaming')
-      .map(({ name, role, state }) => `the database ${role} on ${name} is ${state}`);
+    const pending = pendingReplicas(replicas);
     if (pending.length === 0 && wanted.length >= 3 && !isStrict)
-      pending.push('synchronous commits are not enforced yet');
+      pending.push({ text: 'synchronous commits are not enforced yet' });
     if (this.problem !== undefined)
-      pending.push(`the database cluster is waiting for ${this.problem}`);
+      pending.push({ text: `the database cluster is waiting for ${this.problem}` });
     const automatic = isStrict && 2 * successors.length > wanted.length;
     return { database: 'managed', automatic, successors, replicas, pending };
   }
 
   /** etcd refuses changes for some seconds after each one, so failures are shown and retried. */
-  private note(error: unknown): undefined {
+  private recordProblem(error: unknown): undefined {
     if (!isFailure(error) || error.kind === 'bug') throw error;
-    this.problem =
-      /etcdserver: [^"]*/.exec(error.message)?.[0].replace(/^etcdserver: (.*)/, 'etcd ($1)') ??
-      error.message;
+    const { etcdError } = error.facts;
+    this.problem = etcdError === undefined ? error.message : `etcd (${etcdError})`;
+  }
+
+  private nowMs(): number {
+    return this.member.context.clock.monotonicMs();
   }
 
   private membersOf(ids: readonly string[]): Member[] {
@@ -117,7 +119,7 @@ export class PlanReconciler {
 
   private wantedReplicas(plan: Plan): string[] {
     const { peers } = this.member;
-    const nowMs = systemClock.monotonicMs();
+    const nowMs = this.nowMs();
     const choices = peers.list().map(({ id, name, zone }) => {
       const isReplica = plan.replicas.includes(id);
       const reachedMs = peers.isReachable(name) ? nowMs : (this.reachedMs.get(id) ?? nowMs);
@@ -129,11 +131,7 @@ export class PlanReconciler {
   }
 
   /** Strict mode would block all commits while the spare is down, and before the first standby streams. */
-  private async adaptQuorum(
-    plan: Plan,
-    client: EngineClient,
-    node: NodeState,
-  ): Promise<SyncConfig> {
+  private async adaptQuorum(plan: Plan, client: EngineCalls, node: NodeState): Promise<SyncConfig> {
     const { self } = this.member.peers;
     const present = await client.syncConfig(self);
     const voters = plan.etcd.filter(({ isLearner }) => !isLearner).length;
@@ -148,7 +146,7 @@ export class PlanReconciler {
       : client.syncConfig(self, wanted);
   }
 
-  private async adaptEtcd(plan: Plan, replicas: string[], client: EngineClient): Promise<void> {
+  private async adaptEtcd(plan: Plan, replicas: string[], client: EngineCalls): Promise<void> {
     const { peers, shared, context } = this.member;
     const { at, listed } = await this.listEtcd(plan, client);
     const next = {
@@ -173,17 +171,15 @@ export class PlanReconciler {
       peers.list().some((one) => urlOf(one, 'etcdPeer') === url && peers.isReachable(one.name));
     const change = planEtcdChange(listed, wanted, isAlive);
     if (change === undefined) return this.moveEtcdLeader(listed, voters, client);
-    const body =
-      change.action === 'add'
-        ? { peerURLs: [change.url], isLearner: true }
-        : { ID: listed.find(({ url }) => url === change.url)?.id };
-    await client.etcd(at, `cluster/member/${change.action}`, body);
+    const { action, url } = change;
+    if (action === 'add') await client.addEtcdLearner(at, url);
+    else await client.changeEtcdMember(at, action, listed.find((one) => one.url === url)?.id);
     context.log.info(change, 'changed the members of etcd');
   }
 
   private async listEtcd(
     plan: Plan,
-    client: EngineClient,
+    client: EngineCalls,
   ): Promise<{ at: Member; listed: ListedEtcdMember[] }> {
     const { peers } = this.member;
     const others = peers
@@ -192,7 +188,7 @@ export class PlanReconciler {
     for (const at of [peers.self, ...others].filter((member) => isVoter(plan, member))) {
       // The list is local. A linearizable read first proves that this etcd is up to date.
       const listed = await ifReachable(
-        client.etcd(at, 'kv/range', { key: 'AA==' }).then(() => client.etcdMembers(at)),
+        client.checkEtcdQuorum(at).then(() => client.etcdMembers(at)),
       );
       if (listed !== undefined) return { at, listed };
     }
@@ -203,7 +199,7 @@ export class PlanReconciler {
   private async moveEtcdLeader(
     listed: readonly ListedEtcdMember[],
     voters: readonly Member[],
-    client: EngineClient,
+    client: EngineCalls,
   ): Promise<void> {
     const { peers } = this.member;
     const other = voters.find(({ id }) => id !== peers.self.id);
@@ -215,14 +211,12 @@ export class PlanReconciler {
       return;
     const own = findEtcdMember(listed, peers.self)?.id;
     if ((await client.etcdLeader(other)) === own)
-      await client.etcd(peers.self, 'maintenance/transfer-leadership', {
-        targetID: findEtcdMember(listed, other)?.id,
-      });
+      await client.transferEtcdLeadership(peers.self, findEtcdMember(listed, other)?.id);
   }
 
-  private async repairStandbys(plan: Plan, client: EngineClient, node: NodeState): Promise<void> {
+  private async repairStandbys(plan: Plan, client: EngineCalls, node: NodeState): Promise<void> {
     const { peers, context } = this.member;
-    const nowMs = systemClock.monotonicMs();
+    const nowMs = this.nowMs();
     for (const standby of this.membersOf(plan.replicas)) {
       const { name } = standby;
       const state = this.seen?.cluster.members.find((one) => one.name === name)?.state;

@@ -1,7 +1,6 @@
 /** Failover with SQLite: the controller stays until `pileus recover` or a switchover names another, which rebuilds the file from the ring. */
 import * as fs from 'node:fs';
-import type { Undo } from '#common';
-import { ifReachable, repeat, systemClock } from '#common';
+import { ifReachable, repeat, type Undo } from '#common';
 import { markerPathIn } from '#membership/folder/restore-marker';
 import { hasQuorum, reachableSuccessors } from '#membership/members/voters';
 import { snapshotSqlite, sqlitePathIn } from '../database/sqlite-file.ts';
@@ -39,10 +38,8 @@ export class ManualFailover implements FailoverMode {
         : fs.existsSync(markerPathIn(folder));
       if (isDue) await this.takeOver();
     };
-    repeat(
-      { clock: systemClock, name: 'sqlite-takeover', everyMs: 5_000, log: context.log, run },
-      opened,
-    );
+    const { clock, log } = context;
+    repeat({ clock, log, name: 'sqlite-takeover', everyMs: 5_000, run }, opened);
   }
 
   status(): ModeStatus {

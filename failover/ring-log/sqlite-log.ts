@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { type CommitLog, type LoggedStatement, readLogPosition, replayLog } from '#cloud/state';
-import { Failure, isFailure, type Logger, startWorker, systemClock, type Undo } from '#common';
+import { type Clock, Failure, isFailure, type Logger, startWorker, type Undo } from '#common';
 import { syncFolder } from '#membership/folder/data-folder';
 import { removeSqlite, retireSqlite, snapshotSqlite } from '../database/sqlite-file.ts';
 import { LogRows, type LogRowsParts } from './log-rows.ts';
@@ -12,6 +12,7 @@ import { type LocalCopy, type OpenOptions, RingLog } from './ring-log.ts';
 
 export interface SqliteLogParts extends LogRowsParts, OpenOptions {
   readonly path: string;
+  readonly clock: Clock;
   readonly log: Logger;
 }
 
@@ -19,24 +20,25 @@ const fullPauseMs = 120_000;
 
 /** Brings the file up to date. Call it before the file is opened. */
 export async function openSqliteLog(parts: SqliteLogParts, opened: Undo): Promise<CommitLog> {
+  const { clock, log } = parts;
   fs.mkdirSync(dirname(parts.path), { recursive: true, mode: 0o700 });
   const ringLog = await RingLog.open(new LogRows(parts), sqliteCopy(parts), parts);
   let failure: { readonly error: unknown; readonly atMs: number } | undefined;
   const step = async () => {
     // On a full store, each attempt takes the devices' reserve for a moment.
-    if (failure !== undefined && systemClock.monotonicMs() - failure.atMs < fullPauseMs)
+    if (failure !== undefined && clock.monotonicMs() - failure.atMs < fullPauseMs)
       throw failure.error;
     if (ringLog.needsCompaction)
       await ringLog.compact().catch((error: unknown) => {
         if (isFailure(error) && error.code === 'device-full')
-          failure = { error, atMs: systemClock.monotonicMs() };
+          failure = { error, atMs: clock.monotonicMs() };
         throw error;
       });
     return 'idle' as const;
   };
   const compaction = startWorker(
     { name: 'database-snapshot', step },
-    { clock: systemClock, log: parts.log, restRatio: 1, idleMs: 5_000 },
+    { clock, log, restRatio: 1, idleMs: 5_000 },
   );
   opened.add(() => compaction.stop());
   return {

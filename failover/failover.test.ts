@@ -1,0 +1,191 @@
+import { expect, test } from 'vitest';
+import { dataFolder } from '#membership/folder/data-folder';
+import type { FailoverMember } from './election/failover-member.ts';
+import type { FailoverMode, FailoverStatus, PendingItem } from './election/failover-mode.ts';
+import { Failover } from './failover.ts';
+import { FakeMembers } from './testing/fake-members.ts';
+import { mapOf } from './testing/sample-map.ts';
+
+const controlPlaneStartMs = 5_000;
+
+/** The first member is the controller, in term 1. */
+function cluster(kind: 'automatic' | 'manual', names = ['a', 'b', 'c']) {
+  const members = new FakeMembers(names);
+  const { clock, context, down } = members;
+  const membership = { map: mapOf(names) };
+  const state = { name: 'a', term: 1, servesFromMs: 0, startMs: controlPlaneStartMs };
+  const pending: PendingItem[] = [];
+  const elect = (name: string, term = state.term + 1) =>
+    void Object.assign(state, { name, term, servesFromMs: clock.monotonicMs() + state.startMs });
+
+  function open(name: string): Failover {
+    const isLeading = () => state.name === name;
+    const leadership: FailoverMember['leadership'] = {
+      isLeading,
+      current: () => state,
+      highestTerm: () => state.term,
+      controlPlane: () => ({
+        isListening: isLeading() && clock.monotonicMs() >= state.servesFromMs,
+        failedStarts: 0,
+      }),
+      lead: async (term, { rewriteMap, prepare } = {}) => {
+        membership.map = rewriteMap?.(membership.map) ?? membership.map;
+        await prepare?.();
+        elect(name, term);
+      },
+      resign: async () => {},
+      whileStopped: (work) => work(),
+      manage: () => {},
+    };
+    const mode: FailoverMode = {
+      status: () => ({
+        database: kind === 'manual' ? 'sqlite' : 'managed',
+        automatic: kind === 'automatic',
+        successors: names.filter((other) => other !== name && !down.has(other)),
+        replicas: [],
+        pending,
+      }),
+      problems: () => [],
+      handOver: async (to) => elect(to),
+      force: (lead) => lead(1_000, async () => {}).then(() => ['recent commits']),
+      ...(kind === 'manual' && { takeOver: async () => elect(name) }),
+    };
+    const [peers, folder] = [members.peersOf(name), dataFolder('/unused')];
+    return new Failover(
+      { context, peers, leadership, membership, folder, only: 'storage' },
+      { mode: () => mode, pending: () => [] },
+    );
+  }
+
+  const [a, b, c] = [open('a'), open('b'), open('c')];
+  return { members, clock, down, membership, state, pending, elect, a, b, c };
+}
+
+test('a switchover from any member returns when the new controller serves', async () => {
+  const { members, clock, b } = cluster('automatic');
+  const status = await members.settle(b.switchover('c'));
+  expect(status).toMatchObject({ controller: 'c', term: 2, serving: true });
+  expect(clock.monotonicMs()).toBeGreaterThanOrEqual(controlPlaneStartMs);
+});
+
+test('a switchover without a target picks a member that is ready', async () => {
+  const { members, down, a } = cluster('automatic');
+  down.add('b');
+  expect(await members.settle(a.switchover())).toMatchObject({ controller: 'c' });
+});
+
+test('a switchover to the controller changes nothing', async () => {
+  expect(await cluster('automatic').b.switchover('a')).toMatchObject({ controller: 'a', term: 1 });
+});
+
+test('a switchover to an unknown or unready member is refused with the reason', async () => {
+  const { down, pending, state, a } = cluster('automatic');
+  down.add('b');
+  pending.push({ text: 'b is down' });
+  await expect(a.switchover('z')).rejects.toMatchObject({ code: 'no-such-member' });
+  await expect(a.switchover('b')).rejects.toThrow('Cannot switch over to b: b is down; choose c');
+  expect(state.term).toBe(1);
+});
+
+test('a switchover times out when the new control plane does not start', async () => {
+  const { members, state, a } = cluster('automatic');
+  state.startMs = Number.POSITIVE_INFINITY;
+  await expect(members.settle(a.switchover('b'))).rejects.toMatchObject({
+    code: 'failover-timeout',
+  });
+});
+
+test('recover takes over from a stopped SQLite controller without loss', async () => {
+  const { members, down, b } = cluster('manual');
+  await expect(b.recover(false)).rejects.toMatchObject({ code: 'controller-runs' });
+  down.add('a');
+  expect(await members.settle(b.recover(false))).toEqual({
+    controller: 'b',
+    term: 2,
+    removedMembers: [],
+    losses: [],
+  });
+});
+
+test('recover leaves the takeover to an automatic election, even with --accept-loss', async () => {
+  const { members, clock, down, elect, state, b } = cluster('automatic');
+  down.add('a');
+  await expect(b.recover(false)).rejects.toMatchObject({ code: 'failover-is-automatic' });
+  clock.after(40_000, () => elect('c'));
+  await expect(members.settle(b.recover(true))).rejects.toMatchObject({ code: 'controller-runs' });
+  expect(state.name).toBe('c');
+});
+
+test('recover --accept-loss forces the database when the election has no result', async () => {
+  const { members, down, b } = cluster('automatic');
+  down.add('a');
+  expect(await members.settle(b.recover(true))).toEqual({
+    controller: 'b',
+    term: 1_000,
+    removedMembers: [],
+    losses: ['recent commits'],
+  });
+});
+
+test('without a quorum, recover removes the lost members only with --accept-loss', async () => {
+  const { members, down, membership, c } = cluster('automatic');
+  down.add('a').add('b');
+  await expect(c.recover(false)).rejects.toMatchObject({ code: 'no-member-quorum' });
+  expect(membership.map.ring.primaries(0)).toHaveLength(3);
+  expect(await members.settle(c.recover(true))).toMatchObject({
+    controller: 'c',
+    removedMembers: ['a', 'b'],
+    losses: expect.arrayContaining(['recent commits']),
+  });
+  expect(membership.map.ring.primaries(0)).toHaveLength(1);
+});
+
+test('recover --accept-loss spares members that reconnect just after a start', async () => {
+  const { members, clock, down, state, c } = cluster('automatic');
+  down.add('a').add('b');
+  clock.after(3_000, () => down.clear());
+  await expect(members.settle(c.recover(true))).rejects.toMatchObject({ code: 'controller-runs' });
+  expect(state.term).toBe(1);
+});
+
+test('with a quorum but lost partitions, recover must run on the controller', async () => {
+  const { members, down, a, b } = cluster('automatic', ['a', 'b', 'c', 'd', 'e']);
+  down.add('d').add('e');
+  await expect(b.recover(true)).rejects.toMatchObject({ code: 'controller-runs' });
+  expect(await members.settle(a.recover(true))).toMatchObject({ removedMembers: ['d', 'e'] });
+});
+
+test('the causes of pending work reach other members, and stay out of the status', async () => {
+  const { pending, b } = cluster('automatic');
+  pending.push({ text: 'no space', cause: 'migration-failed' });
+  expect(await b.pendingItems()).toEqual(pending);
+  expect(await b.status()).toEqual({
+    database: 'managed',
+    controller: 'a',
+    serving: true,
+    term: 1,
+    automatic: true,
+    successors: ['b', 'c'],
+    replicas: [],
+    pending: ['no space'],
+  });
+});
+
+test('a replica that is down is recognized in the status of the previous release', async () => {
+  const { members, b } = cluster('automatic');
+  const status: FailoverStatus = {
+    ...(await b.status()),
+    replicas: [
+      { name: 'a', role: 'primary', state: 'running' },
+      { name: 'b', role: 'standby', state: 'copying' },
+      { name: 'c', role: 'standby', state: 'unreachable' },
+    ],
+    pending: ['about b', 'about c', 'about etcd'],
+  };
+  members.peersOf('a').offer('failover', { status: async () => status });
+  expect(await b.pendingItems()).toEqual([
+    { text: 'about b' },
+    { text: 'about c', cause: 'replica-down' },
+    { text: 'about etcd' },
+  ]);
+});
