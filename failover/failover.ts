@@ -46,7 +46,7 @@ const refusal = (code: string, message: string) => new Failure('conflict', code,
 export class Failover {
   private readonly member: MemberParts;
   private readonly modes: Pick<ModeSelector, 'mode' | 'pending'>;
-  private readonly turn = new Gate({
+  private readonly lock = new Gate({
     name: 'change of the controller',
     inFlightMax: 1,
     waitingMax: 4,
@@ -57,7 +57,7 @@ export class Failover {
     this.modes = modes;
     member.peers.offer<ControllerCalls>(service, {
       status: async () => this.ifController(),
-      handOver: (to) => this.turn.within(() => this.leading().handOver(to)),
+      handOver: (to) => this.lock.within(() => this.leading().handOver(to)),
       exportDatabase: async () => this.exported(),
     });
   }
@@ -100,16 +100,16 @@ export class Failover {
   }
 
   /** Moves the control plane without loss. Resolves when the new controller serves. */
-  async switchover(wanted?: string): Promise<FailoverStatus> {
+  async switchover(target?: string): Promise<FailoverStatus> {
     const before = await this.status();
-    if (wanted === before.controller) return before;
-    if (wanted !== undefined && !this.member.peers.list().some(({ name }) => name === wanted))
+    if (target === before.controller) return before;
+    if (target !== undefined && !this.member.peers.list().some(({ name }) => name === target))
       throw new Failure(
         'missing',
         'no-such-member',
-        `There is no member ${wanted}. List the members with pileus status`,
+        `There is no member ${target}. List the members with pileus status`,
       );
-    const to = before.successors.find((name) => name === (wanted ?? name));
+    const to = before.successors.find((name) => name === (target ?? name));
     if (to === undefined) {
       const choice =
         before.successors.length > 0 ? [`choose ${before.successors.join(' or ')}`] : [];
@@ -117,7 +117,7 @@ export class Failover {
         [...before.pending, ...choice].join('; ') || 'that needs three running members';
       throw refusal(
         'no-successor',
-        `Cannot switch over to ${wanted ?? 'another member'}: ${reason}`,
+        `Cannot switch over to ${target ?? 'another member'}: ${reason}`,
       );
     }
     await this.controller.handOver(to);
@@ -125,7 +125,7 @@ export class Failover {
   }
 
   recover(acceptLoss: boolean): Promise<RecoverReport> {
-    return this.turn.within(async () => {
+    return this.lock.within(async () => {
       const { peers, context } = this.member;
       const { name } = peers.self;
       // Just after a start, living members are not connected yet.
@@ -297,6 +297,8 @@ export class Failover {
 
 function withoutMachines(map: ClusterMap, lost: readonly string[]): ReturnType<typeof forceRing> {
   // The map lists a removed member as `NAME-removed-ID` until its devices are drained.
-  const gone = map.nodes.filter(({ name }) => lost.includes(name) || /-removed-\w{4}$/.test(name));
-  return forceRing(map, new Set(gone.flatMap(({ devices }) => devices)));
+  const lostNodes = map.nodes.filter(
+    ({ name }) => lost.includes(name) || /-removed-\w{4}$/.test(name),
+  );
+  return forceRing(map, new Set(lostNodes.flatMap(({ devices }) => devices)));
 }

@@ -47,12 +47,12 @@ export function forceRing(map: ClusterMap, lostDevices: ReadonlySet<number>): Fo
   }
   const { next: _, ...rest } = map;
   const ring = new Ring({ ...map.ring, devices, rows, version: (map.ring.version ?? 0) + 1 });
-  const gone = damaged.filter(({ left }) => left === 0).length;
+  const emptied = damaged.filter(({ left }) => left === 0).length;
   const of = (count: number) => `${count} of ${partitions.length} ring partitions`;
   const losses = [
-    gone > 0 && `all objects and volume data in ${of(gone)}, which have no replica left`,
-    damaged.length > gone &&
-      `writes and deletions that had not reached the last replica of ${of(damaged.length - gone)}, if any`,
+    emptied > 0 && `all objects and volume data in ${of(emptied)}, which have no replica left`,
+    damaged.length > emptied &&
+      `writes and deletions that had not reached the last replica of ${of(damaged.length - emptied)}, if any`,
     'erasure-coded objects with too few fragments left, if any: pileus status lists them after a repair pass',
     `redundancy: the ring has ${replicas === 1 ? 'one replica' : 'two replicas'} until another machine joins`,
   ].filter((line) => line !== false);

@@ -28,7 +28,7 @@ export const addressRole: MemberRole<AddressMember> = async (member, opened) => 
   member.addStatus(async () => statusOf(member, virtualIp));
   member.addCalls<typeof addressCallTable>({
     'address-show': () => report(member, virtualIp),
-    'address-set': (wanted) => setAddress(member, virtualIp, wanted),
+    'address-set': (request) => setAddress(member, virtualIp, request),
     'address-unset': async () => {
       await member.address.set(undefined);
       await member.shared.set(virtualIpKey, undefined);

@@ -94,20 +94,20 @@ export class VirtualIp {
   /** False while it is too early to say that keepalived works. */
   private async step(): Promise<boolean> {
     const { member, address } = this;
-    const wanted = member.isServing() ? address : undefined;
+    const target = member.isServing() ? address : undefined;
     // Before the address moves: afterwards a client that awaits a response could not be told.
-    if (this.listeners?.address !== wanted) {
+    if (this.listeners?.address !== target) {
       this.listeners?.close();
       this.listeners = undefined;
     }
-    if (this.keepalived?.address !== wanted) await this.stopKeepalived();
-    if (wanted === undefined) return true;
+    if (this.keepalived?.address !== target) await this.stopKeepalived();
+    if (target === undefined) return true;
     const hosts = member.peers
       .list()
       .map(({ host }) => host)
       .join();
     if (this.keepalived === undefined || hosts !== this.configuredHosts) {
-      const plan = await this.prepare(wanted);
+      const plan = await this.prepare(target);
       this.configuredHosts = hosts;
       this.keepalived?.reload(plan);
       this.keepalived ??= new Keepalived(member.folder.path('run', 'vrrp'), plan, () =>
@@ -123,8 +123,8 @@ export class VirtualIp {
     this.keepalived.tick();
     if (this.keepalived.isMaster && this.listeners === undefined) {
       // A bound socket stays valid while the address is elsewhere.
-      const listening = await member.address.listen(wanted);
-      this.listeners = { address: wanted, close: () => listening.close() };
+      const listening = await member.address.listen(target);
+      this.listeners = { address: target, close: () => listening.close() };
     }
     return true;
   }

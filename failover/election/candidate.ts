@@ -61,10 +61,10 @@ export class Candidate {
   async step(): Promise<void> {
     const { election, leadership, clock } = this.parts;
     if (this.pauses > 0) return;
-    const askedMs = clock.monotonicMs();
+    const requestedMs = clock.monotonicMs();
     // It leads without this election after the first join or a forced recovery.
     if (leadership.isLeading() && !this.isTaking && this.heldUntilMs < 0)
-      this.holdUntil(askedMs + holdMs);
+      this.holdUntil(requestedMs + holdMs);
     const outcome = await election.campaign().catch((error: unknown) => this.failed(error));
     if (this.pauses > 0) return;
     if (outcome === 'lost') {
@@ -72,12 +72,12 @@ export class Candidate {
       return this.resign('it has lost the election');
     }
     if (outcome !== 'won') return;
-    this.holdUntil(askedMs + holdMs);
+    this.holdUntil(requestedMs + holdMs);
     if (this.keepsFailing() && election.hasSuccessor()) return this.handOver(undefined);
     if (leadership.isLeading()) {
       this.problem = undefined;
-      this.ledMs = askedMs;
-    } else if (!this.isTaking && askedMs - this.ledMs > yieldMs) void this.takeOver();
+      this.ledMs = requestedMs;
+    } else if (!this.isTaking && requestedMs - this.ledMs > yieldMs) void this.takeOver();
   }
 
   handOver(to: string | undefined): Promise<void> {

@@ -86,9 +86,9 @@ export class Engines {
     const { files } = this;
     const { self } = this.member.peers;
     const isReplica = plan.replicas.includes(self.id);
-    const seat = findEtcdMember(plan.etcd, self);
+    const etcdMember = findEtcdMember(plan.etcd, self);
     // A former replica keeps its vote until etcd has removed it.
-    const isNeeded = isReplica || seat !== undefined;
+    const isNeeded = isReplica || etcdMember !== undefined;
     const isCurrent =
       files.generation === plan.generation || (isFounder && files.generation === plan.inherits);
     if (fs.existsSync(files.path()) && !(isNeeded && isCurrent)) {
@@ -101,13 +101,16 @@ export class Engines {
     const { programs, address } = this.prepared;
     const config = { plan, self, address, files, isFounder };
     // A voter without its Raft log could vote twice. The controller gives it a new identity.
-    if (seat?.isLearner === false && !isFounder && !this.hasRaftLog(seat.name))
+    if (etcdMember?.isLearner === false && !isFounder && !this.hasRaftLog(etcdMember.name))
       return this.etcd.stop();
-    if (seat === undefined) await this.etcd.stop();
+    if (etcdMember === undefined) await this.etcd.stop();
     else
-      await this.etcd.ensure(seat.name, async () => {
-        await this.removeEtcdData(seat.name);
-        return { command: files.wrap([programs.etcd]), env: etcdEnvironment(config, seat.name) };
+      await this.etcd.ensure(etcdMember.name, async () => {
+        await this.removeEtcdData(etcdMember.name);
+        return {
+          command: files.wrap([programs.etcd]),
+          env: etcdEnvironment(config, etcdMember.name),
+        };
       });
     await this.ensurePatroni(config, programs);
     if (isVoter(plan, self)) await this.killIfHung();

@@ -18,7 +18,7 @@ import {
   wheelFolder,
 } from './programs.ts';
 
-type Found = Awaited<ReturnType<typeof findPrograms>>;
+type InstalledPrograms = Awaited<ReturnType<typeof findPrograms>>;
 
 const wheelPackages = [
   'pip',
@@ -38,14 +38,18 @@ const run = (command: readonly string[], options?: ToolOptions): Promise<string>
   runTool(command, { inheritsEnvironment: true, timeoutMs: 300_000, ...options });
 
 export async function ensurePrograms(major?: number, signal?: AbortSignal): Promise<Programs> {
-  let found = await findPrograms(major);
-  if (Object.values(found).includes(undefined) && mayInstall()) {
-    await install(found, major, signal);
-    found = await findPrograms(major);
+  let installed = await findPrograms(major);
+  if (Object.values(installed).includes(undefined) && mayInstall()) {
+    await install(installed, major, signal);
+    installed = await findPrograms(major);
   }
-  const { postgres, patroni, etcd } = found;
+  const { postgres, patroni, etcd } = installed;
   if (postgres && patroni && etcd) return { postgres, patroni, etcd };
-  throw new Failure('missing', 'packages-missing', `This machine ${lacks(found, major)}`);
+  throw new Failure(
+    'missing',
+    'packages-missing',
+    `This machine ${describeMissing(installed, major)}`,
+  );
 }
 
 /** Everything that a member would otherwise install when it first needs it. */
@@ -61,14 +65,14 @@ export async function programFacts(): Promise<{ postgresql: string; failoverLack
     if (majors.length === 0) majors.push(await candidateMajor('postgresql'));
     return { postgresql: majors.filter(Boolean).join(), failoverLacks: '' };
   }
-  const found = await findPrograms();
+  const installed = await findPrograms();
   return {
     postgresql: majors.join(),
-    failoverLacks: Object.values(found).includes(undefined) ? lacks(found) : '',
+    failoverLacks: Object.values(installed).includes(undefined) ? describeMissing(installed) : '',
   };
 }
 
-function lacks({ postgres, patroni, etcd }: Found, major?: number): string {
+function describeMissing({ postgres, patroni, etcd }: InstalledPrograms, major?: number): string {
   const names = [
     postgres ? [] : `PostgreSQL ${major ?? 'server'}`,
     patroni ? [] : `Patroni ${patroniMajorMin} or later (older versions can lose commits)`,
@@ -87,12 +91,12 @@ async function candidateMajor(name: string): Promise<number> {
 }
 
 async function install(
-  found: Found,
+  installed: InstalledPrograms,
   major: number | undefined,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  if (found.etcd === undefined) await installStopped(['etcd-server'], signal);
-  if (found.postgres === undefined) {
+  if (installed.etcd === undefined) await installStopped(['etcd-server'], signal);
+  if (installed.postgres === undefined) {
     fs.mkdirSync(dirname(noMainCluster), { recursive: true });
     fs.writeFileSync(noMainCluster, 'create_main_cluster = false\n');
     await installStopped(
@@ -100,7 +104,7 @@ async function install(
       signal,
     ).finally(() => fs.rmSync(noMainCluster, { force: true }));
   }
-  if (found.patroni !== undefined) return;
+  if (installed.patroni !== undefined) return;
   if ((await candidateMajor('patroni')) >= patroniMajorMin)
     await installStopped(['patroni', 'python3-etcd'], signal);
   if ((await findPatroni()) !== undefined) return;

@@ -33,7 +33,7 @@ const confirmEveryMs = 2_500;
 /** A removed member is often replaced at once, which makes the switchover unnecessary. */
 const replacementMs = 120_000;
 const retryMsMax = 600_000;
-/** A primary whose Pileus is silent for so long is asked to switch over. */
+/** A primary whose Pileus is unreachable for so long is asked to switch over. */
 const orphanedAfterMs = 12_000;
 
 export class ManagedFailover implements FailoverMode {
@@ -43,7 +43,7 @@ export class ManagedFailover implements FailoverMode {
   private readonly clock: Clock;
   private readonly candidate: Candidate;
   private readonly admin: SqlSession;
-  private readonly engineTurn = new Gate({
+  private readonly enginesLock = new Gate({
     name: 'database engines',
     inFlightMax: 1,
     waitingMax: 4,
@@ -53,7 +53,7 @@ export class ManagedFailover implements FailoverMode {
   private failure:
     | { readonly reason: string; readonly atMs: number; readonly pauseMs: number }
     | undefined;
-  private twoSinceMs: number | undefined;
+  private twoMembersSinceMs: number | undefined;
   private controllerSeenMs: number;
 
   constructor(member: FailoverMember, plans: PlanStore, opened: Undo) {
@@ -84,7 +84,7 @@ export class ManagedFailover implements FailoverMode {
     const every = (everyMs: number, name: string, run: (signal: AbortSignal) => Promise<void>) =>
       repeat({ clock, log, name, everyMs, run }, opened);
     every(1_000, 'database-engines', (signal) =>
-      this.engineTurn.within(() => this.supervise(signal)),
+      this.enginesLock.within(() => this.supervise(signal)),
     );
     every(500, 'controller-election', async () => plans.current() && this.candidate.step());
     every(1_000, 'database-cluster', () => this.reconcile());
@@ -155,7 +155,7 @@ export class ManagedFailover implements FailoverMode {
         typeof replayed === 'string' ? `; the last one that it replayed is of ${replayed}` : '';
       return [`API changes that had not reached ${member.peers.self.name}, if any${newest}`];
     };
-    return this.candidate.whilePaused(() => this.engineTurn.within(work));
+    return this.candidate.whilePaused(() => this.enginesLock.within(work));
   }
 
   private async refuseIfBehind(plan: Plan): Promise<void> {
@@ -186,7 +186,7 @@ export class ManagedFailover implements FailoverMode {
 
   private election(): Election {
     const { self } = this.member.peers;
-    let askedMs = 0;
+    let queriedMs = 0;
     return {
       campaign: async () => {
         if (this.runningPlan() === undefined) return 'lost';
@@ -197,8 +197,8 @@ export class ManagedFailover implements FailoverMode {
         }
         const nowMs = this.clock.monotonicMs();
         const isSteady = this.node?.isLeader && this.member.leadership.isLeading();
-        if (isSteady && nowMs - askedMs < confirmEveryMs) return 'unknown';
-        askedMs = nowMs;
+        if (isSteady && nowMs - queriedMs < confirmEveryMs) return 'unknown';
+        queriedMs = nowMs;
         this.node = await ifReachable(this.engines.client.node(self));
         if (this.node?.isLeader) return 'won';
         // A primary keeps its role while Patroni renews a leader key that etcd has dropped.
@@ -273,12 +273,12 @@ export class ManagedFailover implements FailoverMode {
     const [first, ...others] = this.member.peers.list();
     const isStandby = node.replication?.some((one) => one.application_name === first?.name);
     if (first !== undefined && others.length === 1 && isVoter(plan, first) && isStandby) {
-      this.twoSinceMs ??= this.clock.monotonicMs();
-      if (this.clock.monotonicMs() - this.twoSinceMs < replacementMs) return;
-      this.twoSinceMs = undefined;
+      this.twoMembersSinceMs ??= this.clock.monotonicMs();
+      if (this.clock.monotonicMs() - this.twoMembersSinceMs < replacementMs) return;
+      this.twoMembersSinceMs = undefined;
       return this.handOver(first.name);
     }
-    this.twoSinceMs = undefined;
+    this.twoMembersSinceMs = undefined;
     await this.reconciler.step(plan, this.engines.client, node);
   }
 
@@ -287,14 +287,14 @@ export class ManagedFailover implements FailoverMode {
     const { peers, context } = this.member;
     const { client } = this.engines;
     const voters = peers.list().filter((member) => isVoter(plan, member));
-    const silent = voters.filter(({ name }) => !peers.isReachable(name));
+    const unreachable = voters.filter(({ name }) => !peers.isReachable(name));
     const nowMs = this.clock.monotonicMs();
-    const isFirst = voters.find((voter) => !silent.includes(voter))?.id === peers.self.id;
-    if (!isFirst || silent.length === 0 || 2 * silent.length >= voters.length)
+    const isFirst = voters.find((voter) => !unreachable.includes(voter))?.id === peers.self.id;
+    if (!isFirst || unreachable.length === 0 || 2 * unreachable.length >= voters.length)
       this.controllerSeenMs = nowMs;
     if (nowMs - this.controllerSeenMs < orphanedAfterMs) return;
     this.controllerSeenMs = nowMs;
-    for (const member of silent) {
+    for (const member of unreachable) {
       if ((await ifReachable(client.node(member)))?.isLeader !== true) continue;
       context.log.warn(
         { member: member.name },

@@ -27,7 +27,7 @@ export interface ReplicaCalls {
 export type EngineCalls = Omit<EngineClient, 'node' | 'switchover'>;
 type MemberParts = Pick<FailoverMember, 'context' | 'peers' | 'shared'>;
 
-const goneAfterMs = 600_000;
+const replaceAfterMs = 600_000;
 /** A running standby that does not stream for so long needs WAL that the primary no longer has. */
 const stuckAfterMs = 90_000;
 const settledEveryMs = 15_000;
@@ -36,7 +36,7 @@ export class PlanReconciler {
   private readonly member: MemberParts;
   private readonly reachedMs = new Map<string, number>();
   private readonly stuckSinceMs = new Map<string, number>();
-  private seen: { cluster: ClusterState; sync: SyncConfig; atMs: number } | undefined;
+  private observed: { cluster: ClusterState; sync: SyncConfig; atMs: number } | undefined;
   private problem: string | undefined;
 
   constructor(member: MemberParts) {
@@ -45,8 +45,9 @@ export class PlanReconciler {
 
   async step(plan: Plan, client: EngineCalls, node: NodeState): Promise<void> {
     const { self } = this.member.peers;
-    const replicas = this.wantedReplicas(plan);
-    const isFresh = this.seen !== undefined && this.nowMs() - this.seen.atMs < settledEveryMs;
+    const replicas = this.desiredReplicas(plan);
+    const isFresh =
+      this.observed !== undefined && this.nowMs() - this.observed.atMs < settledEveryMs;
     if (
       isFresh &&
       isDeepStrictEqual(replicas, plan.replicas) &&
@@ -58,7 +59,7 @@ export class PlanReconciler {
         (error: unknown) => this.recordProblem(error),
       );
       if (sync !== undefined) {
-        this.seen = { sync, cluster: await client.cluster(self), atMs: this.nowMs() };
+        this.observed = { sync, cluster: await client.cluster(self), atMs: this.nowMs() };
         this.problem = undefined;
       }
       await this.adaptEtcd(plan, replicas, client);
@@ -70,13 +71,13 @@ export class PlanReconciler {
 
   status(plan: Plan, node: NodeState | undefined): ModeStatus {
     const { peers } = this.member;
-    const wanted = this.wantedReplicas(plan);
-    const replicas = this.membersOf(wanted).map((member): ReplicaLine => {
+    const desired = this.desiredReplicas(plan);
+    const replicas = this.membersOf(desired).map((member): ReplicaLine => {
       const { name } = member;
       if (name === peers.self.name)
         return { name, role: 'primary', state: node?.state ?? 'starting' };
-      const role = wanted.length < 3 ? 'spare' : 'standby';
-      const listed = this.seen?.cluster.members.find((one) => one.name === name);
+      const role = desired.length < 3 ? 'spare' : 'standby';
+      const listed = this.observed?.cluster.members.find((one) => one.name === name);
       const lag = typeof listed?.lag === 'number' && { lagBytes: listed.lag };
       if (!peers.isReachable(name)) return { name, role, state: 'unreachable' };
       if (!streamingTo(node).includes(name))
@@ -92,13 +93,13 @@ export class PlanReconciler {
     const successors = replicas
       .filter(({ role, state }) => role === 'standby' && state === 'streaming')
       .map(({ name }) => name);
-    const isStrict = this.seen?.sync.synchronous_mode_strict === true;
+    const isStrict = this.observed?.sync.synchronous_mode_strict === true;
     const pending = pendingReplicas(replicas);
-    if (pending.length === 0 && wanted.length >= 3 && !isStrict)
+    if (pending.length === 0 && desired.length >= 3 && !isStrict)
       pending.push({ text: 'synchronous commits are not enforced yet' });
     if (this.problem !== undefined)
       pending.push({ text: `the database cluster is waiting for ${this.problem}` });
-    const automatic = isStrict && 2 * successors.length > wanted.length;
+    const automatic = isStrict && 2 * successors.length > desired.length;
     return { database: 'managed', automatic, successors, replicas, pending };
   }
 
@@ -117,14 +118,14 @@ export class PlanReconciler {
     return this.member.peers.list().filter(({ id }) => ids.includes(id));
   }
 
-  private wantedReplicas(plan: Plan): string[] {
+  private desiredReplicas(plan: Plan): string[] {
     const { peers } = this.member;
     const nowMs = this.nowMs();
     const choices = peers.list().map(({ id, name, zone }) => {
       const isReplica = plan.replicas.includes(id);
       const reachedMs = peers.isReachable(name) ? nowMs : (this.reachedMs.get(id) ?? nowMs);
       this.reachedMs.set(id, reachedMs);
-      const isGone = isReplica ? nowMs - reachedMs > goneAfterMs : !peers.isReachable(name);
+      const isGone = isReplica ? nowMs - reachedMs > replaceAfterMs : !peers.isReachable(name);
       return { id, zone, isReplica, isGone, isPrimary: id === peers.self.id };
     });
     return planReplicas(choices).sort();
@@ -137,13 +138,13 @@ export class PlanReconciler {
     const voters = plan.etcd.filter(({ isLearner }) => !isLearner).length;
     const mayBeStrict =
       present.synchronous_mode_strict || (voters >= 3 && streamingTo(node).length > 0);
-    const wanted = {
+    const desired = {
       synchronous_mode_strict: plan.replicas.length >= 3 && mayBeStrict,
       synchronous_node_count: plan.replicas.length >= 5 ? 2 : 1,
     };
-    return isDeepStrictEqual({ ...present, ...wanted }, present)
+    return isDeepStrictEqual({ ...present, ...desired }, present)
       ? present
-      : client.syncConfig(self, wanted);
+      : client.syncConfig(self, desired);
   }
 
   private async adaptEtcd(plan: Plan, replicas: string[], client: EngineCalls): Promise<void> {
@@ -156,20 +157,20 @@ export class PlanReconciler {
     };
     if (!isDeepStrictEqual(next, plan)) await shared.set(planKey, next, 'as-controller');
     const voters = replicas.length < 3 ? [peers.self] : this.membersOf(replicas);
-    const wanted = await Promise.all(
+    const desired = await Promise.all(
       voters.map(async (member) => {
-        const seat = findEtcdMember(listed, member);
+        const etcdMember = findEtcdMember(listed, member);
         const calls = peers.of<ReplicaCalls>(member.name, replicaService);
         const report = peers.isReachable(member.name)
-          ? await ifReachable(calls.report({ generation: plan.generation }, seat?.name ?? ''))
+          ? await ifReachable(calls.report({ generation: plan.generation }, etcdMember?.name ?? ''))
           : undefined;
-        const hasLostData = seat?.hasStarted === true && report?.hasEtcdData === false;
+        const hasLostData = etcdMember?.hasStarted === true && report?.hasEtcdData === false;
         return { url: urlOf(member, 'etcdPeer'), isReady: report !== undefined, hasLostData };
       }),
     );
     const isAlive = (url: string) =>
       peers.list().some((one) => urlOf(one, 'etcdPeer') === url && peers.isReachable(one.name));
-    const change = planEtcdChange(listed, wanted, isAlive);
+    const change = planEtcdChange(listed, desired, isAlive);
     if (change === undefined) return this.moveEtcdLeader(listed, voters, client);
     const { action, url } = change;
     if (action === 'add') await client.addEtcdLearner(at, url);
@@ -219,7 +220,7 @@ export class PlanReconciler {
     const nowMs = this.nowMs();
     for (const standby of this.membersOf(plan.replicas)) {
       const { name } = standby;
-      const state = this.seen?.cluster.members.find((one) => one.name === name)?.state;
+      const state = this.observed?.cluster.members.find((one) => one.name === name)?.state;
       const isConnected =
         name === peers.self.name || node.replication?.some((one) => one.application_name === name);
       const isStuck =

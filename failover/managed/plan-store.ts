@@ -52,7 +52,7 @@ export class PlanStore {
     if (this.unpublished === undefined) return;
     if (!this.isKnown) await this.member.shared.set(planKey, this.unpublished, 'as-controller');
     retireSqlite(sqlitePathIn(this.member.folder));
-    this.forget();
+    this.deleteUnpublished();
   }
 
   /** Drops a plan that the cluster has overtaken while this member was down. */
@@ -66,7 +66,7 @@ export class PlanStore {
       controller.term > term &&
       controller.name !== peers.self.name
     )
-      this.forget();
+      this.deleteUnpublished();
   }
 
   private get isKnown(): boolean {
@@ -79,7 +79,7 @@ export class PlanStore {
     return this.parsed;
   }
 
-  private forget(): void {
+  private deleteUnpublished(): void {
     fs.rmSync(this.path, { force: true });
     syncFolder(this.member.folder.path('state'));
     this.unpublished = undefined;

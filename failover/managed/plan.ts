@@ -41,20 +41,20 @@ export function parsePlan(document: unknown): Plan {
 
 export const portOffsets = { postgres: 4, patroni: 5, etcd: 6, etcdPeer: 11 } as const;
 type Listener = keyof typeof portOffsets;
-type Place = Pick<Member, 'host' | 'portBase'>;
+type MemberAddress = Pick<Member, 'host' | 'portBase'>;
 
-export const endpointOf = ({ host, portBase }: Place, listener: Listener): string =>
+export const endpointOf = ({ host, portBase }: MemberAddress, listener: Listener): string =>
   `${isIPv6(host) ? `[${host}]` : host}:${portBase + portOffsets[listener]}`;
 
-export const urlOf = (place: Place, listener: Listener): string =>
-  `https://${endpointOf(place, listener)}`;
+export const urlOf = (member: MemberAddress, listener: Listener): string =>
+  `https://${endpointOf(member, listener)}`;
 
 export const findEtcdMember = <T extends EtcdMember>(
   etcd: readonly T[],
-  member: Place,
+  member: MemberAddress,
 ): T | undefined => etcd.find(({ url }) => url === urlOf(member, 'etcdPeer'));
 
-export const isVoter = (plan: Plan, member: Place): boolean =>
+export const isVoter = (plan: Plan, member: MemberAddress): boolean =>
   findEtcdMember(plan.etcd, member)?.isLearner === false;
 
 export interface Choice extends Pick<Member, 'id' | 'zone'> {
@@ -98,19 +98,19 @@ export interface EtcdChange {
 /** One change at a time: etcd 3.4 allows a single learner, and adds none while a member is dead. */
 export function planEtcdChange(
   present: readonly EtcdMember[],
-  wanted: readonly WantedVoter[],
+  desired: readonly WantedVoter[],
   isAlive: (url: string) => boolean,
 ): EtcdChange | undefined {
   const deadFirst = present.toSorted((a, b) => Number(isAlive(a.url)) - Number(isAlive(b.url)));
   const surplus = deadFirst.find(
-    ({ url }) => wanted.find((voter) => voter.url === url)?.hasLostData !== false,
+    ({ url }) => desired.find((voter) => voter.url === url)?.hasLostData !== false,
   );
   if (surplus !== undefined) return { action: 'remove', url: surplus.url };
   // Two voters fail when either does, so the second is promoted only when the third can follow.
-  if (wanted.filter(({ isReady }) => isReady).length < 3) return undefined;
+  if (desired.filter(({ isReady }) => isReady).length < 3) return undefined;
   const learner = present.find(({ isLearner }) => isLearner);
   if (learner !== undefined) return { action: 'promote', url: learner.url };
-  const next = wanted.find(
+  const next = desired.find(
     ({ url, isReady }) => isReady && !present.some((one) => one.url === url),
   );
   return next && { action: 'add', url: next.url };

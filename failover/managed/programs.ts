@@ -45,10 +45,10 @@ export async function listPostgres(): Promise<Programs['postgres'][]> {
   ]
     .filter((bin) => fs.existsSync(`${bin}/postgres`))
     .map((bin) => dirname(fs.realpathSync(`${bin}/postgres`)));
-  const found = await Promise.all(
+  const servers = await Promise.all(
     [...new Set(bins)].map(async (bin) => ({ bin, major: await majorOf([`${bin}/postgres`]) })),
   );
-  return found.filter(({ major }) => major >= postgresMajorMin).sort((a, b) => b.major - a.major);
+  return servers.filter(({ major }) => major >= postgresMajorMin).sort((a, b) => b.major - a.major);
 }
 
 /** The command that starts Patroni 4 or later. Older versions are ignored. */

@@ -10,9 +10,9 @@ const edits = [
     'const holdMs = 25_000;',
   ],
   [
-    'a lease is counted from the answer',
+    'a lease is counted from the response',
     candidate,
-    "'won') return;\n    this.holdUntil(askedMs",
+    "'won') return;\n    this.holdUntil(requestedMs",
     "'won') return;\n    this.holdUntil(clock.monotonicMs()",
   ],
   [
