@@ -1,4 +1,4 @@
-/** How a member's control plane opens its database. */
+/** The database options of a member's control plane: a PostgreSQL URL, or the SQLite log. */
 import * as fs from 'node:fs';
 import type { StateOptions } from '#cloud/state';
 import type { Rows } from '#cluster';

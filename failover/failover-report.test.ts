@@ -20,10 +20,13 @@ test.each<[string, Partial<FailoverStatus>, string]>([
   ['abC', { automatic: false, successors: ['b'] }, 'a outage, b outage'],
   ['abc', { automatic: false, successors: ['b'] }, 'a outage, b outage'],
   ['abc', { automatic: false, database: 'sqlite' }, 'a degraded'],
-])('members %s with %o: %s', (names, change, expected) => {
-  const members = [...names].map((name) => ({ name, isUp: name >= 'a' }));
-  const reports = forecast({ ...armed, ...change }, members);
-  expect(reports.map(({ name, ifLost }) => `${name} ${ifLost?.[0]?.severity}`).join(', ')).toBe(
-    expected,
-  );
-});
+])(
+  'the predicted effect of losing one of the members %s with status %o is: %s',
+  (names, change, expected) => {
+    const members = [...names].map((name) => ({ name, isUp: name >= 'a' }));
+    const reports = forecast({ ...armed, ...change }, members);
+    expect(reports.map(({ name, ifLost }) => `${name} ${ifLost?.[0]?.severity}`).join(', ')).toBe(
+      expected,
+    );
+  },
+);

@@ -8,7 +8,7 @@ interface MemberState {
   readonly isUp: boolean;
 }
 
-/** What the loss of each running member would do to the control plane. `members` are in order of joining. */
+/** Predicts the effect of losing each running member. `members` are in order of joining. */
 export function forecast(status: FailoverStatus, members: readonly MemberState[]): MachineReport[] {
   return members.flatMap(({ name, isUp }) => {
     const effect = isUp ? effectOf(name, status, members) : undefined;

@@ -116,7 +116,7 @@ test('recover leaves the takeover to an automatic election, even with --accept-l
   expect(state.name).toBe('c');
 });
 
-test('recover --accept-loss forces the database when the election has no result', async () => {
+test('recover --accept-loss promotes the local replica when no controller is elected', async () => {
   const { members, down, b } = cluster('automatic');
   down.add('a');
   expect(await members.settle(b.recover(true))).toEqual({
@@ -140,7 +140,7 @@ test('without a quorum, recover removes the lost members only with --accept-loss
   expect(membership.map.ring.primaries(0)).toHaveLength(1);
 });
 
-test('recover --accept-loss spares members that reconnect just after a start', async () => {
+test('recover --accept-loss does not remove members that reconnect just after a start', async () => {
   const { members, clock, down, state, c } = cluster('automatic');
   down.add('a').add('b');
   clock.after(3_000, () => down.clear());
@@ -155,7 +155,7 @@ test('with a quorum but lost partitions, recover must run on the controller', as
   expect(await members.settle(a.recover(true))).toMatchObject({ removedMembers: ['d', 'e'] });
 });
 
-test('the causes of pending work reach other members, and stay out of the status', async () => {
+test("other members receive the causes of pending work, but the operator's status omits them", async () => {
   const { pending, b } = cluster('automatic');
   pending.push({ text: 'no space', cause: 'migration-failed' });
   expect(await b.pendingItems()).toEqual(pending);

@@ -1,4 +1,4 @@
-/** Failover as any member offers it: status, switchover, recovery and the export for a backup. */
+/** The operator's calls, on any member: status, switchover, recovery and database export. */
 
 import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
@@ -24,7 +24,7 @@ interface ControllerStatus extends FailoverStatus {
 }
 
 interface ControllerCalls {
-  /** Undefined from a member that does not lead. */
+  /** Returns undefined on a member that is not the controller. */
   status(): Promise<ControllerStatus | undefined>;
   handOver(to: string): Promise<void>;
   exportDatabase(): Promise<AsyncIterable<Buffer>>;
@@ -90,7 +90,7 @@ export class Failover {
     return pending.map((text, index) => ({ ...unhealthy[index], text }));
   }
 
-  /** What happens, or must be done, while there is no controller. */
+  /** The status line for a cluster without a controller. */
   vacancy(): string {
     if (!hasQuorum(this.member.peers))
       return 'no controller can be chosen without a quorum: start the other members, or run pileus recover --accept-loss if they are lost for good';
@@ -128,7 +128,7 @@ export class Failover {
     return this.lock.within(async () => {
       const { peers, context } = this.member;
       const { name } = peers.self;
-      // Just after a start, living members are not connected yet.
+      // Just after a start, running members may not be connected yet.
       if (acceptLoss && !hasQuorum(peers)) await context.clock.sleep(reconnectMs);
       const before = await this.status();
       const mode = this.modes.mode();
@@ -158,7 +158,7 @@ export class Failover {
     });
   }
 
-  /** Writes the controller's database as a SQLite file on this member. False for an operator's database. */
+  /** Exports the controller's database to a local SQLite file. False for an external database. */
   async exportTo(path: string): Promise<boolean> {
     if (this.modes.mode().exportTo === undefined) return false;
     await pipeline(
@@ -206,7 +206,7 @@ export class Failover {
 
   private async *exported(): AsyncIterable<Buffer> {
     const { folder, context, leadership } = this.member;
-    // Until then a new controller's SQLite file may be out of date.
+    // A new controller's SQLite file may be stale until its control plane has started.
     await waitFor({ clock: context.clock, limitMs: electionMsMax }, async () =>
       leadership.controlPlane().isListening ? undefined : 'the control plane is not running',
     );
@@ -269,7 +269,7 @@ export class Failover {
     };
   }
 
-  /** The members have a quorum, and the database cluster may have none. An election that is under way gets its time first. */
+  /** For members with a quorum whose database cluster has none. Waits for an election first. */
   private async forceDatabase(): Promise<Losses> {
     const { clock } = this.member.context;
     const polling = { clock, everyMs: pollEveryMs, limitMs: electionMsMax };

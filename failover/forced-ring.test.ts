@@ -15,7 +15,7 @@ test.each([
   [5, 3, 2],
   [5, 4, 1],
 ])(
-  'of %i machines %i are lost: %i replicas, which include the surviving ones',
+  'with %i machines of which %i are lost, the ring has %i replicas and keeps the surviving ones',
   (machines, lost, replicas) => {
     const { before, after, gone, losses } = force(machines, lost);
     let empty = 0;
@@ -30,7 +30,7 @@ test.each([
   },
 );
 
-test('a ring that still has its quorums is left to an ordinary ring change', () => {
+test('the ring is not rewritten while every partition has a quorum', () => {
   const { before, after, losses } = force(3, 1);
   expect([after, losses]).toEqual([before, []]);
 });

@@ -1,6 +1,7 @@
 /**
- * The ring after a majority is lost for good. Each partition keeps its surviving replicas, and the replica count drops so far that every quorum
- * includes one of them. With three replicas and two empty replacements, a quorum could report that the data does not exist.
+ * Rewrites the ring after the permanent loss of a majority. Each partition keeps its surviving
+ * replicas, and the replica count drops until every quorum includes one of them. Otherwise two
+ * empty replacements could form a quorum and report that the data does not exist.
  */
 import { Failure } from '#common';
 import { type ClusterMap, viewOf } from '#membership/cluster-map';

@@ -46,7 +46,7 @@ test.each<[string, PendingItem[], string[]]>([
   });
 });
 
-test('the 30 seconds start again when a problem returns', async () => {
+test("the join's 30-second limit restarts when a problem clears and returns", async () => {
   const problems = ['no space'];
   const { clock, step } = joining([], problems);
   await step();

@@ -37,7 +37,7 @@ async function externalDatabase(member: FailoverMember, opened: Undo): Promise<M
   return { mode: () => mode, pending: () => [], problems: () => mode.problems() };
 }
 
-/** SQLite until a plan exists, and the managed PostgreSQL from then on, whatever the settings say. */
+/** Uses SQLite until a plan exists, and then PostgreSQL regardless of the settings. */
 async function ownDatabase(member: FailoverMember, opened: Undo): Promise<ModeSelector> {
   const { peers, context } = member;
   const plans = new PlanStore(member);

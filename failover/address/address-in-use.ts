@@ -1,4 +1,4 @@
-/** Asks by ARP whether a machine of the local network has an address. Unlike a ping, that is not stopped by its firewall. */
+/** Detects by ARP whether an address is in use. Unlike a ping, ARP passes firewalls. */
 
 import type { Clock } from '#common';
 import { runTool } from '#common/system/tools';
@@ -6,7 +6,7 @@ import type { VrrpPlan } from './vrrp-plan.ts';
 
 const arpReplyMs = 1_200;
 
-/** Returns that machine's MAC address. */
+/** Returns the MAC address of the machine that has the address, if any. */
 export async function findOwner(plan: VrrpPlan, clock: Clock): Promise<string | undefined> {
   const entry = ['to', plan.address, 'dev', plan.addressInterface];
   const neighbor = (command: string, ...flags: string[]) =>

@@ -36,7 +36,7 @@ export const addressRole: MemberRole<AddressMember> = async (member, opened) => 
   });
 };
 
-/** The catalog changes last, when the address answers. */
+/** The catalog changes last, once the address is reachable. */
 async function setAddress(
   member: AddressMember,
   virtualIp: VirtualIp,
@@ -127,7 +127,7 @@ async function statusOf(
   if (problem !== undefined)
     return { outages: [`${name} cannot take over the virtual IP ${address}: ${problem}`] };
   if (held !== undefined) {
-    // A member that has just gone silent must not delay `status`.
+    // A member that has just stopped responding must not delay `status`.
     const holders = (await unlessLate(member.context.clock, 300, holdersOf(member, held))) ?? [];
     return holders.length > 1 ? { outages: [holderProblem(held, holders)] } : {};
   }

@@ -1,8 +1,9 @@
 /**
  * One run of keepalived, which elects the member that holds the virtual IP.
  *
- * A killed or frozen keepalived would leave the address on its interface, and two machines would answer for it. Two leases prevent that:
- * the kernel drops the address unless `tick` renews its lifetime, and a guard process stops keepalived when the ticks stop.
+ * A killed or frozen keepalived would leave the address on its interface, and two machines would
+ * answer for it. Two leases prevent that: the kernel drops the address unless `tick` renews its
+ * lifetime, and a guard process stops keepalived when the ticks stop.
  */
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
@@ -34,7 +35,7 @@ export class Keepalived {
   readonly address: string;
   isMaster = false;
   hasExited = false;
-  /** The end of its log. */
+  /** The tail of keepalived's log. */
   output = '';
   private readonly folder: string;
   private readonly guard: ChildProcessWithoutNullStreams;
@@ -76,7 +77,7 @@ export class Keepalived {
     if (this.guard.stdin.writable) this.guard.stdin.write(this.isMaster ? 'renew\n' : 'wait\n');
   }
 
-  /** For a changed list of peers. The address stays where it is. */
+  /** Applies a changed list of peers without moving the address. */
   reload(plan: VrrpPlan): void {
     this.writeConfig(plan);
     this.guard.stdin.write('reload\n');
@@ -93,7 +94,7 @@ export class Keepalived {
   }
 }
 
-/** Opened for writing too, so that it does not end when keepalived reloads. */
+/** Opens the FIFO for writing too, so that a reload of keepalived causes no EOF. */
 function openFifo(path: string): Socket {
   runToolSync(['mkfifo', '--mode=600', path]);
   const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_NONBLOCK);

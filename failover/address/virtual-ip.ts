@@ -1,4 +1,4 @@
-/** A member's part in the virtual IP: it runs keepalived while it can serve objects, and listens on the address once it has held it. */
+/** Runs keepalived while this member can serve objects, and listens on the virtual IP. */
 import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
 import { backoffMs, Failure, messageOf, unlessLate } from '#common';
@@ -39,12 +39,12 @@ export class VirtualIp {
     return typeof address === 'string' ? address : undefined;
   }
 
-  /** The address at which this member answers now. */
+  /** The virtual IP, if this member holds it and listens on it. */
   get held(): string | undefined {
     return this.keepalived?.isMaster ? this.listeners?.address : undefined;
   }
 
-  /** Fails with the reason if this member could not hold the address. Installs keepalived. */
+  /** Installs keepalived, or fails with the reason why this member cannot hold the address. */
   async prepare(address: string): Promise<VrrpPlan> {
     const { self } = this.member.peers;
     const others = this.member.peers.list().filter(({ name }) => name !== self.name);
@@ -91,11 +91,11 @@ export class VirtualIp {
     }
   }
 
-  /** False while it is too early to say that keepalived works. */
+  /** Returns false just after keepalived was started or reloaded, when its health is unknown. */
   private async step(): Promise<boolean> {
     const { member, address } = this;
     const target = member.isServing() ? address : undefined;
-    // Before the address moves: afterwards a client that awaits a response could not be told.
+    // Close the connections first: once the address has moved, no reset can reach a client.
     if (this.listeners?.address !== target) {
       this.listeners?.close();
       this.listeners = undefined;

@@ -21,7 +21,7 @@ test.each([
   ['10.0.0.100', 'eth0'],
   ['192.168.4.255', 'eth1'],
   ['192.168.5.0', 'eth1'],
-])('%s goes on %s', (address, addressInterface) => {
+])('the virtual IP %s is assigned to interface %s', (address, addressInterface) => {
   expect(plan(address)).toMatchObject({ addressInterface, sourceInterface: 'eth0' });
 });
 
@@ -33,6 +33,6 @@ test.each([
   ['127.0.0.5', 'not in a network of member m1'],
   ['10.0.0.0', 'network or broadcast'],
   ['192.168.5.255', 'network or broadcast'],
-])('%s is refused', (address, reason) => {
+])('%s is refused as a virtual IP', (address, reason) => {
   expect(() => plan(address)).toThrow(reason);
 });

@@ -1,4 +1,4 @@
-/** Where a member puts the virtual IP, and keepalived's configuration for that. */
+/** Chooses the interface for the virtual IP, and renders keepalived's configuration. */
 import type { NetworkInterfaceInfo } from 'node:os';
 import { Failure } from '#common';
 
@@ -50,8 +50,8 @@ const bitsOf = (address: string): number =>
   address.split('.').reduce((bits, octet) => (bits << 8) | Number(octet), 0);
 
 /**
- * With `nopreempt` a returning member leaves the address where it is. The repeated ARP announcement corrects clients after a partition.
- * Without `router_id`, keepalived waits for DNS at its start.
+ * With `nopreempt` a returning member leaves the address where it is. The repeated ARP announcement
+ * corrects clients after a partition. Without `router_id`, keepalived waits for DNS at its start.
  */
 export function keepalivedConfig(plan: VrrpPlan): string {
   const unicast = `unicast_src_ip ${plan.source}

@@ -1,4 +1,7 @@
-/** One PostgreSQL connection of the data plane. At a deadline it is closed, never cancelled: a cancelled COMMIT reports success without a standby. */
+/**
+ * One PostgreSQL connection of the data plane. A timeout closes it and never cancels the statement,
+ * because a canceled COMMIT reports success without waiting for a standby.
+ */
 import pg from 'pg';
 import { Failure, messageOf } from '#common';
 

@@ -1,18 +1,17 @@
 /**
- * Makes this member the controller while it wins an election.
+ * Makes this member the controller for as long as it wins an election.
  *
- *  1. The election confirms this member. A confirmation is valid for `holdMs` from when it was requested.
+ *  1. The election confirms this member, for `holdMs` from the time of the request.
  *  2. The member commits a new term, and leads under it.
- *  3. It resigns when it loses, or when its last confirmation expires. That is before another member can win.
+ *  3. It resigns when it loses or its confirmation expires, before another member can win.
  */
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
 import type { Leadership } from '#membership/members/member-interfaces';
 
 export interface Election {
   campaign(): Promise<'won' | 'lost' | 'unknown'>;
-  /** Commits a term higher than `above` and than all earlier ones. Fails on a member that was deposed. */
+  /** Commits a term above `above` and all earlier terms. Fails on a deposed member. */
   takeTerm(above: number): Promise<number>;
-  /** Whether another member could take over now. */
   hasSuccessor(): boolean;
   handOver(to: string | undefined): Promise<void>;
 }
@@ -29,16 +28,16 @@ export interface CandidateParts {
   prepare?(): Promise<void>;
 }
 
-/** Patroni's `ttl`, and the lease in an operator's database. */
+/** Patroni's `ttl`, and the duration of the lease in an external database. */
 export const leaseMs = 20_000;
 const holdMs = 12_000;
-/** A member that deposes the winner, to publish a restored database, gets this long to do so. */
+/** The time allowed to a member that deposes the winner to publish a restored database. */
 const yieldMs = 6_000;
 const failedStartsMax = 3;
-/** How long a winner may fail to lead, and a controller to answer, before it hands over. */
+/** A winner that has not become the controller within this time hands over. */
 const takeoverMsMax = 20_000;
 const startMsMax = 150_000;
-/** So that a fault which all members share does not move the database back and forth without pause. */
+/** Limits handovers, so that a fault on all members does not keep moving the database. */
 const handOverEveryMs = 120_000;
 
 export class Candidate {
@@ -57,12 +56,12 @@ export class Candidate {
     this.parts = parts;
   }
 
-  /** Call it about once a second. */
+  /** Must be called about once a second. */
   async step(): Promise<void> {
     const { election, leadership, clock } = this.parts;
     if (this.pauses > 0) return;
     const requestedMs = clock.monotonicMs();
-    // It leads without this election after the first join or a forced recovery.
+    // After the first join or a forced recovery, the member leads without having been elected.
     if (leadership.isLeading() && !this.isTaking && this.heldUntilMs < 0)
       this.holdUntil(requestedMs + holdMs);
     const outcome = await election.campaign().catch((error: unknown) => this.failed(error));
@@ -114,7 +113,7 @@ export class Candidate {
     });
   }
 
-  /** Runs beside `step`, which keeps renewing the election. */
+  /** Runs concurrently with `step`, which keeps renewing the lease. */
   private async takeOver(): Promise<void> {
     const { election, leadership, prepare } = this.parts;
     this.isTaking = true;
@@ -142,7 +141,7 @@ export class Candidate {
 
   private async resign(reason: string, how?: 'orderly'): Promise<void> {
     const { leadership, log } = this.parts;
-    // The expiry still ends an orderly stop that takes too long.
+    // The expiry timer stays armed, to cut short an orderly stop that takes too long.
     this.heldUntilMs = Number.NEGATIVE_INFINITY;
     this.unservedSinceMs = undefined;
     const { expiry } = this;

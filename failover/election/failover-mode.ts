@@ -1,4 +1,4 @@
-/** What the three ways of choosing a controller have in common. */
+/** The interface of the three failover modes, and the status that they report. */
 
 export interface ReplicaLine {
   readonly name: string;
@@ -12,15 +12,15 @@ export interface FailoverStatus {
   /** SQLite with a log in the ring, PostgreSQL run by Pileus, or the database of `state.url`. */
   readonly database: 'sqlite' | 'managed' | 'external';
   readonly controller: string | null;
-  /** The controller's APIs answer. */
+  /** Whether the controller's APIs are listening. */
   readonly serving: boolean;
   readonly term: number;
-  /** Another member takes over by itself if the controller dies. */
+  /** Whether another member would take over automatically if the controller failed. */
   readonly automatic: boolean;
   /** Members to which a switchover is possible now. */
   readonly successors: readonly string[];
   readonly replicas: readonly ReplicaLine[];
-  /** What is still being set up, or needs repair. */
+  /** Setup or repair that has not finished, as lines for the operator. */
   readonly pending: readonly string[];
 }
 
@@ -48,26 +48,26 @@ export interface RecoverReport {
   readonly controller: string;
   readonly term: number;
   readonly removedMembers: readonly string[];
-  /** What was lost, or may have been. */
+  /** Descriptions of the data that was lost, or may have been. */
   readonly losses: readonly string[];
 }
 
 /** Removes the lost members, rebuilds the ring, runs `prepare`, and starts the control plane. */
 export type ForcedLead = (term: number, prepare: () => Promise<void>) => Promise<void>;
 
-/** A lost majority may have used terms that no survivor has heard of. */
+/** A forced recovery skips this many terms, which the lost majority may have used. */
 export const lostTermsMax = 1_000;
 
 export interface FailoverMode {
   /** Complete only on the controller. */
   status(): ModeStatus;
-  /** Of this member. */
+  /** This member's own problems. */
   problems(): readonly string[];
-  /** On the controller. Resolves when the successor was told; it may not serve yet. */
+  /** On the controller. Resolves when the handover has begun; the successor may not serve yet. */
   handOver(to: string): Promise<void>;
   /** On the controller: writes the database as a SQLite file. */
   exportTo?(path: string): Promise<void>;
-  /** Makes this member the controller. Absent where an election does that. */
+  /** Makes this member the controller. Absent in the modes with an automatic election. */
   takeOver?(): Promise<void>;
   /** Takes over without a quorum. Returns the losses. */
   force(lead: ForcedLead): Promise<string[]>;

@@ -5,7 +5,7 @@ import { postgresServer } from '../../cloud/state/testing/engines.ts';
 import { SqlSession } from '../database/sql-session.ts';
 import { ControllerLease } from './controller-lease.ts';
 
-test('one member holds the lease until it expires or is passed on, and only that one takes terms', async () => {
+test('one member holds the lease until it expires or is transferred, and only the holder can start a term', async () => {
   const url = postgresServer().database();
   const connect = () => {
     const session = new SqlSession(url, 60_000);

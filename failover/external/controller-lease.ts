@@ -1,4 +1,4 @@
-/** The controller's lease: one row in the operator's database, timed by the database's clock. */
+/** The controller's lease: one row in the external database, timed by the database's clock. */
 import { Failure } from '#common';
 import type { SqlSession } from '../database/sql-session.ts';
 import { leaseMs } from '../election/candidate.ts';
@@ -43,7 +43,7 @@ export class ControllerLease {
     );
   }
 
-  /** Call it after resigning. */
+  /** Transfers the lease. The caller must have resigned. */
   async pass(to: string): Promise<void> {
     await this.session.query(
       `update controller_lease set holder = $2, expires_at = ${expiry} where holder = $1`,

@@ -1,4 +1,4 @@
-/** Failover with the operator's PostgreSQL (`state.url`): the controller is the member that holds a lease in it. */
+/** Failover with an external PostgreSQL (`state.url`): the controller holds a lease in it. */
 import { ifReachable, repeat, type Undo } from '#common';
 import { hasQuorum, reachableSuccessors } from '#membership/members/voters';
 import { SqlSession } from '../database/sql-session.ts';
@@ -30,7 +30,7 @@ export class LeaseFailover implements FailoverMode {
     opened.add(() => session.close());
     opened.add(async () => {
       await this.candidate.close();
-      // Otherwise the lease expires.
+      // If the handover fails, the lease expires.
       if (this.hasLease) await ifReachable(election.handOver(undefined));
     });
     const run = () => this.candidate.step();

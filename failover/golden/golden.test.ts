@@ -18,7 +18,7 @@ test('a database is rebuilt from a log of version 1', async () => {
   expect(await (await ring.start('empty', 2)).ids()).toEqual(['apple', 'pear']);
 });
 
-test('a plan of version 1 is read, and a newer one refused', () => {
+test('a database plan of version 1 is read, and a newer version is refused', () => {
   const plan = golden('database-plan-1.json');
   expect(parsePlan(plan)).toMatchObject({ major: 15, replicas: ['a1', 'b2'] });
   expect(() => parsePlan({ ...plan, version: 2 })).toThrow('unknown format');

@@ -1,4 +1,4 @@
-/** The data plane's end of `copier-main.ts`. */
+/** Runs the child process that copies the database between SQLite and PostgreSQL. */
 import { fork } from 'node:child_process';
 import { Failure } from '#common';
 import type { FailoverMember } from '../election/failover-member.ts';
@@ -13,7 +13,7 @@ export type CopierReply = { readonly result: object } | { readonly error: string
 
 const lifeMsMax = 3_600_000;
 
-/** `work` sends one request at a time. */
+/** `work` must send one request at a time. */
 export async function withCopier(
   { copierProgram, context }: Pick<FailoverMember, 'copierProgram' | 'context'>,
   work: (send: (request: CopierRequest) => Promise<object>) => Promise<void>,

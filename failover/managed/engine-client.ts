@@ -1,4 +1,4 @@
-/** Patroni's REST API and etcd's JSON gateway, over mutual TLS. */
+/** The client of Patroni's REST API and etcd's JSON gateway, over mutual TLS. */
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { text } from 'node:stream/consumers';
@@ -188,7 +188,7 @@ interface EngineResponse {
   readonly text: string;
 }
 
-/** The fact `etcdError` holds etcd's own error message, for `pileus failover status`. */
+/** Sets `facts.etcdError` to etcd's own message, which `pileus failover status` shows. */
 function refusalOf({ url, status, text }: EngineResponse): Failure {
   const facts = { etcdError: /etcdserver: ([^"]*)/.exec(text)?.[1] };
   const message = `${url}: ${status} ${text.slice(0, 200)}`;

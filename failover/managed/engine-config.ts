@@ -1,4 +1,4 @@
-/** The configuration of etcd, Patroni and PostgreSQL. docs/decisions/0059-controller-failover.md explains the values. */
+/** The configuration of etcd, Patroni and PostgreSQL. Decision 59 explains the values. */
 import type { Member } from '#membership/members/member-interfaces';
 import { leaseMs } from '../election/candidate.ts';
 import type { EngineFolder } from './engine-folder.ts';
@@ -22,7 +22,7 @@ const tlsFiles = (files: EngineFolder) => ({
   key: files.inner('member.key'),
 });
 
-/** Variables rather than flags, because etcd ignores those of other versions. */
+/** Uses environment variables, because etcd ignores unknown ones but rejects unknown flags. */
 export function etcdEnvironment(
   { plan, self, address, files, isFounder }: ConfigParts,
   name: string,
@@ -47,7 +47,7 @@ export function etcdEnvironment(
     ETCD_PEER_TRUSTED_CA_FILE: ca,
     ETCD_PEER_CERT_FILE: cert,
     ETCD_PEER_KEY_FILE: key,
-    // A machine with several addresses may connect from any of them. Its certificate is still verified.
+    // A machine may connect from any of its addresses. Its certificate is still verified.
     ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION: 'true',
     ETCD_PRE_VOTE: 'true',
     ETCD_HEARTBEAT_INTERVAL: '250',
@@ -71,7 +71,7 @@ const bootstrap = {
     loop_wait: 2,
     retry_timeout: 5,
     failsafe_mode: true,
-    // A primary that cannot restart, for example on a full disk, is replaced after this many seconds.
+    // Seconds after which a primary that cannot restart, as on a full disk, is replaced.
     primary_start_timeout: 10,
     primary_stop_timeout: 10,
     synchronous_mode: 'quorum',
@@ -81,7 +81,10 @@ const bootstrap = {
   },
 };
 
-/** Patroni gets one etcd, its own unless it is the spare: a watch on a silent member would delay the promotion. */
+/**
+ * Patroni gets a single etcd endpoint, the local one unless this member is the spare. A watch on an
+ * unresponsive etcd would delay the promotion.
+ */
 export function patroniConfig(
   { self, address, files, isFounder }: ConfigParts,
   { bin, etcd }: { readonly bin: string; readonly etcd: string },
@@ -134,7 +137,8 @@ export function patroniConfig(
         wal_sender_timeout: '5s',
         wal_receiver_timeout: '5s',
         wal_retrieve_retry_interval: '1s',
-        // A former primary recovers twice, and would sync thousands of files singly each time. Patroni omits this for PostgreSQL 13.
+        // A former primary runs recovery twice, and would fsync thousands of files each time.
+        // Patroni omits this parameter for PostgreSQL 13.
         recovery_init_sync_method: 'syncfs',
         max_wal_size: '256MB',
         max_slot_wal_keep_size: '1GB',

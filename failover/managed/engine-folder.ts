@@ -1,8 +1,8 @@
 /**
- * `state/pg` in the data folder: the engines' configuration, and their data in `db/`.
+ * The folder `state/pg`: the configuration of PostgreSQL, Patroni and etcd, and their data.
  *
- * PostgreSQL refuses to run as root, and the user `postgres` cannot enter root's data folder. Under root each daemon therefore gets a mount namespace,
- * in which this folder alone is visible at `mountPoint`.
+ * PostgreSQL refuses to run as root, and the user `postgres` cannot enter root's data folder. Under
+ * root, each daemon therefore gets a mount namespace with this folder at `mountPoint`.
  */
 
 import * as fs from 'node:fs';
@@ -29,7 +29,7 @@ export class EngineFolder {
     return join(this.root, ...parts);
   }
 
-  /** The same path as the daemons see it. */
+  /** The path inside the daemons' mount namespace. */
   inner(...parts: string[]): string {
     return join(this.owner === undefined ? this.root : mountPoint, ...parts);
   }
@@ -42,12 +42,12 @@ export class EngineFolder {
     return ifThere(() => fs.readFileSync(this.path('generation'), 'utf8'));
   }
 
-  /** A base backup writes this file last. */
+  /** A base backup writes `pg_control` last. */
   get hasDatabase(): boolean {
     return fs.existsSync(this.path('db', 'data', 'global', 'pg_control'));
   }
 
-  /** PostgreSQL deletes this file when it is promoted. */
+  /** PostgreSQL deletes `standby.signal` when it is promoted. */
   get isStandby(): boolean {
     return fs.existsSync(this.path('db', 'data', 'standby.signal'));
   }
@@ -80,7 +80,7 @@ export class EngineFolder {
     if (this.owner !== undefined) fs.chownSync(this.path(name), this.owner.uid, this.owner.gid);
   }
 
-  /** Renames a directory to `NAME.old`, in place of an earlier one. */
+  /** Renames a directory to `NAME.old`, replacing an earlier one. */
   async retire(...parts: string[]): Promise<void> {
     const path = this.path(...parts);
     if (!fs.existsSync(path)) return;
@@ -88,7 +88,7 @@ export class EngineFolder {
     fs.renameSync(path, `${path}.old`);
   }
 
-  /** Runs `command` as the engines' user. It gets SIGTERM when this process ends. */
+  /** Wraps `command` to run as the daemons' user, and to get SIGTERM when this process exits. */
   wrap(command: readonly string[]): string[] {
     const tied = ['setpriv', '--pdeathsig=TERM', '--no-new-privs'];
     if (this.owner === undefined) return [...tied, ...command];

@@ -1,4 +1,4 @@
-/** Runs on this member the daemons that the plan gives it. */
+/** Runs the engines (etcd, Patroni and PostgreSQL) that the plan assigns to this member. */
 
 import { lookup } from 'node:dns/promises';
 import * as fs from 'node:fs';
@@ -116,7 +116,7 @@ export class Engines {
     if (isVoter(plan, self)) await this.killIfHung();
   }
 
-  /** Patroni first: it needs etcd to release the leader key, so that a standby takes over at once. */
+  /** Stops Patroni first, which needs etcd to release the leader key for an immediate takeover. */
   async stop(): Promise<void> {
     await this.patroni.stop();
     await Promise.all([this.stopPostmaster(), this.etcd.stop()]);
@@ -158,12 +158,12 @@ export class Engines {
     const { plan, self, files } = config;
     const usable = plan.replicas.length === 2 ? [self, ...this.member.peers.list()] : [self];
     const voter = usable.find((member) => isVoter(plan, member));
-    // This member is about to vote. Patroni reads its etcd address only when it starts.
+    // This member becomes a voter soon. Wait, because Patroni reads its etcd address only once.
     if (voter === undefined) return;
     const etcd = endpointOf(voter, 'etcd');
     await this.patroni.ensure(etcd, async () => {
       if (!files.hasDatabase) await files.retire('db', 'data');
-      // After a reboot another process may have the ID in this file.
+      // After a reboot, the PID in a stale lock file may belong to another process.
       if (this.findPostmaster() === undefined)
         for (const name of fs.readdirSync(files.path('db')))
           if (name.endsWith('.lock')) fs.rmSync(files.path('db', name), { force: true });
@@ -171,7 +171,7 @@ export class Engines {
         'patroni.yml',
         JSON.stringify(patroniConfig(config, { bin: programs.postgres.bin, etcd }), null, 2),
       );
-      // Patroni looks up its own address when it starts, which takes 10 s if the DNS server is silent.
+      // Patroni resolves its own address at startup, which takes 10 s if DNS does not respond.
       const env = {
         RES_OPTIONS: 'timeout:1 attempts:1',
         HOME: files.inner('db'),
@@ -181,7 +181,7 @@ export class Engines {
     });
   }
 
-  /** Without a quorum neither daemon serves after a start, so silence then means nothing. */
+  /** Probes only with a quorum, because without one a freshly started daemon does not respond. */
   private async killIfHung(): Promise<void> {
     const { peers, context } = this.member;
     if (context.clock.monotonicMs() - this.probedMs < probeEveryMs) return;
@@ -204,7 +204,7 @@ export class Engines {
     ]);
   }
 
-  /** It outlives a Patroni that was killed. */
+  /** The postmaster outlives a Patroni that was killed. */
   private async stopPostmaster(): Promise<void> {
     const pid = this.findPostmaster();
     if (pid === undefined) return;

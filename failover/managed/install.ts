@@ -1,4 +1,4 @@
-/** Installs PostgreSQL, Patroni and etcd on Debian and Ubuntu, and leaves none of the distribution's services running. */
+/** Installs PostgreSQL, Patroni and etcd with apt, and disables the packages' own services. */
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
@@ -52,13 +52,16 @@ export async function ensurePrograms(major?: number, signal?: AbortSignal): Prom
   );
 }
 
-/** Everything that a member would otherwise install when it first needs it. */
+/** Installs all the programs that a member would otherwise install on first use. */
 export async function installMemberPrograms(): Promise<Programs> {
   if (mayInstall()) await installStopped(packagesFor.address, undefined);
   return ensurePrograms();
 }
 
-/** For the check of a joining machine. `postgresql` lists the major versions that it has or can install; it is empty if that is unknown. */
+/**
+ * The input of `checkPrograms`. `postgresql` lists the major versions that this machine has or can
+ * install, and is empty if they are unknown.
+ */
 export async function programFacts(): Promise<{ postgresql: string; failoverLacks: string }> {
   const majors = (await listPostgres()).map(({ major }) => major);
   if (mayInstall()) {
@@ -148,7 +151,7 @@ async function installWheel(signal: AbortSignal | undefined): Promise<void> {
     });
     await run(['chmod', '-R', 'a+rX', draft]);
     await run(['sync', '--file-system', draft]);
-    // Another member on this machine may have been faster.
+    // Another member on this machine may have installed it meanwhile.
     if (!fs.existsSync(wheelFolder)) fs.renameSync(draft, wheelFolder);
   } catch (error) {
     const output = (isFailure(error) && error.facts.stderr) || messageOf(error);

@@ -11,7 +11,7 @@ const joining = (facts: Record<string, string>) => () =>
     applicant: { name: 'm2', facts },
   });
 
-test('a joining machine needs the programs and the major version of the cluster', () => {
+test("a joining machine needs the failover programs and the cluster's PostgreSQL version", () => {
   expect(joining({ postgresql: '17,15' })).not.toThrow();
   expect(joining({ postgresql: '17,13' })).toThrow('Install postgresql-15 there');
   expect(joining({ postgresql: '15', failoverLacks: 'lacks etcd' })).toThrow(
@@ -19,7 +19,7 @@ test('a joining machine needs the programs and the major version of the cluster'
   );
 });
 
-test('Patroni 3 is passed over', async () => {
+test('an installed Patroni 3 is ignored in favor of Patroni 4', async () => {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-patroni-'));
   onTestFinished(() => fs.rmSync(folder, { recursive: true }));
   const path = ['3.0.2', '4.0.7'].map((version) => {

@@ -1,4 +1,4 @@
-/** Refuses a machine that could not run a standby, before anything has changed. */
+/** Refuses the join of a machine that could not run a standby. */
 import { Failure } from '#common';
 
 type Facts = Readonly<Record<string, string | undefined>>;
@@ -8,7 +8,7 @@ export interface JoinParties {
   readonly applicant: { readonly name: string; readonly facts: Facts };
 }
 
-/** The cluster's major version is the first of the controller's `postgresql` fact. */
+/** The cluster's major version is the first entry of the controller's `facts.postgresql`. */
 export function checkPrograms({ controller, applicant }: JoinParties): void {
   for (const { name, facts } of [controller, applicant])
     if (facts.failoverLacks)

@@ -1,4 +1,4 @@
-/** Failover with the PostgreSQL that Pileus runs: the controller is the member whose PostgreSQL is primary. */
+/** Failover with the managed PostgreSQL: the controller is the member that has the primary. */
 import {
   assert,
   backoffMs,
@@ -33,7 +33,7 @@ const confirmEveryMs = 2_500;
 /** A removed member is often replaced at once, which makes the switchover unnecessary. */
 const replacementMs = 120_000;
 const retryMsMax = 600_000;
-/** A primary whose Pileus is unreachable for so long is asked to switch over. */
+/** A primary whose member is unreachable for this long is switched over. */
 const orphanedAfterMs = 12_000;
 
 export class ManagedFailover implements FailoverMode {
@@ -190,7 +190,7 @@ export class ManagedFailover implements FailoverMode {
     return {
       campaign: async () => {
         if (this.runningPlan() === undefined) return 'lost';
-        // Each question to Patroni costs a TLS handshake, so standbys ask none and a working controller few.
+        // Each request to Patroni costs a TLS handshake, so standbys send none.
         if (this.engines.files.isStandby) {
           this.node = undefined;
           return 'lost';
@@ -253,7 +253,7 @@ export class ManagedFailover implements FailoverMode {
     } catch (error) {
       if (signal.aborted) return;
       context.log.error({ err: error }, 'cannot run the database engines');
-      // Each attempt to copy pauses the APIs.
+      // Each attempt to copy pauses the APIs, so failed copies back off further.
       const maxMs =
         error instanceof Failure && error.code === 'state-copy-failed' ? retryMsMax : 20_000;
       const pauseMs = backoffMs(2, { firstMs: failure?.pauseMs ?? 500, maxMs });
@@ -269,7 +269,7 @@ export class ManagedFailover implements FailoverMode {
     if (!this.member.leadership.isLeading()) return this.replaceOrphanedPrimary(plan);
     if (!node?.isLeader) return;
     await this.plans.publish();
-    // Of two members the first has the only vote, so it must have the primary too.
+    // With two members, only the first votes in etcd, so it must also have the primary.
     const [first, ...others] = this.member.peers.list();
     const isStandby = node.replication?.some((one) => one.application_name === first?.name);
     if (first !== undefined && others.length === 1 && isVoter(plan, first) && isStandby) {
@@ -282,7 +282,7 @@ export class ManagedFailover implements FailoverMode {
     await this.reconciler.step(plan, this.engines.client, node);
   }
 
-  /** Patroni keeps a primary whose Pileus hangs, and then nobody would be the controller. */
+  /** Patroni keeps a primary whose Pileus process hangs, which would leave no controller. */
   private async replaceOrphanedPrimary(plan: Plan): Promise<void> {
     const { peers, context } = this.member;
     const { client } = this.engines;

@@ -3,7 +3,7 @@
  *
  *  1. etcd and PostgreSQL start, and the migrations create the tables. SQLite serves meanwhile.
  *  2. The control plane stops. The rows are copied, and compared by count and checksum.
- *  3. One file write switches over. After a crash before it SQLite is in force, and all starts again.
+ *  3. One file write switches over. After an earlier crash, SQLite stays in use until a retry.
  */
 import * as fs from 'node:fs';
 import { Failure, ifReachable, randomHex } from '#common';
@@ -75,12 +75,12 @@ export async function createFromSqlite(parts: GenerationParts, signal: AbortSign
   );
 }
 
-/** Promotes this member's replica under a new etcd and a new CA, which shuts the lost members out. */
+/** Promotes the local replica under a new etcd and CA, which locks out the lost members. */
 export async function createFromReplica(parts: GenerationParts, old: Plan): Promise<void> {
   const { member, engines, plans } = parts;
   const plan = { ...(await newPlan(member, old.major)), inherits: engines.files.generation ?? '' };
   await engines.stop();
-  // Patroni's cache of its settings, in which commits wait for a standby.
+  // Patroni's cached settings would make commits wait for a standby.
   fs.rmSync(engines.files.path('db', 'data', 'patroni.dynamic.json'), { force: true });
   plans.switchTo(plan);
   await startAlone(parts, plan);

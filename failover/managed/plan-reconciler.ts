@@ -1,4 +1,4 @@
-/** On the controller: adapts the replicas, etcd's members and the commit quorum to the cluster's members, one step at a time. */
+/** On the controller: adapts the replicas, etcd and the commit quorum to the member list. */
 import { isDeepStrictEqual } from 'node:util';
 import { Failure, ifReachable, isFailure } from '#common';
 import type { Member } from '#membership/members/member-interfaces';
@@ -28,7 +28,7 @@ export type EngineCalls = Omit<EngineClient, 'node' | 'switchover'>;
 type MemberParts = Pick<FailoverMember, 'context' | 'peers' | 'shared'>;
 
 const replaceAfterMs = 600_000;
-/** A running standby that does not stream for so long needs WAL that the primary no longer has. */
+/** A running standby that has not streamed for this long needs WAL that is already removed. */
 const stuckAfterMs = 90_000;
 const settledEveryMs = 15_000;
 
@@ -103,7 +103,7 @@ export class PlanReconciler {
     return { database: 'managed', automatic, successors, replicas, pending };
   }
 
-  /** etcd refuses changes for some seconds after each one, so failures are shown and retried. */
+  /** etcd refuses changes for some seconds after each change, so failures are shown and retried. */
   private recordProblem(error: unknown): undefined {
     if (!isFailure(error) || error.kind === 'bug') throw error;
     const { etcdError } = error.facts;
@@ -131,7 +131,7 @@ export class PlanReconciler {
     return planReplicas(choices).sort();
   }
 
-  /** Strict mode would block all commits while the spare is down, and before the first standby streams. */
+  /** Strict mode would block commits while the spare is down or before a standby streams. */
   private async adaptQuorum(plan: Plan, client: EngineCalls, node: NodeState): Promise<SyncConfig> {
     const { self } = this.member.peers;
     const present = await client.syncConfig(self);
@@ -187,7 +187,7 @@ export class PlanReconciler {
       .list()
       .filter(({ name }) => name !== peers.self.name && peers.isReachable(name));
     for (const at of [peers.self, ...others].filter((member) => isVoter(plan, member))) {
-      // The list is local. A linearizable read first proves that this etcd is up to date.
+      // etcd serves the list from local state, so first check that it is up to date.
       const listed = await ifReachable(
         client.checkEtcdQuorum(at).then(() => client.etcdMembers(at)),
       );
@@ -196,7 +196,7 @@ export class PlanReconciler {
     throw new Failure('unreachable', 'engine-unavailable', 'a quorum of etcd; see log/etcd.log');
   }
 
-  /** A new etcd leader renews all leases, so losing it together with the primary would delay the failover. */
+  /** A new etcd leader renews all leases, so losing it with the primary would delay a failover. */
   private async moveEtcdLeader(
     listed: readonly ListedEtcdMember[],
     voters: readonly Member[],
@@ -230,7 +230,7 @@ export class PlanReconciler {
         state !== 'creating replica';
       if (!isStuck || !this.stuckSinceMs.has(name)) this.stuckSinceMs.set(name, nowMs);
       if (nowMs - (this.stuckSinceMs.get(name) ?? nowMs) < stuckAfterMs) continue;
-      // One at a time.
+      // Only one standby is copied at a time.
       this.stuckSinceMs.clear();
       context.log.warn(
         { standby: name },

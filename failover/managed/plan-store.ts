@@ -1,4 +1,4 @@
-/** The plan in force on this member: the one that it has created and not yet published, or else the cluster's. */
+/** This member's current plan: its own unpublished one if any, otherwise the cluster's. */
 import * as fs from 'node:fs';
 import { ifThere } from '#common';
 import { syncFolder, writePrivate } from '#membership/folder/data-folder';
@@ -31,7 +31,7 @@ export class PlanStore {
     return this.unpublished !== undefined;
   }
 
-  /** `pileus restore` has left a SQLite file that replaces the cluster's database. */
+  /** Whether `pileus restore` has left a SQLite file that replaces the cluster's database. */
   get hasRestoredFile(): boolean {
     const { folder } = this.member;
     return (
@@ -41,13 +41,13 @@ export class PlanStore {
     );
   }
 
-  /** The atomic switch to a new database cluster. */
+  /** Switches atomically to a new database cluster. */
   switchTo(plan: Plan): void {
     writePrivate(this.path, JSON.stringify(plan));
     this.unpublished = plan;
   }
 
-  /** On the controller. Invariant: no control plane uses a database cluster before its plan is published. */
+  /** Invariant: no control plane uses a database before the controller has published its plan. */
   async publish(): Promise<void> {
     if (this.unpublished === undefined) return;
     if (!this.isKnown) await this.member.shared.set(planKey, this.unpublished, 'as-controller');
@@ -55,7 +55,7 @@ export class PlanStore {
     this.deleteUnpublished();
   }
 
-  /** Drops a plan that the cluster has overtaken while this member was down. */
+  /** Drops an unpublished migration plan if another controller has taken over since. */
   dropIfVoid(): void {
     const { leadership, peers } = this.member;
     const controller = leadership.current();

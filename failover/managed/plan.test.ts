@@ -17,13 +17,13 @@ const members = (count: number, changes: Record<number, Partial<Choice>> = {}): 
     ...changes[at],
   }));
 
-test('three members hold replicas, and five from five on', () => {
+test('a cluster has up to three database replicas, or five with five or more members', () => {
   expect([1, 2, 3, 4, 5, 9].map((count) => planReplicas(members(count)).length)).toEqual([
     1, 2, 3, 3, 5, 5,
   ]);
 });
 
-test('replicas stay where they are, unless a member is gone or another zone is free', () => {
+test('a database replica moves only if its member is lost or another zone is free', () => {
   const isReplica = true;
   expect(planReplicas(members(4, { 2: { isReplica }, 3: { isReplica } }))).toEqual(['0', '2', '3']);
   expect(planReplicas(members(4, { 1: { isReplica, isGone: true }, 2: { isReplica } }))).toEqual([
@@ -51,18 +51,21 @@ test.each<[string, string, Partial<WantedVoter>, string | undefined]>([
   ['ABC', 'abc', { hasLostData: true }, 'remove c'],
   ['ABC', 'abd', {}, 'remove c'],
   ['AB', 'a', {}, 'remove b'],
-])('etcd %s, wanted %s with c %o: %s', (present, urls, c, expected) => {
-  const wanted = [...urls].map((url) => ({
-    url,
-    isReady: true,
-    hasLostData: false,
-    ...(url === 'c' && c),
-  }));
-  const change = planEtcdChange(etcd(present), wanted, () => true);
-  expect(change && `${change.action} ${change.url}`).toBe(expected);
-});
+])(
+  'with etcd members %s, desired voters %s and voter c %o, the next change is %s',
+  (present, urls, c, expected) => {
+    const wanted = [...urls].map((url) => ({
+      url,
+      isReady: true,
+      hasLostData: false,
+      ...(url === 'c' && c),
+    }));
+    const change = planEtcdChange(etcd(present), wanted, () => true);
+    expect(change && `${change.action} ${change.url}`).toBe(expected);
+  },
+);
 
-test('a dead voter is removed before a living one, whose vote that needs', () => {
+test('a dead etcd voter is removed first, because the removal needs the live voters', () => {
   const wanted = [{ url: 'a', isReady: true, hasLostData: false }];
   expect(planEtcdChange(etcd('ABC'), wanted, (url) => url !== 'c')?.url).toBe('c');
 });

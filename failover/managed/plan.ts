@@ -1,4 +1,4 @@
-/** Which members run the database and vote in etcd (docs/formats/database-plan.md), and how that changes. */
+/** The plan: which members run PostgreSQL and vote in etcd (docs/formats/database-plan.md). */
 import { isIPv6 } from 'node:net';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -15,14 +15,17 @@ export type EtcdMember = Static<typeof EtcdMember>;
 const Plan = Type.Object({
   format: Type.Literal('pileus-database-plan'),
   version: Type.Literal(1),
-  /** New when the database cluster is created, restored or recovered. Members discard their data of another generation. */
+  /** Changes at each creation, restore or recovery. Members discard data of other generations. */
   generation: Type.String(),
-  /** Set by a migration: its term. A later controller voids the plan unless it was published. */
+  /** The term of the migration. A later controller voids the plan unless it was published. */
   migratedInTerm: Type.Optional(Type.Integer()),
-  /** Set by a recovery: the generation whose data the founder keeps. */
+  /** Set by a recovery: the old generation, whose data the recovering member keeps. */
   inherits: Type.Optional(Type.String()),
   major: Type.Integer(),
-  /** Not the cluster CA: etcd and Patroni admit every certificate of their CA, and that one also signs for storage nodes and compute hosts. */
+  /**
+   * A CA of its own: etcd and Patroni admit every certificate of their CA, and the cluster CA also
+   * signs for storage nodes and compute hosts.
+   */
   authority: Type.Object({ certificate: Type.String(), key: Type.String() }),
   /** IDs of the members that run PostgreSQL. */
   replicas: Type.Array(Type.String()),
@@ -60,11 +63,14 @@ export const isVoter = (plan: Plan, member: MemberAddress): boolean =>
 export interface Choice extends Pick<Member, 'id' | 'zone'> {
   readonly isPrimary: boolean;
   readonly isReplica: boolean;
-  /** Unreachable for so long that another member should take its place. */
+  /** Unreachable for long enough to be replaced. */
   readonly isGone: boolean;
 }
 
-/** Up to three replicas, or five from five members on, in as many zones as possible. Returns their IDs, the primary's first. */
+/**
+ * Chooses up to three replicas, or five with five or more members, in as many zones as possible.
+ * Returns their IDs, the primary's first.
+ */
 export function planReplicas(members: readonly Choice[]): string[] {
   const count = members.length >= 5 ? 5 : Math.min(members.length, 3);
   const chosen = members.filter((member) => member.isPrimary);

@@ -13,7 +13,7 @@ export interface Programs {
   readonly etcd: string;
 }
 
-/** Patroni 3.0.2 lets a thawed primary take the leader key back, which loses acknowledged commits. */
+/** Patroni 3.0.2 lets a paused primary retake the leader key, losing acknowledged commits. */
 export const patroniMajorMin = 4;
 const postgresMajorMin = 13;
 
@@ -24,7 +24,7 @@ export const wheel = {
 export const wheelFolder = `/usr/local/lib/pileus/patroni-${wheel.version}`;
 export const python = '/usr/bin/python3';
 
-/** Root's own PATH may lead where the user `postgres` cannot go. */
+/** Root's PATH may contain folders that the user `postgres` cannot read. */
 const searchPath = (): string => (process.getuid?.() === 0 ? systemPath : operatorPath());
 
 /** 0 for a program that is missing or does not run. */

@@ -1,4 +1,4 @@
-/** The rows of the database log: its head, and encrypted entries and snapshots in parts (docs/formats/database-log.md). */
+/** The log's head, and its encrypted entries and snapshots (docs/formats/database-log.md). */
 import { hkdfSync } from 'node:crypto';
 import { type Static, Type } from 'typebox';
 import type { RowRef, Rows } from '#cluster';
@@ -28,7 +28,7 @@ const meta = Buffer.from(JSON.stringify({ format: 'pileus-database-log', version
 const partBytes = 60 * 1024;
 const inFlightMax = 16;
 
-/** Positions sort as text. */
+/** Pads the numbers, so that positions sort as text. */
 export const positionOf = (...numbers: readonly number[]): string =>
   numbers.map((number) => String(number).padStart(12, '0')).join('.');
 

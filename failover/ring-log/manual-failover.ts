@@ -1,4 +1,7 @@
-/** Failover with SQLite: the controller stays until `pileus recover` or a switchover names another, which rebuilds the file from the ring. */
+/**
+ * Failover with SQLite. The controller changes only by `pileus recover` or a switchover, and its
+ * successor rebuilds the file from the ring.
+ */
 import * as fs from 'node:fs';
 import { ifReachable, repeat, type Undo } from '#common';
 import { markerPathIn } from '#membership/folder/restore-marker';
@@ -88,7 +91,7 @@ export class ManualFailover implements FailoverMode {
     this.isDropped = (await ifReachable(dropLog(this.rows).then(() => true))) === true;
   }
 
-  /** A takeover that broke off has fenced this controller without replacing it. */
+  /** Detects an interrupted takeover, which has fenced this controller without replacing it. */
   private async staysFenced(): Promise<boolean> {
     const term = (await ifReachable(this.rows.findHead()))?.term ?? 0;
     this.fencedChecks = term > this.member.leadership.highestTerm() ? this.fencedChecks + 1 : 0;

@@ -1,11 +1,14 @@
 /**
  * The controller's database as a snapshot and a chain of entries in the ring.
  *
- *  1. Opening raises the head's epoch by compare-and-set, which fences every earlier writer. An older term is refused.
+ *  1. Opening raises the head's epoch by compare-and-set, which fences every earlier writer. An
+ *     older term is refused.
  *  2. A local copy that is behind the head is rebuilt.
- *  3. An append stores the entry, which names its predecessor, and then moves the head to it unless the writer is fenced.
+ *  3. An append stores the entry with its predecessor's position, and then moves the head to it
+ *     unless the writer is fenced.
  *
- * An append that fails may still have moved the head. The next one names the same predecessor, and so supersedes it.
+ * A failed append may still have moved the head. The next entry has the same predecessor, and so
+ * supersedes it.
  */
 import { buffer } from 'node:stream/consumers';
 import { Failure, isFailure } from '#common';
@@ -44,7 +47,7 @@ export class RingLog {
   private last: string;
   private sequence = 0;
   private trimmed = { id: '', position: '' };
-  /** Since the snapshot. Unknown after opening, so a new snapshot is due. */
+  /** The entries since the snapshot. Unknown after opening, so a new snapshot is due. */
   private backlog = { entries: entriesMax, bytes: 0 };
 
   private constructor(rows: LogRows, copy: LocalCopy, opened: LogHead) {
@@ -138,7 +141,7 @@ export class RingLog {
   }
 }
 
-/** Fences the log's writer, and returns a term that nobody else has. */
+/** Fences the log's writer, and returns a new, unique term. */
 export async function takeLogTerm(rows: LogRows, above: number): Promise<number> {
   const head = await rows.updateHead((present) => {
     if (present.snapshot === undefined) throw noLog();
@@ -147,7 +150,10 @@ export async function takeLogTerm(rows: LogRows, above: number): Promise<number>
   return head.term;
 }
 
-/** After the ring has lost rows: moves the head to the newest entry whose chain is complete. Returns how many later entries were dropped. */
+/**
+ * After the ring has lost rows: moves the head to the newest entry whose chain is complete. Returns
+ * the number of later entries, which are dropped.
+ */
 export async function salvageLog(rows: LogRows): Promise<number> {
   const head = await rows.findHead();
   if (head?.snapshot === undefined) return 0;
@@ -167,7 +173,7 @@ export async function salvageLog(rows: LogRows): Promise<number> {
   return ids.filter((id) => id > last).length;
 }
 
-/** For a database that has moved to PostgreSQL. */
+/** Deletes the log after the database has moved to PostgreSQL. */
 export async function dropLog(rows: LogRows): Promise<void> {
   await rows.updateHead(({ term, epoch }) => ({ term, epoch: epoch + 1, last: '' }));
   for (const kind of ['snapshot', 'entry'] as const) await rows.delete(kind, { from: '', to: '~' });

@@ -12,7 +12,7 @@ afterEach(() => ring.close());
 
 const first = () => ring.start('m1', 1, { isNew: true });
 
-test('an empty machine gets every commit and nothing that was rolled back', async () => {
+test('a new machine rebuilds every committed transaction and no rolled-back one', async () => {
   const old = await first();
   const long = `z${'😀'.repeat(40_000)}`;
   await Promise.all([old.add('apple'), old.add(long), old.add('gone')]);
@@ -29,7 +29,7 @@ test('an empty machine gets every commit and nothing that was rolled back', asyn
   expect(await (await ring.start('m2', 2)).ids()).toEqual(['apple', long]);
 });
 
-test('a deposed controller commits nothing, and catches up when it is chosen again', async () => {
+test('a deposed controller cannot commit, and catches up when it leads again', async () => {
   const old = await first();
   const next = await ring.start('m2', await takeLogTerm(ring.rows, 1));
   await expect(old.add('late')).rejects.toMatchObject({ kind: 'unreachable' });
@@ -77,7 +77,7 @@ test('a gap in the log is an error until the loss is accepted', async () => {
   expect(await (await ring.start('m2', 2)).ids()).toEqual(['a']);
 });
 
-test('a member without file and log does not start an empty cloud', async () => {
+test('a member with neither a database file nor a log refuses to start an empty database', async () => {
   await expect(takeLogTerm(ring.rows, 1)).rejects.toMatchObject({ code: 'no-database-log' });
   await expect(ring.start('m2', 2)).rejects.toMatchObject({ code: 'no-database-log' });
 });

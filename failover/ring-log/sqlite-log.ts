@@ -25,7 +25,7 @@ export async function openSqliteLog(parts: SqliteLogParts, opened: Undo): Promis
   const ringLog = await RingLog.open(new LogRows(parts), sqliteCopy(parts), parts);
   let failure: { readonly error: unknown; readonly atMs: number } | undefined;
   const step = async () => {
-    // On a full store, each attempt takes the devices' reserve for a moment.
+    // On a full store, each attempt briefly uses up the devices' reserve.
     if (failure !== undefined && clock.monotonicMs() - failure.atMs < fullPauseMs)
       throw failure.error;
     if (ringLog.needsCompaction)
@@ -49,7 +49,7 @@ export async function openSqliteLog(parts: SqliteLogParts, opened: Undo): Promis
   };
 }
 
-/** Services would take a `conflict` of the store for one of their own rows. */
+/** Services would mistake the store's `conflict` for a conflict on one of their own rows. */
 function asUnavailable(error: unknown): never {
   if (!isFailure(error) || error.kind === 'bug') throw error;
   throw new Failure(
@@ -90,7 +90,7 @@ function sqliteCopy({ path, log }: SqliteLogParts): LocalCopy {
         fs.createWriteStream(draft, { mode: 0o600, flush: true }),
       );
       await replayLog(draft, entries.flatMap(decode), position);
-      // SQLite keeps it when the final checkpoint fails.
+      // SQLite leaves the write-ahead log behind when the final checkpoint fails.
       if (fs.existsSync(`${draft}-wal`))
         throw new Failure(
           'busy',
@@ -115,7 +115,7 @@ function encode(statements: readonly LoggedStatement[]): Buffer {
   );
 }
 
-/** The entry is authenticated, so `encode` wrote it. */
+/** Needs no validation: the entry is authenticated, so `encode` wrote it. */
 const decode = (entry: Buffer): LoggedStatement[] =>
   JSON.parse(entry.toString(), (_key, value) => {
     if (value?.integer !== undefined) return BigInt(value.integer);

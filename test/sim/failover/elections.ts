@@ -1,4 +1,7 @@
-/** Real `Candidate`s over a model of the lease that Patroni or an operator's database provides. No member is told that it was deposed. */
+/**
+ * Real `Candidate`s over a model of the lease in Patroni or an external database. A deposed member
+ * is never notified.
+ */
 import { Failure, silentLogger } from '#common';
 import {
   Candidate,

@@ -13,7 +13,7 @@ test.each([1, 2, 3])(
   },
 );
 
-test('a seed replays', async () => {
+test('the same seed produces the same failover trace', async () => {
   const run = () => simulateFailover({ seed: 4, days: 0.005 });
   expect((await run()).trace).toBe((await run()).trace);
 });

@@ -1,4 +1,4 @@
-/** What the simulations of failover and of members share: time, chance, and the record of what happened. */
+/** The clock, randomness, trace and violations of one run of a cluster simulation. */
 
 import { createHash } from 'node:crypto';
 import { assert, isFailure, type Random, type VirtualClock } from '#common';
@@ -68,7 +68,7 @@ export class Scene {
     if (!holds) this.violations.add(violation);
   }
 
-  /** Returns the code of a failure that faults can cause. */
+  /** Returns the code of an expected failure, or undefined on success. */
   async attempt(work: () => Promise<unknown>): Promise<string | undefined> {
     try {
       await work();

@@ -1,4 +1,7 @@
-/** The real `RingLog` over real rows. Members take over at any moment, and a deposed one continues until the log refuses it. */
+/**
+ * The real `RingLog` over real rows. Members take over at any moment, and a deposed one keeps
+ * writing until it is fenced.
+ */
 import { text } from 'node:stream/consumers';
 import { Failure } from '#common';
 import { LogRows } from '#failover/ring-log/log-rows';
@@ -6,7 +9,7 @@ import { type LocalCopy, RingLog, takeLogTerm } from '#failover/ring-log/ring-lo
 import { salt } from '../../../cluster/testing/world.ts';
 import type { Scene } from './scene.ts';
 
-/** A database of the numbers of its transactions. */
+/** A database whose content is the list of its transaction numbers. */
 class ListCopy implements LocalCopy {
   values: number[] = [];
   at: string | undefined;
@@ -39,7 +42,7 @@ export async function runTakeovers(scene: Scene): Promise<void> {
       secret: salt,
       random,
     });
-  /** The database as the last acknowledged transaction left it. Every later one must begin with it. */
+  /** The state after the last acknowledged transaction. It must be a prefix of all later states. */
   let acknowledged: readonly number[] = [];
   let newestTerm = 0;
   const startsWith = (values: readonly number[], start: readonly number[]) =>
@@ -85,7 +88,7 @@ export async function runTakeovers(scene: Scene): Promise<void> {
     for (; !scene.isOver; await clock.sleep(random.unit() * 120_000)) {
       if (random.unit() < 0.2) copy = new ListCopy();
       const code = await scene.attempt(async () => {
-        // Otherwise it restarts under its old term.
+        // Without a new term, the member restarts under its old one.
         if (term === 0 || random.unit() < 0.6) term = await takeLogTerm(rows, 0);
         scene.fault(`${name} starts in term ${term}`);
         await serve(await open(rows, copy, term), copy);
