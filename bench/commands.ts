@@ -48,7 +48,7 @@ interface Options {
   readonly pidFolderB?: string;
 }
 
-export function benchProgram(print: (text: string) => void, say: (line: string) => void): Command {
+export function benchProgram(print: (text: string) => void, log: (line: string) => void): Command {
   const program = new Command('pileus bench')
     .description('benchmark object stores, volumes and the OpenStack APIs')
     .showHelpAfterError('(see --help)');
@@ -56,18 +56,18 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
     serverOptions(objectOptions(commonOptions(new Command('object'))))
       .description('measure an object store over Swift or S3')
       .argument('<target>', targetHelp)
-      .action(async (given: string, options: Options) => {
-        const target = parseTarget(given, { dialect: options.dialect, server: serverOf(options) });
-        print(renderRows(await measure([target], measureOptions(options, say))));
+      .action(async (text: string, options: Options) => {
+        const target = parseTarget(text, { dialect: options.dialect, server: serverOf(options) });
+        print(renderRows(await measure([target], measureOptions(options, log))));
       }),
   );
   program.addCommand(
     serverOptions(volumeOptions(commonOptions(new Command('volume'))))
       .description('measure a volume over NBD, with fio')
       .argument('<uri>', 'nbd://HOST:PORT/NAME or nbd+unix:///NAME?socket=PATH, or a JSON file')
-      .action(async (given: string, options: Options) => {
-        const target = parseTarget(given, { server: serverOf(options) });
-        print(renderRows(await measure([target], measureOptions(options, say))));
+      .action(async (text: string, options: Options) => {
+        const target = parseTarget(text, { server: serverOf(options) });
+        print(renderRows(await measure([target], measureOptions(options, log))));
       }),
   );
   program.addCommand(
@@ -82,11 +82,11 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
       .option('--pid-folder-b <dir>', 'folder of the pid files of B')
       .action(async (a: string, b: string, more: string[], options: Options) => {
         const targets = distinct([
-          parseTarget(a, { dialect: options.dialect, server: placeOf(options.pidFolderA) }),
-          parseTarget(b, { dialect: options.dialect, server: placeOf(options.pidFolderB) }),
-          ...more.map((given) => parseTarget(given, { dialect: options.dialect })),
+          parseTarget(a, { dialect: options.dialect, server: locationOf(options.pidFolderA) }),
+          parseTarget(b, { dialect: options.dialect, server: locationOf(options.pidFolderB) }),
+          ...more.map((text) => parseTarget(text, { dialect: options.dialect })),
         ]);
-        print(renderWithRatios(await measure(targets, measureOptions(options, say))));
+        print(renderWithRatios(await measure(targets, measureOptions(options, log))));
       }),
   );
   program.addCommand(
@@ -94,9 +94,9 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
       .description('measure read requests to the OpenStack APIs, with autocannon')
       .argument('<target>', 'a keystone+http URL, or a file with the output of `up --json`')
       .option('--concurrency <n>', 'connections', whole(1, bounds.concurrencyMax), 16)
-      .action(async (given: string, api: Options) => {
-        const target = parseTarget(given, { dialect: 'keystone', server: serverOf(api) });
-        print(renderRows(await measure([target], { ...measureOptions(api, say), api })));
+      .action(async (text: string, api: Options) => {
+        const target = parseTarget(text, { dialect: 'keystone', server: serverOf(api) });
+        print(renderRows(await measure([target], { ...measureOptions(api, log), api })));
       }),
   );
   program.addCommand(
@@ -112,7 +112,7 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
       .option('--idle <seconds>', 'idle time before memory is measured', within(0, 3_600), 45)
       .action(async (options: StartBenchOptions) => print(await benchStart(options))),
   );
-  program.addCommand(scaleCommand(print, say));
+  program.addCommand(scaleCommand(print, log));
   program.addCommand(
     new Command('show')
       .description('print saved results, with ratios if they have several targets')
@@ -227,15 +227,15 @@ function serverOptions(command: Command, writes = true): Command {
 
 function serverOf(options: Options): Target['server'] {
   const { pid, pidFolder, dataFolder } = options;
-  const place = {
+  const location = {
     ...(pid && { pids: pid }),
     ...(pidFolder && { pid_folder: pidFolder }),
     ...(dataFolder && { data_folder: dataFolder }),
   };
-  return Object.keys(place).length === 0 ? undefined : place;
+  return Object.keys(location).length === 0 ? undefined : location;
 }
 
-const placeOf = (pidFolder: string | undefined): Target['server'] =>
+const locationOf = (pidFolder: string | undefined): Target['server'] =>
   pidFolder === undefined ? undefined : { pid_folder: pidFolder };
 
 /** Targets with the same name would be merged in the result. */
@@ -247,17 +247,17 @@ function distinct(targets: readonly Target[]): Target[] {
   );
 }
 
-function measureOptions(options: Options, say: (line: string) => void): MeasureOptions {
+function measureOptions(options: Options, log: (line: string) => void): MeasureOptions {
   const pace = { durationS: options.duration, warmUpS: options.warmUp, workers: options.workers };
   const preset = () => parsePreset(options.preset);
-  const wanted = ({ name }: { name: string }): boolean =>
+  const isSelected = ({ name }: { name: string }): boolean =>
     options.only === undefined || name.includes(options.only);
   const own = options.mix !== undefined || options.sizes !== undefined;
   return {
     objects: (): ObjectWorkload[] =>
-      (own ? [ownWorkload(options)] : objectPreset(preset(), pace)).filter(wanted),
+      (own ? [ownWorkload(options)] : objectPreset(preset(), pace)).filter(isSelected),
     volumes: (): VolumeWorkload[] =>
-      volumePreset(preset(), pace, parseSize(options.span)).filter(wanted),
+      volumePreset(preset(), pace, parseSize(options.span)).filter(isSelected),
     rounds: options.rounds,
     retries: options.retries,
     settleS: options.settle,
@@ -267,7 +267,7 @@ function measureOptions(options: Options, say: (line: string) => void): MeasureO
     keep: options.keep === true,
     overwrite: options.overwrite === true,
     json: options.json,
-    say,
+    say: log,
   };
 }
 

@@ -77,8 +77,8 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
   await (await fetch(endpoints.dashboard)).text();
   const meter = await Meter.of(page);
   const lines: string[][] = [];
-  const add = (what: string, must: string, aim: string, found: string) =>
-    lines.push([what, found, must, aim]);
+  const add = (what: string, must: string, aim: string, measured: string) =>
+    lines.push([what, measured, must, aim]);
 
   await page.goto(endpoints.dashboard);
   await page.getByLabel('User name').waitFor();
@@ -122,7 +122,7 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
 
   const [first] = (await client.call<Servers>('GET', '/compute/v2.1/servers/detail')).servers;
   if (first === undefined) throw new Error('The created server is missing from the listing');
-  const made = {
+  const created = {
     name: 'many',
     imageRef: first.image.id,
     flavorRef: '1',
@@ -130,7 +130,7 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
     min_count: count,
     max_count: count,
   };
-  await client.call('POST', '/compute/v2.1/servers', { server: made });
+  await client.call('POST', '/compute/v2.1/servers', { server: created });
   const building = async () =>
     (await client.call<Servers>('GET', '/compute/v2.1/servers?status=BUILD')).servers.length > 0;
   while (await building()) await new Promise((resolve) => setTimeout(resolve, 500));
@@ -155,9 +155,9 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
   );
   await page.getByLabel('Filter by name').fill('');
   for (let at = 0; at < reloads; at++) {
-    const again = page.waitForResponse((answer) => answer.url().includes('/servers/detail'));
+    const reloaded = page.waitForResponse((answer) => answer.url().includes('/servers/detail'));
     await client.call('PUT', `/compute/v2.1/servers/${first.id}`, { server: { name: `${at}` } });
-    await again;
+    await reloaded;
   }
   add(`heap after ${reloads} changes, ${count} servers`, '60 MB', '30 MB', mb(await meter.heap()));
 

@@ -201,9 +201,9 @@ async function list(lane: LaneContext): Promise<Outcome> {
     const answer = await lane.connection.send(lane.dialect.page(after, limit), true);
     if (answer.status !== 200 || !answer.body) return { wrong: `status ${answer.status}` };
     bytes += answer.bytes;
-    const found = lane.dialect.readPage(answer.body);
-    rows += found.names.length;
-    after = found.next;
+    const page = lane.dialect.readPage(answer.body);
+    rows += page.names.length;
+    after = page.next;
     if (after !== undefined) continue;
     // A listing that started near the end wraps around once.
     if (!isFirstRound) break;

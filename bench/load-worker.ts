@@ -106,7 +106,7 @@ async function runEach(job: Extract<Job, { kind: 'once' }>, tally: Tally): Promi
 }
 
 function connectionAt(index: number): Connection {
-  const found = connections[index] ?? new Connection(start.session.origin);
-  connections[index] = found;
-  return found;
+  const connection = connections[index] ?? new Connection(start.session.origin);
+  connections[index] = connection;
+  return connection;
 }

@@ -62,7 +62,7 @@ export class Load {
   async #all(jobOf: (worker: number, count: number) => Job): Promise<LoadResult> {
     const count = this.#workers.length;
     const answers = await Promise.all(
-      this.#workers.map((worker, at) => ask(worker, jobOf(at, count))),
+      this.#workers.map((worker, at) => submit(worker, jobOf(at, count))),
     );
     const tally = newTally();
     for (const answer of answers) addTally(tally, answer.tally);
@@ -78,7 +78,7 @@ export class Load {
 const share = (total: number, worker: number, count: number): number =>
   Math.floor(total / count) + (worker < total % count ? 1 : 0);
 
-function ask(worker: Worker, job: Job): Promise<JobDone> {
+function submit(worker: Worker, job: Job): Promise<JobDone> {
   return new Promise((resolve, reject) => {
     const onError = (cause: unknown): void => {
       reject(

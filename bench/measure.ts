@@ -79,8 +79,8 @@ async function runQuietly(
     options.say(
       `${best.workload} on ${best.target}: other processes used ${best.other_pct} % of the CPU; repeating`,
     );
-    const again = await bench.run(what.at, what.round);
-    if (again.other_pct < best.other_pct) best = again;
+    const repeated = await bench.run(what.at, what.round);
+    if (repeated.other_pct < best.other_pct) best = repeated;
   }
   return best;
 }
@@ -134,15 +134,15 @@ function openVolume(target: Extract<Target, { kind: 'nbd' }>, options: MeasureOp
 }
 
 function picked<T>(workloads: readonly T[], at: number): T {
-  const found = workloads[at];
-  if (found === undefined)
+  const workload = workloads[at];
+  if (workload === undefined)
     throw new Failure(
       'bug',
       'bench-order',
       'No such workload. Use the name of one of the preset rows',
       { facts: { at } },
     );
-  return found;
+  return workload;
 }
 
 function resultOf(targets: readonly Target[], rows: readonly Row[]): Result {

@@ -62,11 +62,11 @@ export class ObjectBench {
     const session = await openSession(target);
     const control = new Connection(session.origin);
     const dialect = dialectOf(session, options.container);
-    const made = await control.send(dialect.container('PUT'), true);
+    const response = await control.send(dialect.container('PUT'), true);
     // S3 returns 409 for a bucket that we already own.
-    if (made.status >= 300 && made.status !== 409) {
+    if (response.status >= 300 && response.status !== 409) {
       control.close();
-      const facts = { container: options.container, status: made.status };
+      const facts = { container: options.container, status: response.status };
       throw new Failure(
         'denied',
         'bench-container',

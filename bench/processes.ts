@@ -45,13 +45,13 @@ export function parseStat(stat: string, ticksEach: number): ProcessTime {
 }
 
 export function readProcesses(): Processes {
-  const found = new Map<number, ProcessTime>();
+  const result = new Map<number, ProcessTime>();
   for (const entry of fs.readdirSync('/proc')) {
     if (!/^\d+$/.test(entry)) continue;
     const stat = readProcessFile(Number(entry), 'stat');
-    if (stat !== '') found.set(Number(entry), parseStat(stat, ticks()));
+    if (stat !== '') result.set(Number(entry), parseStat(stat, ticks()));
   }
-  return found;
+  return result;
 }
 
 /** Seconds of processor time by thread ID; empty on a kernel without scheduler statistics. */
@@ -82,20 +82,20 @@ export function family(processes: Processes, roots: readonly number[]): Set<numb
   const children = new Map<number, number[]>();
   for (const [pid, { parent }] of processes)
     children.set(parent, [...(children.get(parent) ?? []), pid]);
-  const found = new Set<number>();
+  const result = new Set<number>();
   const todo = [...roots];
   for (let pid = todo.pop(); pid !== undefined; pid = todo.pop()) {
-    if (!processes.has(pid) || found.has(pid)) continue;
-    found.add(pid);
+    if (!processes.has(pid) || result.has(pid)) continue;
+    result.add(pid);
     todo.push(...(children.get(pid) ?? []));
   }
-  return found;
+  return result;
 }
 
 /** The current PIDs of the target's server. */
-export function serverRoots(place: ServerLocation | undefined): number[] {
-  const roots = [...(place?.pids ?? [])];
-  const folder = place?.pid_folder;
+export function serverRoots(location: ServerLocation | undefined): number[] {
+  const roots = [...(location?.pids ?? [])];
+  const folder = location?.pid_folder;
   if (folder === undefined) return roots;
   for (const file of fs.readdirSync(folder).filter((name) => /^pid$|\.pid$/.test(name))) {
     const pid = Number.parseInt(fs.readFileSync(join(folder, file), 'utf8'), 10);
@@ -183,13 +183,13 @@ export async function settle({ place, settleS }: Settle): Promise<Settling | und
 }
 
 /** Returns a function that reports the usage since this call. */
-export function watchMachine(place: ServerLocation | undefined): () => MachineUse {
+export function watchMachine(location: ServerLocation | undefined): () => MachineUse {
   const [before, startedMs, busyBefore] = [readProcesses(), performance.now(), busyS()];
-  const threadsBefore = readThreads(family(before, serverRoots(place)));
+  const threadsBefore = readThreads(family(before, serverRoots(location)));
   return () => {
     const [after, elapsedS] = [readProcesses(), (performance.now() - startedMs) / 1000];
     const busy = busyS() - busyBefore;
-    const server = family(after, serverRoots(place));
+    const server = family(after, serverRoots(location));
     const threads = [...readThreads(server)].map(([id, s]) => s - (threadsBefore.get(id) ?? 0));
     const threadsS = threads.reduce((sum, s) => sum + s, 0);
     const own = [...family(after, [process.pid])].filter((pid) => !server.has(pid));
@@ -201,7 +201,7 @@ export function watchMachine(place: ServerLocation | undefined): () => MachineUs
     const [serverS, generatorS] = [used(server), used(own)];
     const kernelS = used([...after.keys()].filter((pid) => after.get(pid)?.isKernel));
     const whole = elapsedS * availableParallelism();
-    const known = place?.pids !== undefined || place?.pid_folder !== undefined;
+    const known = location?.pids !== undefined || location?.pid_folder !== undefined;
     return {
       elapsedS,
       serverCpuS: known ? serverS : undefined,

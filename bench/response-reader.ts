@@ -112,16 +112,16 @@ export class ResponseReader {
     const before = this.#carry.length;
     const whole =
       before === 0 ? data.subarray(at) : Buffer.concat([this.#carry, data.subarray(at)]);
-    const found = whole.indexOf(what.end, Math.max(0, before - what.end.length), 'latin1');
-    if ((found === -1 ? whole.length : found) > what.max)
+    const endIndex = whole.indexOf(what.end, Math.max(0, before - what.end.length), 'latin1');
+    if ((endIndex === -1 ? whole.length : endIndex) > what.max)
       throw broken('an overlong header or line');
-    if (found === -1) {
+    if (endIndex === -1) {
       this.#carry = before === 0 ? Buffer.from(whole) : whole;
       return data.length;
     }
     if (before > 0) this.#carry = Buffer.alloc(0);
-    done(whole.toString('latin1', 0, found));
-    return at + found + what.end.length - before;
+    done(whole.toString('latin1', 0, endIndex));
+    return at + endIndex + what.end.length - before;
   }
 
   #head(head: string): void {

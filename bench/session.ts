@@ -130,14 +130,15 @@ function findEndpoint(body: string, type: string): string | undefined {
 }
 
 export function at(value: unknown, ...path: string[]): unknown {
-  let found = value;
+  let current = value;
   for (const key of path) {
-    found = typeof found === 'object' && found !== null ? Reflect.get(found, key) : undefined;
+    current =
+      typeof current === 'object' && current !== null ? Reflect.get(current, key) : undefined;
   }
-  return found;
+  return current;
 }
 
 function listAt(value: unknown, ...path: string[]): unknown[] {
-  const found = at(value, ...path);
-  return Array.isArray(found) ? found : [];
+  const current = at(value, ...path);
+  return Array.isArray(current) ? current : [];
 }

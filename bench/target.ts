@@ -18,7 +18,7 @@ const server = Type.Optional(
   Type.Object({
     /** Processes of the server; their descendants count too. */
     pids: Type.Optional(Type.Array(Type.Integer({ minimum: 1 }), { maxItems: 1024 })),
-    /** Every `*.pid`, or `pid`, in this folder names one. */
+    /** A folder of PID files, named `*.pid` or `pid`. */
     pid_folder: Type.Optional(text),
     /** Where the server keeps its data, to measure bytes on disk. */
     data_folder: Type.Optional(text),
@@ -64,15 +64,15 @@ export const dialects = ['swift', 'keystone', 's3'] as const;
 export type Dialect = (typeof dialects)[number];
 
 export interface TargetOptions {
-  /** Which of its dialects to speak to a cloud that has several. */
+  /** The protocol to use if the cloud has several. */
   readonly dialect?: Dialect | undefined;
   readonly server?: ServerLocation | undefined;
   readonly name?: string | undefined;
 }
 
-/** Reads a target from its text form or file; what the options say is laid over it. */
-export function parseTarget(given: string, options: TargetOptions = {}): Target {
-  const parsed = fromUrl(given) ?? fromFile(given, options.dialect ?? 'swift');
+/** Parses a target's URL or file. The options override its values. */
+export function parseTarget(input: string, options: TargetOptions = {}): Target {
+  const parsed = fromUrl(input) ?? fromFile(input, options.dialect ?? 'swift');
   const merged = { ...parsed.server, ...options.server };
   return {
     ...parsed,
@@ -81,10 +81,10 @@ export function parseTarget(given: string, options: TargetOptions = {}): Target 
   };
 }
 
-function fromUrl(given: string): Target | undefined {
-  if (given.startsWith('nbd://') || given.startsWith('nbd+unix://'))
-    return { kind: 'nbd', uri: given };
-  const match = /^(swift|s3|keystone)\+(https?:\/\/.*)$/.exec(given);
+function fromUrl(input: string): Target | undefined {
+  if (input.startsWith('nbd://') || input.startsWith('nbd+unix://'))
+    return { kind: 'nbd', uri: input };
+  const match = /^(swift|s3|keystone)\+(https?:\/\/.*)$/.exec(input);
   if (!match) return undefined;
   const url = parseUrl(match[2] ?? '');
   const [user, key] = [decodeURIComponent(url.username), decodeURIComponent(url.password)];
@@ -110,7 +110,7 @@ function fromUrl(given: string): Target | undefined {
   return { kind: 'keystone', auth: address, ...who };
 }
 
-/** TempAuth users have a colon in them, so `project:user:key@` is read as two names and a key. */
+/** A TempAuth user name contains a colon, as in `project:user:key@`. */
 function splitSwiftUser(url: URL, user: string, key: string): { user: string; key: string } {
   const parts = decodeURIComponent(url.password).split(':');
   if (parts.length < 2 || user.includes(':')) return { user, key };
@@ -140,7 +140,7 @@ function fromFile(path: string, dialect: Dialect): Target {
 
 function fromUp(up: Static<typeof UpSchema>, dialect: Dialect): Target {
   const { endpoints, admin, s3, data } = up;
-  // The cloud tells where it lives: when that is here, its processes and files can be watched.
+  // If the cloud's data folder is on this machine, its processes and files can be measured.
   const local = data !== undefined && fs.existsSync(join(data, 'run'));
   const server = local && { server: { pid_folder: join(data, 'run'), data_folder: data } };
   const common = { name: 'pileus', ...server };
@@ -157,7 +157,7 @@ function defaultName(target: Target): string {
   return `${target.kind} ${parseUrl(target.kind === 's3' ? target.endpoint : target.auth).host}`;
 }
 
-/** A target as it may be written into a result: without secrets. */
+/** The target without its secrets, for a result file. */
 export function describeTarget(target: Target): {
   name: string;
   kind: Target['kind'];
@@ -188,7 +188,7 @@ export function parseJson(content: string, path: string): unknown {
   }
 }
 
-/** Parses outside data: the first thing that is wrong is named. */
+/** Validates external data, and reports the first error. */
 export function check<T extends TSchema>(schema: T, value: unknown, where: string): Static<T> {
   if (Value.Check(schema, value)) return value as Static<T>;
   const [first] = Value.Errors(schema, value);
@@ -203,6 +203,11 @@ export function check<T extends TSchema>(schema: T, value: unknown, where: strin
 
 const redact = (value: string): string => value.replace(/\/\/[^@/]*@/, '//…@');
 
-function invalid(code: string, sentence: string, given?: string): Failure {
-  return new Failure('invalid', code, sentence, given === undefined ? {} : { facts: { given } });
+function invalid(code: string, sentence: string, input?: string): Failure {
+  return new Failure(
+    'invalid',
+    code,
+    sentence,
+    input === undefined ? {} : { facts: { given: input } },
+  );
 }

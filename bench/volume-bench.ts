@@ -41,10 +41,10 @@ export class VolumeBench {
   #runs = 0;
   #verified = false;
 
-  constructor(target: VolumeTarget, say: (line: string) => void, settleS: number) {
+  constructor(target: VolumeTarget, log: (line: string) => void, settleS: number) {
     this.#settleS = settleS;
     this.#target = target;
-    this.#say = say;
+    this.#say = log;
   }
 
   async run(workload: VolumeWorkload, roundNumber: number): Promise<Row> {

@@ -19,7 +19,7 @@ export async function readPassword(
   { twice = false, asBefore = false }: PasswordInputOptions = {},
 ): Promise<string> {
   const password = input.isTTY
-    ? await ask(input, questions, twice)
+    ? await prompt(input, questions, twice)
     : (asBefore ? await text(input) : decodeText(await buffer(input), 'The password')).replace(
         /\r?\n$/,
         '',
@@ -32,7 +32,7 @@ export async function readPassword(
   );
 }
 
-async function ask(
+async function prompt(
   input: NodeJS.ReadStream,
   questions: NodeJS.WritableStream,
   twice: boolean,
@@ -42,8 +42,8 @@ async function ask(
   const lines = createInterface({ input, output, terminal: true });
   // The iterator buffers lines typed ahead, and ends on Ctrl-C or Ctrl-D.
   const typed = lines[Symbol.asyncIterator]();
-  const question = async (words: string): Promise<string> => {
-    questions.write(words);
+  const question = async (question: string): Promise<string> => {
+    questions.write(question);
     const answer = await typed.next();
     questions.write('\n');
     if (answer.done !== true) return answer.value;

@@ -18,12 +18,12 @@ export async function wantedBy(stack: string, options: StackFileOptions) {
   // Loaded only here: it would slow the start of every command.
   const { collectLocalFiles } = await import('#cloud/orchestration');
   const stored = new Set(await call(folderOf(options), 'stack-files', { stack }));
-  const found = collectLocalFiles({ template, environments }, { read: readSmallFile, stored });
-  return { ...found, parameters };
+  const collected = collectLocalFiles({ template, environments }, { read: readSmallFile, stored });
+  return { ...collected, parameters };
 }
 
-function parameterFrom(given: string): [name: string, value: string] {
-  const at = given.indexOf('=');
-  if (at > 0) return [given.slice(0, at), given.slice(at + 1)];
-  throw new Failure('invalid', 'bad-parameter', `--parameter ${given}: write it as NAME=VALUE`);
+function parameterFrom(text: string): [name: string, value: string] {
+  const at = text.indexOf('=');
+  if (at > 0) return [text.slice(0, at), text.slice(at + 1)];
+  throw new Failure('invalid', 'bad-parameter', `--parameter ${text}: write it as NAME=VALUE`);
 }

@@ -14,11 +14,11 @@ export interface WelcomeOptions {
   readonly notes?: readonly string[];
 }
 
-type Facts = Pick<CloudStatus, 'lacks' | 'services'>;
+type ServiceStatus = Pick<CloudStatus, 'lacks' | 'services'>;
 
 export function renderWelcome(
   info: CloudInfo,
-  status: Facts,
+  status: ServiceStatus,
   { secrets, notes = [] }: WelcomeOptions,
 ): string {
   const { lacks } = status;
@@ -92,13 +92,13 @@ export function renderInvitation({ token, host, machines }: MemberInvitation): s
   ].join('\n');
 }
 
-const firstInCloud = (lacks: readonly MissingRequirement[]): string =>
-  lacks.every(({ coming }) => coming)
+const firstInCloud = (missing: readonly MissingRequirement[]): string =>
+  missing.every(({ coming }) => coming)
     ? '  openstack server create --image pileus-guest --flavor m1.tiny --network public --wait web   # then: openstack console log show web'
     : '  openstack image create --disk-format raw --container-format bare --file hello.txt first';
 
 /** A running cloud of an older release reports no services. */
-export const renderOutages = ({ services = [] }: Partial<Facts>): string[] =>
+export const renderOutages = ({ services = [] }: Partial<ServiceStatus>): string[] =>
   downServices(services).map(outageText);
 
 /** Names the credentials that were replaced, and how to regain access. */
@@ -116,8 +116,8 @@ function renderReplaced({ admin, s3, data }: CloudInfo): string[] {
   ];
 }
 
-export const renderMissing = (lacks: readonly MissingRequirement[]): string[] =>
-  lacks.map(({ what, reason, advice }) => `Unavailable: ${what}: ${reason}; ${advice}`);
+export const renderMissing = (missing: readonly MissingRequirement[]): string[] =>
+  missing.map(({ what, reason, advice }) => `Unavailable: ${what}: ${reason}; ${advice}`);
 
 /** The path of each service on the shared endpoint. */
 function paths({ endpoints }: CloudInfo): string {

@@ -1,6 +1,7 @@
 /**
- * The processor time of garbage collection on three disk devices in one process: `node tools/garbage-bench.ts OBJECTS FOLDER`.
- * Every tenth object has a blob. After the passes, a fifth of the objects are deleted and their tombstones purged.
+ * The processor time of garbage collection on three disk devices in one process: `node
+ * tools/garbage-bench.ts OBJECTS FOLDER`. Every tenth object has a blob. After the passes, a fifth
+ * of the objects are deleted and their tombstones purged.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -39,11 +39,12 @@ async function grow(scale: number, cloud: TestCloud): Promise<Grown> {
   const { objects, containers, connections, volumes } = sizeOf(scale);
   const { url, token } = await cloud.session();
   for (let at = 1; at < containers; at++) {
-    const made = await fetch(`${url}/c${at}`, {
+    const response = await fetch(`${url}/c${at}`, {
       method: 'PUT',
       headers: { 'x-auth-token': token },
     });
-    if (!made.ok) throw new Error(`container ${at}: ${made.status} ${await made.text()}`);
+    if (!response.ok)
+      throw new Error(`container ${at}: ${response.status} ${await response.text()}`);
   }
   const client = new ProjectClient(cloud);
   for (let at = 0; at < volumes; at++)

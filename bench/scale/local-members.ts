@@ -14,7 +14,7 @@ export async function startMembers(
   [first, ...others]: readonly [string, ...string[]],
   portBase: number,
 ): Promise<void> {
-  const place = (at: number) => [
+  const addressOptions = (at: number) => [
     '--host',
     '127.0.0.1',
     '--port-base',
@@ -22,10 +22,10 @@ export async function startMembers(
   ];
   fs.mkdirSync(first);
   fs.writeFileSync(join(first, 'settings.yaml'), 'cloud: { partPower: 6 }\n');
-  const printed = await pileus(first, 'up', '--only', 'storage', ...place(0));
+  const printed = await pileus(first, 'up', '--only', 'storage', ...addressOptions(0));
   const token = / join (pileus-\S+)/.exec(printed)?.[1] ?? '';
   for (const [at, data] of others.entries())
-    await pileus(data, 'join', token, '--name', `m${at + 2}`, ...place(at + 1));
+    await pileus(data, 'join', token, '--name', `m${at + 2}`, ...addressOptions(at + 1));
 }
 
 export const memberPids = (folders: readonly string[]): number[] =>

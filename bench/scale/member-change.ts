@@ -73,7 +73,7 @@ class Members {
   /** Returns the path of a file with the output of `up --json`. */
   async startFirst(): Promise<string> {
     const [first, file] = [this.folderOf(1), join(this.root, 'up.json')];
-    const printed = await pileus(first, 'up', '--only', 'storage', '--json', ...this.placeOf(1));
+    const printed = await pileus(first, 'up', '--only', 'storage', '--json', ...this.optionsOf(1));
     fs.writeFileSync(file, printed);
     this.token = (await call(dataFolder(first), 'member-invite', { machines: 3 })).token;
     return file;
@@ -85,7 +85,7 @@ class Members {
   }
 
   async join(member: number): Promise<void> {
-    const options = ['--no-wait', '--name', `m${member}`, ...this.placeOf(member)];
+    const options = ['--no-wait', '--name', `m${member}`, ...this.optionsOf(member)];
     await pileus(this.folderOf(member), 'join', this.token, ...options);
     const { name } = await call(dataFolder(this.folderOf(member)), 'join-progress');
     await this.until(`${name} has joined`, async () => {
@@ -134,7 +134,7 @@ class Members {
     return Array.from({ length: devicesEach }, (_, at) => `${this.folderOf(member)}-disk${at + 1}`);
   }
 
-  private placeOf(member: number): string[] {
+  private optionsOf(member: number): string[] {
     const disks = this.disksOf(member);
     for (const disk of disks) fs.mkdirSync(disk, { recursive: true });
     const portBase = `${numberOf('port-base') + 100 * (member - 1)}`;
@@ -158,13 +158,13 @@ async function startClients(first: string, upFile: string): Promise<SteadyClient
     return JSON.parse(await pileus(first, 'volume', 'create', ...options)).nbd;
   };
   const [s3, swift] = [await containerOf('s3'), await containerOf('swift')];
-  const [kept, reconnected] = [await volumeOf('kept'), await volumeOf('reconnected')];
+  const [persistent, reconnected] = [await volumeOf('kept'), await volumeOf('reconnected')];
   const clientsOf = (container: StockedContainer) =>
     Array.from({ length: clientsEach }, (_, at) => container.client(0x9e3779b9 * (at + 1)));
   return [
     new SteadyClients('S3', clientsOf(s3)),
     new SteadyClients('Swift', clientsOf(swift)),
-    new SteadyClients('NBD', [volumeClient(kept)]),
+    new SteadyClients('NBD', [volumeClient(persistent)]),
     new SteadyClients('NBD, reconnecting', [reconnectingVolumeClient(reconnected)]),
   ];
 }

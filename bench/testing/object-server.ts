@@ -136,6 +136,6 @@ function onObject(
     return response.writeHead(201).end();
   }
   if (method === 'DELETE') return response.writeHead(state.objects.delete(name) ? 204 : 404).end();
-  const found = state.objects.get(name);
-  return response.writeHead(found ? 200 : 404).end(found && (state.spoil?.(found) ?? found));
+  const stored = state.objects.get(name);
+  return response.writeHead(stored ? 200 : 404).end(stored && (state.spoil?.(stored) ?? stored));
 }

@@ -67,11 +67,11 @@ async function writeEntries(tar: Pack, files: readonly PackedFile[]): Promise<vo
 }
 
 function filesBelow(folder: DataFolder, path: string): PackedFile[] {
-  const found = fs.lstatSync(path);
-  if (found.isDirectory())
+  const stats = fs.lstatSync(path);
+  if (stats.isDirectory())
     return fs.readdirSync(path).flatMap((name) => filesBelow(folder, join(path, name)));
   // A temporary file is about to be renamed or removed.
-  return found.isFile() && !path.endsWith('.new')
+  return stats.isFile() && !path.endsWith('.new')
     ? [{ name: relative(folder.root, path), path }]
     : [];
 }

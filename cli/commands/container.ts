@@ -21,13 +21,13 @@ interface Options extends DataOptions {
 }
 
 export function renderShards({ account, container, shards, moving }: ShardState): string {
-  const place = `${account}/${container}`;
-  if (moving === undefined) return `${place}  ${shards} shard${shards === 1 ? '' : 's'}`;
+  const path = `${account}/${container}`;
+  if (moving === undefined) return `${path}  ${shards} shard${shards === 1 ? '' : 's'}`;
   const step =
     moving.step === 'prepare' ? 'notifying the API nodes' : `${moving.rowsMoved} rows moved`;
   const pause =
     moving.pausedBecause === undefined ? '' : `, paused because ${moving.pausedBecause}`;
-  return `${place}  from ${shards} to ${moving.shards} shards: ${step}${pause}`;
+  return `${path}  from ${shards} to ${moving.shards} shards: ${step}${pause}`;
 }
 
 export function containerCommand(): Command {

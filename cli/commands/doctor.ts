@@ -23,21 +23,21 @@ export function doctorCommand(): Command {
     .action(async (options: DoctorOptions) => {
       const folder = folderOf(options);
       const { findings } = await import('../doctor/findings.ts');
-      const found = await findings(folder, (line, level = 'warning') =>
+      const problems = await findings(folder, (line, level = 'warning') =>
         process.stderr.write(`${level}: ${printable(line)}\n`),
       );
-      print(options.json === true ? found : renderFindings(printable(found)));
+      print(options.json === true ? problems : renderFindings(printable(problems)));
       if (options.bundle !== undefined) {
         const { writeBundle } = await import('../doctor/bundle.ts');
-        await writeBundle(folder, options.bundle, found);
+        await writeBundle(folder, options.bundle, problems);
         if (options.json !== true)
           print(`\nWrote the support bundle ${options.bundle}. Review it before you share it.`);
       }
-      if (found.length > 0) process.exitCode = 1;
+      if (problems.length > 0) process.exitCode = 1;
     });
 }
 
-export function renderFindings(found: readonly Finding[]): string {
-  if (found.length === 0) return 'Nothing is wrong.';
-  return found.map((one, at) => `${at + 1}. ${one.what}\n   → ${one.do}`).join('\n');
+export function renderFindings(problems: readonly Finding[]): string {
+  if (problems.length === 0) return 'Nothing is wrong.';
+  return problems.map((one, at) => `${at + 1}. ${one.what}\n   → ${one.do}`).join('\n');
 }

@@ -25,14 +25,14 @@ export function hostCommand(): Command {
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions & { folder?: string }) => {
       const folder = folderOf(options);
-      const made = await call(folder, 'host-add', { name });
+      const added = await call(folder, 'host-add', { name });
       const target = resolve(options.folder ?? folder.path('hosts', name));
       fs.mkdirSync(join(target, 'secrets'), { recursive: true, mode: 0o700 });
-      for (const [file, text] of Object.entries(made.secrets))
+      for (const [file, text] of Object.entries(added.secrets))
         writePrivate(join(target, 'secrets', file), text);
       const file = join(target, 'compute.yaml');
       const { stringify } = await import('yaml');
-      writePrivate(file, stringify(made.config));
+      writePrivate(file, stringify(added.config));
       print(`${commandName} run compute --config ${file}`);
     });
   const list = new Command('list')

@@ -39,8 +39,8 @@ export function eventsCommand(): Command {
       let { after } = args;
       if (follow === true && after === undefined) after = (await call(folder, 'event-end')).cursor;
       for (;;) {
-        const wanted = after === undefined ? args : { ...args, after };
-        const page = await call(folder, 'event-list', wanted);
+        const request = after === undefined ? args : { ...args, after };
+        const page = await call(folder, 'event-list', request);
         for (const event of page.events)
           print(json === true ? JSON.stringify(event) : lineOf(printable(event)));
         after = page.cursor;
@@ -51,8 +51,8 @@ export function eventsCommand(): Command {
 }
 
 function lineOf(event: EventLine): string {
-  const facts = Object.entries(event.payload ?? {}).map(([name, value]) => `${name}=${value}`);
-  return [event.at, event.type, event.resource_id ?? '-', event.project_id ?? '-', ...facts].join(
+  const details = Object.entries(event.payload ?? {}).map(([name, value]) => `${name}=${value}`);
+  return [event.at, event.type, event.resource_id ?? '-', event.project_id ?? '-', ...details].join(
     '  ',
   );
 }
@@ -81,15 +81,15 @@ export function auditCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async ({ data, json, ...args }: AuditOptions) => {
-      const found = await call(folderOf({ data }), 'audit-list', args);
-      print(json === true ? found : renderAudit(printable(found)));
+      const records = await call(folderOf({ data }), 'audit-list', args);
+      print(json === true ? records : renderAudit(printable(records)));
     });
 }
 
-function renderAudit(found: readonly AuditLine[]): string {
+function renderAudit(records: readonly AuditLine[]): string {
   return renderTable(
     ['when', 'user', 'project', 'action', 'path', 'status', 'from'],
-    found.map((line) => [
+    records.map((line) => [
       line.at,
       line.user_id ?? '-',
       line.project_id ?? '-',

@@ -18,14 +18,14 @@ export function networkCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {
-      const found = await call(folderOf(options), 'network-status');
-      print(options.json === true ? found : renderNetworks(printable(found)));
-      if (found.state === 'missing') process.exitCode = 1;
+      const status = await call(folderOf(options), 'network-status');
+      print(options.json === true ? status : renderNetworks(printable(status)));
+      if (status.state === 'missing') process.exitCode = 1;
     });
   return groupCommand('network', 'show the state of networks', [status]);
 }
 
-const words: Readonly<Record<NetworkStatus['state'], string>> = {
+const descriptions: Readonly<Record<NetworkStatus['state'], string>> = {
   ready: 'connected',
   starting: 'being connected',
   off: 'not started yet: the first port or router starts Open vSwitch and OVN',
@@ -33,7 +33,7 @@ const words: Readonly<Record<NetworkStatus['state'], string>> = {
 };
 
 export function renderNetworks(status: NetworkStatus): string {
-  const lines = [`networks are ${words[status.state]}`];
+  const lines = [`networks are ${descriptions[status.state]}`];
   if (status.reason !== undefined) lines.push(`  cause:  ${status.reason}`);
   if (status.advice !== undefined) lines.push(`  remedy: ${status.advice}`);
   for (const { host, reason } of status.hosts ?? []) lines.push(`  ! host ${host}: ${reason}`);

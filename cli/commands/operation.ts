@@ -33,8 +33,8 @@ export function operationCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async ({ data, json, ...args }: ListOptions) => {
-      const found = await call(folderOf({ data }), 'operation-list', args);
-      print(json === true ? found : renderOperations(printable(found)));
+      const result = await call(folderOf({ data }), 'operation-list', args);
+      print(json === true ? result : renderOperations(printable(result)));
     });
   const show = new Command('show')
     .description('show an operation and its steps')
@@ -42,8 +42,8 @@ export function operationCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (id: string, options: DataOptions & { json?: boolean }) => {
-      const found = await call(folderOf(options), 'operation-show', { id });
-      print(options.json === true ? found : renderOperation(printable(found)));
+      const result = await call(folderOf(options), 'operation-show', { id });
+      print(options.json === true ? result : renderOperation(printable(result)));
     });
   const cancel = new Command('cancel')
     .description('cancel an operation and roll it back')
@@ -66,11 +66,11 @@ export function operationCommand(): Command {
   ]).alias('operations');
 }
 
-function renderOperations(found: readonly OperationLine[]): string {
-  if (found.length === 0) return 'There are no operations.';
+function renderOperations(result: readonly OperationLine[]): string {
+  if (result.length === 0) return 'There are no operations.';
   return renderTable(
     ['id', 'what', 'state', 'step', 'resource', 'begun'],
-    found.map((one) => [
+    result.map((one) => [
       one.id,
       one.workflow,
       stateOf(one),

@@ -23,8 +23,8 @@ export function runCommand(): Command {
     )
     .requiredOption('--config <file>', 'settings file of this process (YAML)')
     .action(async (named: Role[], options: { config: string }) => {
-      const wanted = new Set(named);
-      if (wanted.size === 1 && wanted.has('compute')) {
+      const selected = new Set(named);
+      if (selected.size === 1 && selected.has('compute')) {
         const { readHostConfig } = await import('#server/start/host-config');
         const { runComputeHost } = await import('#server/start/compute-host');
         return runComputeHost(readHostConfig(options.config), print);
@@ -33,8 +33,8 @@ export function runCommand(): Command {
       const { readNodeConfig } = await import('#server/start/node-config');
       const { runApiNode, runStorage } = await import('#server/start/processes');
       const config = readNodeConfig(options.config);
-      if (wanted.size === 1 && wanted.has('storage')) return runStorage(config, print);
-      if (apiNodeRoles.every((role) => wanted.has(role)) && wanted.size === apiNodeRoles.length)
+      if (selected.size === 1 && selected.has('storage')) return runStorage(config, print);
+      if (apiNodeRoles.every((role) => selected.has(role)) && selected.size === apiNodeRoles.length)
         return runApiNode(config, print);
       throw new Failure(
         'invalid',

@@ -25,19 +25,19 @@ interface ReplayOptions extends PlanOptions {
 const collect = (value: string, all: readonly string[]): string[] => [...all, value];
 
 export function stackCommand(): Command {
-  const plan = withNews(new Command('plan'))
+  const plan = withOverrides(new Command('plan'))
     .description('preview a stack update, with the reason for each change')
     .argument('<stack>', 'name or id')
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (stack: string, options: PlanOptions) => {
-      const found = await call(folderOf(options), 'stack-plan', {
+      const result = await call(folderOf(options), 'stack-plan', {
         stack,
         ...(await wantedBy(stack, options)),
       });
-      print(options.json === true ? found : renderPlan(printable(found)));
+      print(options.json === true ? result : renderPlan(printable(result)));
     });
-  const replay = withNews(new Command('replay'))
+  const replay = withOverrides(new Command('replay'))
     .description("replay the recent load against a scaling group's policies")
     .argument('<stack>', 'name or id')
     .argument('<group>', 'the name of the group in the template')
@@ -45,9 +45,9 @@ export function stackCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (stack: string, group: string, options: ReplayOptions) => {
-      const wanted = { stack, group, days: options.days, ...(await wantedBy(stack, options)) };
-      const found = await call(folderOf(options), 'stack-replay', wanted);
-      print(options.json === true ? found : renderReplay(printable(found)));
+      const request = { stack, group, days: options.days, ...(await wantedBy(stack, options)) };
+      const result = await call(folderOf(options), 'stack-replay', request);
+      print(options.json === true ? result : renderReplay(printable(result)));
     });
   const explain = new Command('explain')
     .description('show what a stack waits for, or why it failed')
@@ -55,8 +55,8 @@ export function stackCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (stack: string, options: DataOptions & { json?: boolean }) => {
-      const found = await call(folderOf(options), 'stack-explain', { stack });
-      print(options.json === true ? found : renderExplanation(printable(found)));
+      const result = await call(folderOf(options), 'stack-explain', { stack });
+      print(options.json === true ? result : renderExplanation(printable(result)));
     });
   return groupCommand('stack', 'inspect stacks; use `openstack stack` to create and update them', [
     plan,
@@ -66,7 +66,7 @@ export function stackCommand(): Command {
 }
 
 /** Adds the options that override the stack's current definition. */
-const withNews = (command: Command): Command =>
+const withOverrides = (command: Command): Command =>
   command
     .option('-t, --template <file>', 'the new template (default: the current one)')
     .option('-e, --environment <file>', 'an environment file (repeatable)', collect, [])
@@ -124,8 +124,8 @@ function renderExplanation({ stack, status, reason, resources }: StackExplanatio
   return `${head}\n\n${renderTable(['RESOURCE', 'TYPE', 'STATE', 'WHY'], rows)}`;
 }
 
-function renderReplay(found: StackReplay): string {
-  const { group, from, to, changes, member_hours: hours, was_member_hours: was, cost } = found;
+function renderReplay(result: StackReplay): string {
+  const { group, from, to, changes, member_hours: hours, was_member_hours: was, cost } = result;
   const before = (value: string | number | null) => (value === null ? '' : ` (was ${value})`);
   const head = `${group} from ${from} to ${to}: ${hours} member hours${before(was)}`;
   const price = cost === null ? [] : [`Cost: ${cost.amount} ${cost.currency}${before(cost.was)}`];

@@ -105,9 +105,9 @@ function renderHosts({ accelerators = {}, datapaths = {} }: CloudStatus): string
 }
 
 function renderProcess({ name, state, pid, restarts, lastEnd }: ProcessLine): string {
-  const facts = [state, ...(pid === undefined ? [] : [`pid ${pid}`])];
-  if (restarts > 0) facts.push(`restarted ${restarts === 1 ? 'once' : `${restarts} times`}`);
-  return `${name}: ${facts.join(', ')}${lastEnd === undefined ? '' : `; the last one ${lastEnd}`}`;
+  const details = [state, ...(pid === undefined ? [] : [`pid ${pid}`])];
+  if (restarts > 0) details.push(`restarted ${restarts === 1 ? 'once' : `${restarts} times`}`);
+  return `${name}: ${details.join(', ')}${lastEnd === undefined ? '' : `; the last one ${lastEnd}`}`;
 }
 
 function renderCopies(copies: CopiesLine): string {

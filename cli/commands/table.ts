@@ -3,9 +3,9 @@ import { printableLine } from './printable.ts';
 /** Renders a text table whose columns fit their contents. */
 export function renderTable(
   headings: readonly string[],
-  given: readonly (readonly (string | null)[])[],
+  input: readonly (readonly (string | null)[])[],
 ): string {
-  const rows = given.map((row) => row.map((cell) => printableLine(cell ?? '')));
+  const rows = input.map((row) => row.map((cell) => printableLine(cell ?? '')));
   const widths = headings.map((heading, at) =>
     Math.max(heading.length, ...rows.map((row) => (row[at] ?? '').length)),
   );

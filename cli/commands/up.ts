@@ -157,30 +157,30 @@ async function invitationFor(folder: DataFolder, { host, foreground }: UpOptions
 }
 
 /** A running cloud keeps its services. A release without `--only` runs all of them. */
-function refuseOtherServices({ only = 'all', data }: CloudInfo, wanted: Only | undefined): void {
-  if (wanted === undefined || wanted === only) return;
+function refuseOtherServices({ only = 'all', data }: CloudInfo, requested: Only | undefined): void {
+  if (requested === undefined || requested === only) return;
   const remedy =
-    wanted === 'all'
+    requested === 'all'
       ? `stop it first with ${commandName} down --data ${data}`
       : 'it cannot go back to --only storage: name a new folder with --data';
   throw new Failure('conflict', 'other-services', `The cloud runs with --only ${only}: ${remedy}`);
 }
 
-function showing(options: UpOptions, wishes: FirstStartOptions) {
+function showing(options: UpOptions, firstStart: FirstStartOptions) {
   const folder = folderOf(options);
   return async (
     info: CloudInfo,
     status: CloudStatus,
     invitation?: MemberInvitation,
   ): Promise<void> => {
-    const warnings = await ignoredOptions(folder, wishes, { info, status });
+    const warnings = await ignoredOptions(folder, firstStart, { info, status });
     warnings.push(...(status.warnings ?? []));
     if (options.json === true) {
       print({ ...info, invitation });
       warnings.unshift(...renderOutages(status));
     } else {
       // A container's terminal is its log, and a user who passed a key already has it.
-      const secrets = process.stdout.isTTY === true && wishes.key === undefined;
+      const secrets = process.stdout.isTTY === true && firstStart.key === undefined;
       print(renderWelcome(info, status, { secrets, notes: copiesNote(folder, status) }));
       if (invitation !== undefined) print(`\n${renderInvitation(invitation)}`);
     }
@@ -194,10 +194,10 @@ export async function startDetached(
   only: Only,
 ): Promise<void> {
   fs.mkdirSync(folder.path('log'), { recursive: true, mode: 0o700 });
-  const words = folder.path('log', 'start.log');
+  const startLog = folder.path('log', 'start.log');
   // This file is the only record of why the previous run exited.
-  ifThere(() => fs.renameSync(words, folder.path('log', 'start.1.log')));
-  const output = fs.openSync(words, 'w', 0o600);
+  ifThere(() => fs.renameSync(startLog, folder.path('log', 'start.1.log')));
+  const output = fs.openSync(startLog, 'w', 0o600);
   const args = ['up', '--foreground', '--data', folder.root];
   if (options.portBase !== undefined) args.push('--port-base', String(options.portBase));
   if (options.host !== undefined) args.push('--host', options.host);
@@ -213,7 +213,7 @@ export async function startDetached(
 
 /** Without `child`, another command started the cloud and may have stopped waiting. */
 export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess): Promise<void> {
-  const words = folder.path('log', 'start.log');
+  const startLog = folder.path('log', 'start.log');
   // Of two concurrent starts only one continues, and both commands wait for it.
   const hasEnded = () =>
     (child === undefined || child.exitCode !== null || child.signalCode !== null) &&
@@ -221,8 +221,8 @@ export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess)
   const hasStarted = await waitWithin({ everyMs: 30, limitMs: startMsMax }, async (line) => {
     if (await isReady(folder)) return true;
     if (hasEnded())
-      throw new Failure(failureOf(child?.exitCode ?? null), 'start-failed', lastWords(words));
-    line.show(step(`Starting: ${lastStep(words)},`));
+      throw new Failure(failureOf(child?.exitCode ?? null), 'start-failed', lastMessage(startLog));
+    line.show(step(`Starting: ${lastStep(startLog)},`));
     return false;
   });
   if (hasStarted) return;
@@ -242,7 +242,7 @@ async function isReady(folder: DataFolder): Promise<boolean> {
 }
 
 /** The child's last `pileus: …` message, or else the end of its output. */
-function lastWords(path: string): string {
+function lastMessage(path: string): string {
   const text = fs.readFileSync(path, 'utf8').trim();
   const at = text.lastIndexOf('pileus: ');
   return at >= 0

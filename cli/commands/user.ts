@@ -34,12 +34,12 @@ export function userCommand(): Command {
     .option('--s3', 'also create an S3 access key')
     .addOption(dataOption())
     .addOption(jsonOption())
-    .action(async ({ data, json, password: given, passwordStdin, ...args }: CreateOptions) => {
-      if ((given === undefined) !== (passwordStdin === true))
+    .action(async ({ data, json, password: input, passwordStdin, ...args }: CreateOptions) => {
+      if ((input === undefined) !== (passwordStdin === true))
         create.error('error: specify either --password <word> or --password-stdin');
-      const password = given ?? (await readPassword(process.stdin, process.stderr));
-      const wanted = { ...args, password };
-      const user = await call(folderOf({ data }), 'user-create', wanted);
+      const password = input ?? (await readPassword(process.stdin, process.stderr));
+      const request = { ...args, password };
+      const user = await call(folderOf({ data }), 'user-create', request);
       print(json === true ? user : renderUser(user));
     });
   const list = new Command('list')
@@ -63,8 +63,8 @@ export function userCommand(): Command {
     .argument('<name>', 'user name, such as admin')
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions) => {
-      const wanted = await readPassword(process.stdin, process.stderr, { twice: true });
-      await call(folderOf(options), 'user-password', { name, password: wanted });
+      const request = await readPassword(process.stdin, process.stderr, { twice: true });
+      await call(folderOf(options), 'user-password', { name, password: request });
       print(`${name} has a new password; existing tokens are revoked`);
     });
   return groupCommand('user', 'manage users', [create, list, password]);

@@ -37,10 +37,10 @@ const wordsOf = ({ commands, options }: CompletionNode): string[] => [
 
 /** An option takes the same kind of argument in every command, so one entry is enough. */
 export function uniqueOptions(tree: readonly CompletionNode[]): CompletionOption[] {
-  const found = new Map<string, CompletionOption>();
+  const byName = new Map<string, CompletionOption>();
   for (const option of tree.flatMap(({ options }) => options))
-    if (!found.has(option.flags.join())) found.set(option.flags.join(), option);
-  return [...found.values()];
+    if (!byName.has(option.flags.join())) byName.set(option.flags.join(), option);
+  return [...byName.values()];
 }
 
 function valueCase({ flags, value }: CompletionOption): string {

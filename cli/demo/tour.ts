@@ -51,33 +51,33 @@ interface Operation {
 
 class Tour {
   private readonly shell: Shell;
-  private readonly say: (line: string) => void;
+  private readonly log: (line: string) => void;
   private readonly data: string;
   private pid = 0;
 
-  constructor(shell: Shell, say: (line: string) => void, data: string) {
+  constructor(shell: Shell, log: (line: string) => void, data: string) {
     this.shell = shell;
-    this.say = say;
+    this.log = log;
     this.data = data;
   }
 
   async up(more: string): Promise<void> {
     const startedMs = performance.now();
     const command = `./pileus up --data data ${more}`.trim();
-    this.say(`\n$ ${command}`);
+    this.log(`\n$ ${command}`);
     const answer = await this.shell.line(
       `'${launcher}' up --json --data '${this.data}' ${more}`.trim(),
       { quietly: true },
     );
     const info = JSON.parse(answer) as CloudInfo;
     this.pid = info.pid;
-    this.say(`healthy after ${secondsSince(startedMs)} s, pid ${info.pid}`);
+    this.log(`healthy after ${secondsSince(startedMs)} s, pid ${info.pid}`);
     Object.assign(this.shell.variables, {
       OS_CLIENT_CONFIG_FILE: join(this.data, 'clouds.yaml'),
       OS_CLOUD: 'pileus',
     });
     if (more === '') return;
-    this.say('preparing the image pileus-guest (the first run builds it from packages)');
+    this.log('preparing the image pileus-guest (the first run builds it from packages)');
     await this.shell.waitFor('the image pileus-guest', imageMs, async () => {
       const operation = await this.lastOperation('pileus-guest');
       if (operation === undefined) return { state: 'not started' };
@@ -125,30 +125,30 @@ class Tour {
       'openstack floating ip create public -f value -c floating_ip_address',
     );
     await shell.line(`openstack server add floating ip web ${address}`);
-    this.say(`\n$ ssh -i key root@${address} hostname`);
+    this.log(`\n$ ssh -i key root@${address} hostname`);
     // Only the TCP connect gets a short limit: an emulated guest's SSH handshake is slow.
     await shell.until(
       `timeout 3 bash -c ': < /dev/tcp/${address}/22'`,
       'the guest to open port 22',
     );
-    this.say(await shell.until(`${ssh} root@${address} hostname`, 'the guest to accept SSH'));
-    this.say(
+    this.log(await shell.until(`${ssh} root@${address} hostname`, 'the guest to accept SSH'));
+    this.log(
       `from \`server create\` to the ssh prompt: ${secondsSince(startedMs)} s; time in Pileus (` +
-        `scheduling to running guest): ${await this.ownShare(id)} s; the rest is the guest's boot and the start of four clients`,
+        `scheduling to running guest): ${await this.creationTime(id)} s; the rest is the guest's boot and the start of four clients`,
     );
     return address;
   }
 
   /** The recorded duration of the operation that created the server. */
-  private async ownShare(serverId: string): Promise<string> {
-    const made = await this.lastOperation(serverId);
-    if (!made?.ended_at)
+  private async creationTime(serverId: string): Promise<string> {
+    const operation = await this.lastOperation(serverId);
+    if (!operation?.ended_at)
       throw new Failure(
         'bug',
         'demo-no-operation',
         `Server ${serverId} has no finished operation. Report this as a bug`,
       );
-    return ((Date.parse(made.ended_at) - Date.parse(made.created_at)) / 1000).toFixed(2);
+    return ((Date.parse(operation.ended_at) - Date.parse(operation.created_at)) / 1000).toFixed(2);
   }
 
   async disk(address: string): Promise<void> {
@@ -163,15 +163,15 @@ class Tour {
   }
 
   private async inGuest(address: string, command: string): Promise<string> {
-    this.say(`\n$ ssh -i key root@${address}\nroot@web# ${command}`);
+    this.log(`\n$ ssh -i key root@${address}\nroot@web# ${command}`);
     const answer = await this.shell.line(`${ssh} root@${address} "${command}"`, { quietly: true });
-    this.say(answer);
+    this.log(answer);
     return answer;
   }
 
   /** Kills the cloud. The guest survives, and continues once the cloud has restarted. */
   async pullThePlug(address: string): Promise<void> {
-    this.say(`\n$ kill -9 ${this.pid}`);
+    this.log(`\n$ kill -9 ${this.pid}`);
     process.kill(this.pid, 'SIGKILL');
     await this.up('');
     const answer = await this.inGuest(
@@ -203,8 +203,8 @@ class Tour {
   }
 
   async down(): Promise<void> {
-    this.say('\n$ ./pileus down --data data');
-    this.say(await this.shell.line(`'${launcher}' down --data '${this.data}'`, { quietly: true }));
+    this.log('\n$ ./pileus down --data data');
+    this.log(await this.shell.line(`'${launcher}' down --data '${this.data}'`, { quietly: true }));
   }
 }
 

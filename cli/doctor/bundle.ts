@@ -94,10 +94,10 @@ function listing(folder: DataFolder, path = folder.root, depth = 0): string {
     .readdirSync(path)
     .toSorted()
     .map((name) => {
-      const found = fs.lstatSync(join(path, name), { throwIfNoEntry: false });
-      if (found === undefined) return '';
-      const line = `${(found.mode & 0o7777).toString(8)} ${found.uid} ${found.size} ${relative(folder.root, join(path, name))}\n`;
-      const below = found.isDirectory() && depth < 2;
+      const stats = fs.lstatSync(join(path, name), { throwIfNoEntry: false });
+      if (stats === undefined) return '';
+      const line = `${(stats.mode & 0o7777).toString(8)} ${stats.uid} ${stats.size} ${relative(folder.root, join(path, name))}\n`;
+      const below = stats.isDirectory() && depth < 2;
       return below ? line + listing(folder, join(path, name), depth + 1) : line;
     })
     .join('');

@@ -8,15 +8,15 @@ const textMax = 1_000;
 
 export function documentFindings(scans: readonly DoubtfulDocuments[]): Finding[] {
   return scans.flatMap(({ kind, documents, incomplete }): Finding[] => {
-    const found = documents.map(({ resource, cause, remedy }) => ({
+    const findings = documents.map(({ resource, cause, remedy }) => ({
       what: `${shown(resource)}: ${shown(cause)}`,
       do: shown(remedy),
       resource: shown(resource),
     }));
-    if (incomplete === undefined) return found;
+    if (incomplete === undefined) return findings;
     const what = `Not all ${kind} were checked: ${shown(incomplete)}`;
     return [
-      ...found,
+      ...findings,
       { what, do: `correct the problems above, then run ${commandName} doctor again` },
     ];
   });

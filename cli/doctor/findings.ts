@@ -25,7 +25,7 @@ export interface Finding {
 }
 
 const memoryBytesMin = 300 * 1024 * 1024;
-const freeBytesWanted = 2 * 1024 * 1024 * 1024;
+const freeBytesMin = 2 * 1024 * 1024 * 1024;
 
 type Warn = (text: string, level?: 'warning' | 'note') => void;
 
@@ -59,22 +59,22 @@ async function hostFindings(folder: DataFolder): Promise<Finding[]> {
 }
 
 async function machineFindings(folder: DataFolder): Promise<Finding[]> {
-  const found: Finding[] = [];
+  const problems: Finding[] = [];
   const memory = /^MemAvailable:\s*(\d+) kB/m.exec(fs.readFileSync('/proc/meminfo', 'utf8'));
   const memoryBytes = Number(memory?.[1] ?? Number.POSITIVE_INFINITY) * 1024;
   if (memoryBytes < memoryBytesMin)
-    found.push({
+    problems.push({
       what: `Only ${renderBytes(memoryBytes)} of memory are free, and the cloud needs ${renderBytes(memoryBytesMin)}`,
       do: 'stop other programs, or add memory',
     });
-  if (!fs.existsSync(folder.root)) return found;
+  if (!fs.existsSync(folder.root)) return problems;
   const { freeBytes } = await systemDisk.space(folder.root);
-  if (freeBytes < freeBytesWanted)
-    found.push({
+  if (freeBytes < freeBytesMin)
+    problems.push({
       what: `Only ${renderBytes(freeBytes)} are free on the disk of ${folder.root}`,
       do: `find what uses the space: du -xh --max-depth 2 ${folder.root} | sort -h | tail`,
     });
-  return found;
+  return problems;
 }
 
 function folderFindings(folder: DataFolder): Finding[] {
@@ -109,15 +109,15 @@ const adviceFor = (error: unknown, folder: DataFolder): string =>
 
 async function startFindings(folder: DataFolder): Promise<Finding[]> {
   const up = `${commandName} up --data ${folder.root}`;
-  const said = lastFailure(folder.path('log', 'start.log'));
-  const found: Finding[] = [];
+  const message = lastFailure(folder.path('log', 'start.log'));
+  const problems: Finding[] = [];
   try {
     await checkStart(folder, {});
   } catch (error) {
-    found.push({ what: sentenceOf(error), do: 'correct this before starting the cloud' });
+    problems.push({ what: sentenceOf(error), do: 'correct this before starting the cloud' });
   }
-  const last = said === undefined ? '' : `; its last start failed: ${said}`;
-  return [...found, { what: `The cloud is not running${last}`, do: up }];
+  const last = message === undefined ? '' : `; its last start failed: ${message}`;
+  return [...problems, { what: `The cloud is not running${last}`, do: up }];
 }
 
 /** The error message of the last start, or undefined if it succeeded. */
@@ -141,18 +141,18 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
   for (const note of checksumNotes(status)) warn?.(note, 'note');
   for (const warning of [...speedWarnings(status), ...status.notes, ...singleFailures(status)])
     warn?.(warning);
-  const found = status.problems.map(findingOf);
+  const problems = status.problems.map(findingOf);
   for (const { what, reason, advice, coming } of status.lacks)
-    if (!coming) found.push({ what: `Unavailable: ${what}: ${reason}`, do: advice });
+    if (!coming) problems.push({ what: `Unavailable: ${what}: ${reason}`, do: advice });
   if (status.version !== version)
-    found.push({
+    problems.push({
       what: `Version ${status.version} is running, but ${version} is installed`,
       do:
         findMemberId(folder) !== undefined
           ? `${commandName} upgrade --data ${folder.root}`
           : `${commandName} down --data ${folder.root} && ${commandName} up --data ${folder.root}`,
     });
-  return [...found, ...documentFindings(await scanDocuments(folder))];
+  return [...problems, ...documentFindings(await scanDocuments(folder))];
 }
 
 async function scanDocuments(folder: DataFolder): Promise<readonly DoubtfulDocuments[]> {

@@ -28,7 +28,7 @@ const projects = ['isolated', 'postgresql', 'shared', 'serial'];
 export class FileOrder extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     return files
-      .map((file) => ({ file, rank: rankOf(file), place: placeOf(file) }))
+      .map((file) => ({ file, rank: rankOf(file), place: positionOf(file) }))
       .sort((a, b) => a.rank - b.rank || a.place - b.place)
       .map(({ file }) => file);
   }
@@ -40,7 +40,7 @@ function rankOf({ moduleId, project }: TestSpecification): number {
 }
 
 /** Simulations and then the largest files first, or shuffled by `--seed`. */
-function placeOf({ moduleId, project }: TestSpecification): number {
+function positionOf({ moduleId, project }: TestSpecification): number {
   const seed = process.env.PILEUS_TEST_SEED;
   const path = moduleId.slice(project.config.root.length);
   const isLong = /^\/(test\/sim|cloud\/network\/ovn\.test)/.test(path);

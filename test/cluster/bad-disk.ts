@@ -42,15 +42,20 @@ export class BadDiskCloud {
   /** The faulty disk is d2. */
   static async start(workers: number): Promise<BadDiskCloud> {
     const folder = scratchFolder('bad-disk');
-    const places = ['d1', 'd2', 'd3', 'd4'].map((name) => join(folder, name));
+    const mountPoints = ['d1', 'd2', 'd3', 'd4'].map((name) => join(folder, name));
     const disk = await FaultyDisk.mount(join(folder, 'd2'));
-    for (const place of places) if (place !== disk.place) await mountImage(place);
+    for (const mountPoint of mountPoints)
+      if (mountPoint !== disk.place) await mountImage(mountPoint);
     const settings = {
       cloud: { workers, partPower: 6 },
       proxy: { erasurePolicies: 'narrow=2+1 wide=3+1' },
       storage: { indexCacheBytes: mebibyte },
     };
-    const args = ['--only', 'storage', ...places.flatMap((place) => ['--device', place])];
+    const args = [
+      '--only',
+      'storage',
+      ...mountPoints.flatMap((mountPoint) => ['--device', mountPoint]),
+    ];
     const cloud = await TestCloud.start('bad-disk', JSON.stringify(settings), args);
     return new BadDiskCloud(folder, cloud, disk);
   }

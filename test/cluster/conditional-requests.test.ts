@@ -75,7 +75,7 @@ let ticks = 0;
 const nextTick = () => ++ticks;
 
 /** A client that reads, writes, replaces and deletes one key, and records the responses. */
-async function wander(key: string, client: number, steps: number): Promise<Operation[]> {
+async function runClient(key: string, client: number, steps: number): Promise<Operation[]> {
   const history: Operation[] = [];
   let seen: Value;
   let random = client * 7919 + 17 + seed;
@@ -132,7 +132,9 @@ async function wander(key: string, client: number, steps: number): Promise<Opera
 test('a history of conditional and plain requests is linearizable', async () => {
   for (let round = 0; round < Math.max(3, rounds / 4); round++) {
     const key = `history-${round}`;
-    const running = Array.from({ length: 6 }, (_, client) => wander(key, client + round * 10, 14));
+    const running = Array.from({ length: 6 }, (_, client) =>
+      runClient(key, client + round * 10, 14),
+    );
     if (round % 2 === 1) {
       cloud.signal('storage-3', 'SIGSTOP');
       await Promise.race([sleep(700), ...running]);

@@ -1,4 +1,7 @@
-/** A guest's database and an S3 client work while the control plane is killed every ten seconds. `PILEUS_CONTROL_KILLS` sets how often. */
+/**
+ * A guest's database and an S3 client work while the control plane is killed every ten seconds.
+ * `PILEUS_CONTROL_KILLS` sets how often.
+ */
 // @needs root guest postgresql libnbd-bin
 
 import { randomBytes } from 'node:crypto';
@@ -50,7 +53,9 @@ async function writeAndRead(endpoint: string, bucket: string, stop: AbortSignal)
   return seen;
 }
 
-test('a database and an S3 client see no error while the control plane is killed', { timeout: (kills * 10 + 1_800) * 1000 }, async () => {
+test('a database and an S3 client see no error while the control plane is killed', {
+  timeout: (kills * 10 + 1_800) * 1000,
+}, async () => {
   const files = new DatabaseFiles(folder);
   const from = ['--from', files.path('database.raw')];
   const made = await cloud.pileus(['volume', 'create', '--name', 'ledger', ...from, '--json']);

@@ -72,7 +72,7 @@ interface Parts {
 }
 
 /** Runs one period of faults, and verifies the cluster after it has recovered. */
-async function weather(parts: Parts, random: Random, forMs: number): Promise<void> {
+async function runPeriod(parts: Parts, random: Random, forMs: number): Promise<void> {
   const { figures, clients, ring, database } = parts;
   const stop = new AbortController();
   const running = Promise.all([clients.run(stop.signal), ring.run(stop.signal)]);
@@ -130,7 +130,7 @@ test(
     await database.commitsMore(1);
     const random = seededRandom(seed);
     for (let doneMs = 0; doneMs < stormMs; doneMs += stretchMs)
-      await weather(
+      await runPeriod(
         { figures, clients, ring, database },
         random,
         Math.min(stretchMs, stormMs - doneMs),

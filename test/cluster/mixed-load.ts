@@ -106,18 +106,18 @@ export class MixedLoad {
 
   private async send(known: Known, method: string, body?: Buffer): Promise<Answer | undefined> {
     const beganMs = performance.now();
-    let said = 'none';
+    let lastResponse = 'none';
     try {
-      const answer = await this.ask(known, method, body);
-      said = String(answer.status);
+      const answer = await this.request(known, method, body);
+      lastResponse = String(answer.status);
       this.answered += 1;
       if (answer.status >= 500) this.refused.push(`${method} ${known.path} ${answer.status}`);
       return answer;
     } catch (error) {
       // The API node was killed or has not started yet.
       if (!(error instanceof Error)) throw error;
-      said = error.message;
-      this.refused.push(`${method} ${known.path} ${said}`);
+      lastResponse = error.message;
+      this.refused.push(`${method} ${known.path} ${lastResponse}`);
       await sleep(100);
       return undefined;
     } finally {
@@ -126,13 +126,13 @@ export class MixedLoad {
       this.latencies.set(ms, (this.latencies.get(ms) ?? 0) + 1);
       const at = Math.round(beganMs - this.startedMs);
       known.history.push(
-        `${at}+${ms}ms ${method} ${body === undefined ? '' : digestOf(body)} → ${said}`,
+        `${at}+${ms}ms ${method} ${body === undefined ? '' : digestOf(body)} → ${lastResponse}`,
       );
       if (known.history.length > rememberedMax) known.history.shift();
     }
   }
 
-  private async ask(known: Known, method: string, body?: Buffer): Promise<Answer> {
+  private async request(known: Known, method: string, body?: Buffer): Promise<Answer> {
     if (known.isSwift) {
       const answer = await fetch(`${this.session.url}${known.path}`, {
         method,
@@ -181,20 +181,20 @@ export class MixedLoad {
   }
 
   private async verify(known: Known): Promise<void> {
-    const found = await this.read(known);
-    if (found === undefined) return;
-    const isFresh = found === known.settled || known.possible.includes(found);
+    const content = await this.read(known);
+    if (content === undefined) return;
+    const isFresh = content === known.settled || known.possible.includes(content);
     // Swift writes may be on handoffs that a read misses, so any earlier content is valid.
-    if (!isFresh && !(known.isSwift && known.ever.has(found)))
-      this.blame(known, `found ${found}, expected ${known.settled}`);
+    if (!isFresh && !(known.isSwift && known.ever.has(content)))
+      this.blame(known, `found ${content}, expected ${known.settled}`);
   }
 
   /** Returns the violations. Call it after the cluster has recovered. */
   async check(): Promise<readonly string[]> {
     for (const known of this.names.values()) {
-      const found = await this.read(known);
-      if (found !== known.settled && (found === undefined || !known.possible.includes(found)))
-        this.blame(known, `in the end ${found}, expected ${known.settled}`);
+      const content = await this.read(known);
+      if (content !== known.settled && (content === undefined || !known.possible.includes(content)))
+        this.blame(known, `in the end ${content}, expected ${known.settled}`);
     }
     return this.wrong;
   }

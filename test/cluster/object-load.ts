@@ -73,7 +73,7 @@ export class ObjectLoad {
         if (status >= 300 && !(remove && status === 404))
           throw new Error(`unexpected status ${status} for ${name}`);
       } catch (error) {
-        if (isGone(error)) return;
+        if (isDisconnect(error)) return;
         throw error;
       }
       known.settled = next;
@@ -104,15 +104,15 @@ export class ObjectLoad {
   async check(session: { url: string; token: string }): Promise<string[]> {
     const wrong: string[] = [];
     for (const [name, known] of this.names) {
-      const found = await this.read(session, name);
-      const right = accept(known, found);
-      if (!right) wrong.push(`${name}: found ${found}, expected ${known.settled}`);
+      const actual = await this.read(session, name);
+      const right = accept(known, actual);
+      if (!right) wrong.push(`${name}: found ${actual}, expected ${known.settled}`);
     }
     const listed = await this.list(session);
     for (const [name, known] of this.names) {
-      const found = listed.get(name) ?? absent;
-      const right = accept(known, found);
-      if (!right) wrong.push(`${name}: listed as ${found}, reads as ${known.settled}`);
+      const actual = listed.get(name) ?? absent;
+      const right = accept(known, actual);
+      if (!right) wrong.push(`${name}: listed as ${actual}, reads as ${known.settled}`);
     }
     for (const name of listed.keys()) {
       if (!this.names.has(name)) wrong.push(`${name}: listed, never written`);
@@ -142,17 +142,17 @@ export class ObjectLoad {
 }
 
 /** Later reads must return this content or a newer one. */
-function accept(known: Known, found: Content): boolean {
-  if (found === known.settled) return true;
-  const at = known.possible.lastIndexOf(found);
+function accept(known: Known, actual: Content): boolean {
+  if (actual === known.settled) return true;
+  const at = known.possible.lastIndexOf(actual);
   if (at < 0) return false;
-  known.settled = found;
+  known.settled = actual;
   known.possible = known.possible.slice(at + 1);
   return true;
 }
 
 /** Whether the connection broke, as it does when the server is killed. */
-function isGone(error: unknown): boolean {
+function isDisconnect(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   return [
     'ECONNRESET',

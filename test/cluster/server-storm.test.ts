@@ -104,7 +104,7 @@ const kill = async (file: string): Promise<void> => {
 };
 
 /** The kills, which run in turn while servers are created and deleted. */
-const blows: readonly (() => Promise<void>)[] = [
+const kills: readonly (() => Promise<void>)[] = [
   async () => {
     await host?.killNine();
     await host?.again();
@@ -161,8 +161,8 @@ it('deleted servers leave no resources behind, whichever process is killed', asy
     }
     over = true;
   })();
-  for (let at = 0; !over || at < blows.length; at++) {
-    await blows[at % blows.length]?.();
+  for (let at = 0; !over || at < kills.length; at++) {
+    await kills[at % kills.length]?.();
     await sleep(1_000);
   }
   await storm;

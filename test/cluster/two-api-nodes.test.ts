@@ -1,4 +1,4 @@
-/** Two whole API node processes on one PostgreSQL and the same storage processes: both serve at once, and one takes over what the other died in. */
+/** Two API nodes share PostgreSQL and storage. Each can finish the other's interrupted work. */
 // @needs postgresql
 
 import { randomBytes } from 'node:crypto';
@@ -21,7 +21,7 @@ let one: CloudInfo;
 let two: CloudInfo;
 let web: Server;
 let webUrl: string;
-/** Downloads that wait for the rest of their bytes. */
+/** Downloads that are stalled partway. */
 const waiting: ServerResponse[] = [];
 let holdBack = true;
 
@@ -44,7 +44,7 @@ beforeAll(async () => {
   const settings = {
     state: { url },
     operations: { leaseMs: 15_000, pollMs: 200 },
-    // A transfer outlives the lease of its operation: who takes that over must not wait for it.
+    // A transfer outlives its operation's lease, and the next holder must not wait for it.
     image: {
       volumes: false,
       transferLeaseMs: 600_000,
@@ -61,11 +61,11 @@ beforeAll(async () => {
         join(folder, 'secrets', `front.${kind}`),
         join(folder, 'secrets', `front-2.${kind}`),
       );
-    // The cluster's secrets: whoever runs a controller is given them.
+    // Every controller needs the cluster's secrets.
     fs.mkdirSync(join(folder, 'front-2'), { mode: 0o700 });
     fs.symlinkSync(join(folder, 'front', 'secrets'), join(folder, 'front-2', 'secrets'));
   });
-  // Its ports are looked for when those of the first are taken.
+  // Its ports are chosen after the first node has bound its own.
   const second = join(cloud.folder, 'front-2.yaml');
   const port2 = await freePortBase();
   fs.copyFileSync(join(cloud.folder, 'front.yaml'), second);
@@ -109,7 +109,7 @@ const adminToken = async (at: CloudInfo) =>
     'x-subject-token',
   ) ?? '';
 
-it('either knows what the other was told: users, tokens, objects, images', async () => {
+it('both nodes share users, tokens, objects and images', async () => {
   const token = await adminToken(one);
   const identity = (at: CloudInfo) => `${at.endpoints.api}/identity/v3`;
   const made = await ask(`${identity(one)}/users`, token, 'POST', {
@@ -126,7 +126,7 @@ it('either knows what the other was told: users, tokens, objects, images', async
   expect((await ask(`${account(one)}/box`, ann, 'PUT')).status).toBe(201);
   expect((await ask(`${account(two)}/box/object`, ann, 'PUT', 'words')).status).toBe(201);
   expect((await ask(`${account(one)}/box/object`, ann)).text).toBe('"words"');
-  // Disabled at one, refused at both.
+  // A user disabled through one node is refused by both.
   const disable = { user: { enabled: false } };
   expect(
     (await ask(`${identity(two)}/users/${made.json.user.id}`, token, 'PATCH', disable)).status,
@@ -135,12 +135,12 @@ it('either knows what the other was told: users, tokens, objects, images', async
     await until(async () => expect((await ask(`${account(at)}/box`, ann)).status).toBe(401));
 });
 
-it('an image is imported once, whichever of them dies in the midst of it', async () => {
+it('an image is imported once, whichever node dies during the import', async () => {
   const token = await adminToken(two);
   const images = `${two.endpoints.image}/v2/images`;
   const ids: string[] = [];
   for (let at = 0; at < 4; at++) {
-    // Asked of either: whoever is free does it.
+    // Either node accepts the request, and any free node runs it.
     const { image } = (at % 2 === 0 ? one : two).endpoints;
     const made = await ask(`${image}/v2/images`, token, 'POST', {
       disk_format: 'raw',
@@ -168,7 +168,7 @@ it('an image is imported once, whichever of them dies in the midst of it', async
   }
 });
 
-it('the one that was killed comes back and goes on', async () => {
+it('a killed node restarts and serves again', async () => {
   await cloud.startProcess('front', roles);
   const token = await adminToken(one);
   const shown = await ask(`${one.endpoints.image}/v2/images`, token);

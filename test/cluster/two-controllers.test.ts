@@ -1,4 +1,4 @@
-/** Two controllers of one cloud on one PostgreSQL, both at work at once. */
+/** Two active controllers of one cloud on one PostgreSQL. */
 // @needs postgresql
 
 import * as fs from 'node:fs';
@@ -78,14 +78,14 @@ async function listen(controller: Controller): Promise<string> {
 beforeAll(async () => {
   root = fs.mkdtempSync(join(tmpdir(), 'pileus-controllers-'));
   database = new TestDatabase('postgres');
-  // The secrets are the cluster's: whoever runs a controller is given them.
+  // Every controller needs the cluster's secrets.
   const secrets = join(root, 'secrets');
   fs.mkdirSync(secrets);
   for (const name of ['one', 'two']) {
     fs.mkdirSync(join(root, name));
     fs.symlinkSync(secrets, join(root, name, 'secrets'));
   }
-  // One after the other only for the files of the secrets; the database would not mind.
+  // Sequential only because of the secret files. The database allows concurrent starts.
   one = await open('one');
   two = await open('two');
   urls = await Promise.all([listen(one), listen(two)]);
@@ -115,7 +115,7 @@ async function ask(url: string, path: string, token: string, method = 'GET'): Pr
 }
 
 describe('two controllers', () => {
-  it('know the same users, accept each other’s tokens, and refuse revoked ones', async () => {
+  it('share users, accept each other’s tokens, and refuse revoked ones', async () => {
     const [first = '', second = ''] = urls;
     await one.identity.createUser({
       project: 'team',
@@ -131,7 +131,7 @@ describe('two controllers', () => {
     await until(async () => expect(await ask(first, '/v3/auth/projects', token)).toBe(401));
   });
 
-  it('rotate keys without logging anybody out', async () => {
+  it('rotate keys without invalidating tokens', async () => {
     const [first = '', second = ''] = urls;
     const { admin } = one;
     const before = await logIn(first, admin.username, admin.password, admin.project);
@@ -142,9 +142,7 @@ describe('two controllers', () => {
         expect(await ask(url, '/v3/auth/projects', token)).toBe(200);
   });
 
-  it('share operations: either finishes what the other began and was stopped in', async ({
-    signal,
-  }) => {
+  it('share operations: each finishes those that the other left incomplete', async ({ signal }) => {
     const folder = join(root, 'made');
     fs.mkdirSync(folder);
     const started = await Promise.all(

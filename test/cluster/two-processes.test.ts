@@ -1,4 +1,4 @@
-/** The data plane and the control plane as processes: either is restarted, and storage does not wait for the control plane. */
+/** The data plane and the control plane as separate processes that restart independently. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -72,7 +72,7 @@ async function expectStorageToWork(keys: S3Keys) {
   expect((await fetch(health)).status).toBe(200);
 }
 
-test('status, metrics and the audit trail are those of one cloud', async () => {
+test('status, metrics and the audit trail cover both processes', async () => {
   expect(await status()).toMatchObject({
     healthy: true,
     pid: cloud.info.pid,
@@ -155,7 +155,7 @@ test('kill -9 of the cloud’s process id ends both planes', async () => {
   await until(() => expect(planes.map(startTimeOf)).toEqual([undefined, undefined]));
 });
 
-test('a stalled control plane is killed in the end; Ctrl-C stops everything in order', async () => {
+test('a stalled control plane is eventually killed, and Ctrl-C stops both planes cleanly', async () => {
   fs.appendFileSync(join(cloud.data, 'settings.yaml'), 'cloud: {controlPlaneStallMs: 20s}\n');
   const args = ['up', '--foreground', '--json', '--data', cloud.data];
   const child = spawn(launcher, args, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });

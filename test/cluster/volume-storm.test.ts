@@ -1,6 +1,6 @@
 /**
- * Three volumes are written with verification while storage processes are killed and come back; then the API node with the gateway is killed and started
- * again: fio finds no wrong block, and everything a flush had answered is there. `PILEUS_STORM_S` makes it longer.
+ * Verified writes to three volumes while storage processes, and then the gateway's API node, are
+ * killed. No block may be wrong and no flushed write lost. `PILEUS_STORM_S` extends the run.
  */
 // @needs python3-libnbd fio
 
@@ -32,7 +32,7 @@ async function volume(...args: string[]): Promise<Made> {
   return JSON.parse(await runOk(launcher, ['volume', ...args, ...where]));
 }
 
-// Blocks that say where and when they were written; tells after each flush what it covered.
+// Writes blocks labeled with their offset and sequence, and prints what each flush covered.
 const flusher = `
 import nbd, random, sys
 h = nbd.NBD(); h.connect_uri(sys.argv[1]); n = 0
@@ -89,7 +89,7 @@ async function killInTurn(untilMs: number): Promise<number> {
 }
 
 test(
-  'verified writes go on while storage comes and goes, and flushes survive the gateway',
+  'verified writes continue through storage restarts, and flushed ones survive a gateway kill',
   async () => {
     const uris: string[] = [];
     for (const name of ['one', 'two', 'three'])

@@ -1,4 +1,4 @@
-/** A cloud with four workers behaves as one with a single thread does. 48 connections at once reach all of them. */
+/** Four workers behave like one. 48 concurrent connections reach all of them. */
 
 import { createHash, randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -86,7 +86,7 @@ afterAll(async () => {
   await cloud?.remove();
 });
 
-test('a busy bucket from before is spread over the workers while it serves', async () => {
+test('an existing busy bucket is spread over the workers while it serves', async () => {
   const account = (await cloud.session()).url.split('/').at(-1) ?? '';
   const show = ['container', 'show', account, 'busy', '--json'];
   const isSpread = async () => {
@@ -119,7 +119,7 @@ test('If-None-Match has one winner', async () => {
   expect(all.sort()).toEqual([200, ...Array(lanes - 1).fill(412)]);
 });
 
-test('a change of a bucket is in force in every worker when it is acknowledged', async () => {
+test('an acknowledged bucket change applies in every worker', async () => {
   const anonymous = () =>
     onAll(async () => {
       const response = await fetch(`${cloud.info.endpoints.s3}/public/hot`);

@@ -1,4 +1,4 @@
-/** Certificates from Debian's Pebble, also when it is silent or busy. */
+/** ACME against Debian's Pebble, including an unresponsive or busy CA. */
 // @needs pebble
 
 import { X509Certificate } from 'node:crypto';
@@ -16,7 +16,7 @@ afterAll(() => ca.close());
 
 const leftMs = (pem: string) => new X509Certificate(pem).validToDate.getTime() - Date.now();
 
-test('a certificate is ordered, kept, and renewed before it expires', async () => {
+test('a certificate is ordered, stored, and renewed before it expires', async () => {
   const first = await ca.client('renewed').find();
   expect(new X509Certificate(first.certificate).subjectAltName).toBe('DNS:localhost');
   expect(first.certificate.match(/BEGIN CERTIFICATE/g)?.length).toBeGreaterThan(1);
@@ -24,12 +24,12 @@ test('a certificate is ordered, kept, and renewed before it expires', async () =
   ca.aheadMs = leftMs(first.certificate) * 0.9;
   const running = ca.client('renewed');
   expect(await running.find()).not.toEqual(first);
-  // By this clock the new one is due as well.
+  // By this clock the new certificate is also due for renewal.
   await running.find();
   expect(ca.orders).toHaveLength(2);
 });
 
-test('another directory, as after staging, gets a new order', async () => {
+test('a change of the ACME directory, as from staging, causes a new order', async () => {
   await ca.client('moved', { acmeDirectory: `${ca.settings.acmeDirectory}?staging` }).find();
   await ca.client('moved').find();
   await ca.client('moved').find();
@@ -64,7 +64,7 @@ test.each(['seconds', 'date'])(
   },
 );
 
-test('a rejected nonce is replaced, and costs no order', async () => {
+test('a rejected nonce is replaced without a new order', async () => {
   let rejections = 3;
   ca.faults['/order-plz'] = (response) => {
     if (--rejections === 0) delete ca.faults['/order-plz'];
@@ -74,7 +74,7 @@ test('a rejected nonce is replaced, and costs no order', async () => {
   expect([ca.orders.length, rejections]).toEqual([1, 0]);
 });
 
-test('one 503 at each step costs no order', async () => {
+test('one 503 at each step causes no new order', async () => {
   for (const step of [
     '/dir',
     '/nonce',
@@ -109,7 +109,7 @@ test.each([
   },
 );
 
-test('a silent CA and one of ACME version 1 are named as such', async () => {
+test('an unresponsive CA and an ACME version 1 CA get specific errors', async () => {
   ca.faults['/dir'] = () => undefined;
   await expect(ca.client('silent', {}, 200).find()).rejects.toThrow('no response within 0.2 s');
   ca.faults['/dir'] = (response) => response.end('{"new-reg":"/reg","new-cert":"/cert"}');

@@ -1,4 +1,4 @@
-/** Backups shipped to another cloud over S3, and restored there without the one they came from. */
+/** Backups to another cloud over S3, restored there without the source cloud. */
 // @needs images
 
 import { randomBytes } from 'node:crypto';
@@ -13,7 +13,7 @@ const mib = 2 ** 20;
 let source: TestCloud;
 let other: TestCloud;
 const apis = new Map<TestCloud, VolumeApi>();
-/** The id of the project whose backups these are. */
+/** The ID of the project that owns the backups. */
 let project = '';
 
 beforeAll(async () => {
@@ -47,7 +47,7 @@ const target = ({ info }: TestCloud, secretKey: string) => ({
 });
 
 describe('backups on other systems', () => {
-  it('a full and an incremental one come back in an empty cloud, byte for byte', async () => {
+  it('a full and an incremental backup are restored exactly in an empty cloud', async () => {
     const expected = `${source.data}/../expected`;
     fs.writeFileSync(expected, '');
     fs.truncateSync(expected, 1024 * mib);
@@ -69,7 +69,7 @@ describe('backups on other systems', () => {
     await gone(source, own);
   });
 
-  it('a target that refuses puts the backup in error, and no key is told or written down', async () => {
+  it('a refusing target sets the backup to error, and no key is shown or logged', async () => {
     const id = await settled(source, 'volume', { size: 1, name: 'plain' });
     const { backup } = await volumeApi(source, 'POST', '/backups', {
       backup: { volume_id: id, container: 'locked:ship' },
@@ -84,8 +84,8 @@ describe('backups on other systems', () => {
   });
 });
 
-describe('what may not be a target', () => {
-  it("is refused before anything is written: no such name, another project's, another bucket", async () => {
+describe('an invalid target', () => {
+  it("is refused before any write: an unknown name, another project's, another bucket", async () => {
     const id = await settled(source, 'volume', { size: 1, name: 'kept' });
     const places = ['nowhere:ship', 'others:ship', 'there:private', 'there:of-somebody-else'];
     for (const container of [...places, 'there:../ship', 'there:']) {
@@ -110,7 +110,7 @@ async function sameBytes(cloud: TestCloud, backup: string, expected: string): Pr
   );
 }
 
-/** The same random bytes into the volume and the file, a MiB at each offset. */
+/** Writes the same random MiB to the volume and the file at each offset. */
 async function write(volume: string, file: string, offsets: readonly number[]): Promise<void> {
   const piece = `${file}.piece`;
   await attached(source, volume, async (uri) => {

@@ -1,4 +1,4 @@
-/** Hostile and broken input against the running product: the right error, no crash, nothing half-written to be seen. */
+/** Malformed input gets the right error, with no crash and no visible partial write. */
 
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
@@ -30,7 +30,7 @@ beforeAll(async () => {
 
 afterAll(() => cloud.remove());
 
-/** Nothing but what was really stored may be listed. */
+/** Only completely stored objects may be listed. */
 async function listed(): Promise<string> {
   const answer = await raw(swiftPort, [`GET ${path}/bad HTTP/1.1\r\n${auth}\r\n`]);
   expect([200, 204]).toContain(statusOf(answer));
@@ -44,8 +44,8 @@ const residentKiB = () =>
     )?.[1],
   );
 
-describe('bodies that are not what was promised', () => {
-  test('shorter, then the connection ends: nothing is to be seen', async () => {
+describe('bodies that do not match their headers', () => {
+  test('a truncated body leaves no object', async () => {
     await raw(
       swiftPort,
       [
@@ -57,7 +57,7 @@ describe('bodies that are not what was promised', () => {
     expect(await listed()).not.toContain('short');
   });
 
-  test('a chunked body that breaks off, or is malformed', async () => {
+  test('a truncated or malformed chunked body leaves no object', async () => {
     const head = (name: string) =>
       `PUT ${path}/bad/${name} HTTP/1.1\r\n${auth}Transfer-Encoding: chunked\r\n\r\n`;
     await raw(swiftPort, [head('torn'), '1000\r\n', Buffer.alloc(100)], { halfClose: true });
@@ -65,7 +65,7 @@ describe('bodies that are not what was promised', () => {
     expect(await listed()).not.toMatch(/torn|garbled/);
   });
 
-  test('the wrong ETag: 422, and nothing stored', async () => {
+  test('a wrong ETag gets 422, and nothing is stored', async () => {
     const answer = await raw(swiftPort, [
       `PUT ${path}/bad/etag HTTP/1.1\r\n${auth}ETag: ${'0'.repeat(32)}\r\nContent-Length: 3\r\n\r\nabc`,
     ]);
@@ -73,19 +73,19 @@ describe('bodies that are not what was promised', () => {
     expect(await listed()).not.toContain('etag');
   });
 
-  test('no length at all: 411', async () => {
+  test('a missing length gets 411', async () => {
     expect(
       statusOf(await raw(swiftPort, [`PUT ${path}/bad/nolength HTTP/1.1\r\n${auth}\r\n`])),
     ).toBe(411);
   });
 
-  test('larger than may be: 413 before the body is read', async () => {
+  test('an oversized body gets 413 before it is read', async () => {
     const head = `PUT ${path}/bad/huge HTTP/1.1\r\n${auth}Expect: 100-continue\r\nContent-Length: 5368709123\r\n\r\n`;
     expect(statusOf(await raw(swiftPort, [head]))).toBe(413);
   });
 });
 
-describe('requests that are not requests', () => {
+describe('malformed requests', () => {
   test.each([
     ['bad percent-encoding of UTF-8', '/bad/%ff%fe', 412],
     ['a zero byte', '/bad/a%00b', 412],
@@ -99,7 +99,7 @@ describe('requests that are not requests', () => {
     ).toBe(status);
   });
 
-  test('dots and slashes are names, not paths', async () => {
+  test('dots and slashes in a name are not resolved as a path', async () => {
     for (const name of ['../../etc/passwd', 'a//b', './x', '..']) {
       const put = await raw(swiftPort, [
         `PUT ${path}/bad/${name} HTTP/1.1\r\n${auth}Content-Length: 1\r\n\r\nx`,
@@ -112,7 +112,7 @@ describe('requests that are not requests', () => {
     }
   });
 
-  test('100,000 headers, and one of 10 MB', async () => {
+  test('100,000 headers and a 10 MB header are refused', async () => {
     const many = Array.from({ length: 100_000 }, (_, at) => `X-Object-Meta-${at}: v\r\n`).join('');
     expect([0, 400, 431]).toContain(
       statusOf(
@@ -128,7 +128,7 @@ describe('requests that are not requests', () => {
     expect(await listed()).not.toContain('many');
   });
 
-  test('more metadata than may be kept: 400', async () => {
+  test('too much metadata gets 400', async () => {
     const many = Array.from({ length: 91 }, (_, at) => `X-Object-Meta-${at}: v\r\n`).join('');
     expect(
       statusOf(
@@ -150,14 +150,14 @@ describe('requests that are not requests', () => {
     );
   });
 
-  test('a listing of a billion: 412', async () => {
+  test('a listing limit of a billion gets 412', async () => {
     expect(
       statusOf(await raw(swiftPort, [`GET ${path}/bad?limit=1000000000 HTTP/1.1\r\n${auth}\r\n`])),
     ).toBe(412);
   });
 });
 
-describe('credentials that are not good', () => {
+describe('invalid credentials', () => {
   test.each([
     'nonsense',
     'AUTH_tk00000000000000000000000000000000',
@@ -178,7 +178,7 @@ describe('credentials that are not good', () => {
     expect(answer.toLowerCase()).toContain('www-authenticate:');
   });
 
-  test('a changed token', async () => {
+  test('a modified token is refused', async () => {
     const { token } = await cloud.session();
     for (const at of [5, Math.floor(token.length / 2), token.length - 5]) {
       const changed = token.slice(0, at) + (token[at] === 'A' ? 'B' : 'A') + token.slice(at + 1);
@@ -235,7 +235,7 @@ describe('NBD', () => {
     });
   }
 
-  test('greets as fixed newstyle, and survives what is no handshake', async () => {
+  test('uses the fixed newstyle handshake, and survives an invalid one', async () => {
     const flags = Buffer.from('00000003', 'hex');
     const option = (number: number, length: number, data = Buffer.alloc(0)) => {
       const head = Buffer.alloc(16);
@@ -281,7 +281,7 @@ describe('NBD', () => {
   });
 });
 
-test('after all that it is the same process, well, and no larger than it should be', async () => {
+test('afterwards the process is the same, healthy and within its memory limit', async () => {
   const status = await cloudStatus(cloud);
   expect(status.healthy).toBe(true);
   expect(status.pid).toBe(cloud.info.pid);
@@ -296,7 +296,7 @@ test('after all that it is the same process, well, and no larger than it should 
       { halfClose: true },
     );
   }
-  // 300 aborted uploads of up to 1 MB each would be 60 MB and more if their buffers stayed.
+  // Leaked buffers of 300 aborted uploads of up to 1 MB would add at least 60 MB.
   expect(residentKiB() - before).toBeLessThan(150_000);
   expect(await listed()).toBe('');
 });

@@ -1,6 +1,6 @@
 /**
- * A burst of server creations, each with a named security group and a volume of its own, while others log in and list: how long everybody waits,
- * who is refused, and what becomes of the servers. `node test/conformance/burst.ts [SERVERS]` prints it for a cloud of its own.
+ * A burst of server creations, each with a security group and a volume, while other users log in
+ * and list. `node test/conformance/burst.ts [SERVERS]` prints latencies, errors and final states.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,31 +21,31 @@ export interface Waits {
 }
 
 export interface Burst {
-  /** Until the last creation was answered, and until the last server was made. */
+  /** The times until the last response, and until the last server was created. */
   readonly answeredMs: number;
   readonly madeMs: number;
-  /** Answers that nobody should get. */
+  /** Unexpected error responses. */
   readonly refused: readonly string[];
-  /** Status → servers. */
+  /** Server counts by status. */
   readonly servers: Readonly<Record<string, number>>;
-  /** Of the creations, and of others' requests meanwhile. */
+  /** Latencies of the creations, and of other users' concurrent requests. */
   readonly waits: readonly Waits[];
 }
 
-/** Others look at an answer before they ask again. */
+/** The other users' pause between requests. */
 const betweenMs = 100;
 
 const compute = '/compute/v2.1';
 const volume = '/volume/v3';
 
-/** `name` is that of the project that does it. */
+/** `name` is the project that creates the servers. */
 export async function burst(info: CloudInfo, count: number, name = 'burst'): Promise<Burst> {
   const { origin } = new URL(info.endpoints.identity);
   const [client, others] = [openClient(origin, count), openClient(origin)];
   try {
     const world = new World(others, info);
     await world.open(`-of-${name}`);
-    const { token, server } = await roomFor(world, name);
+    const { token, server } = await prepareProject(world, name);
     const refused: string[] = [];
     const answered = async (from: Client, call: Call, status: number) => {
       const begunMs = performance.now();
@@ -55,7 +55,7 @@ export async function burst(info: CloudInfo, count: number, name = 'burst'): Pro
       return { json: answer.json, ms: performance.now() - begunMs };
     };
     const listing = (path: string): Call => ({ method: 'GET', path, token });
-    const asked: Readonly<Record<string, readonly [Call, number]>> = {
+    const calls: Readonly<Record<string, readonly [Call, number]>> = {
       'log in': [logIn(name), 201],
       'list servers': [listing(`${compute}/servers/detail`), 200],
       'list volumes': [listing(`${volume}/volumes/detail`), 200],
@@ -64,7 +64,7 @@ export async function burst(info: CloudInfo, count: number, name = 'burst'): Pro
     };
     const begunMs = performance.now();
     let isOver = false;
-    const meanwhile = Object.entries(asked).map(async ([what, [call, status]]) => {
+    const meanwhile = Object.entries(calls).map(async ([what, [call, status]]) => {
       const ms: number[] = [];
       while (!isOver) {
         ms.push((await answered(others, call, status)).ms);
@@ -78,11 +78,11 @@ export async function burst(info: CloudInfo, count: number, name = 'burst'): Pro
     });
     const created = (await Promise.all(creations)).map(({ ms }) => ms);
     const answeredMs = performance.now() - begunMs;
-    const servers = await untilMade(others, token);
-    const madeMs = performance.now() - begunMs;
+    const servers = await untilCreated(others, token);
+    const createdMs = performance.now() - begunMs;
     isOver = true;
     const waits = [{ what: 'create a server', ms: created }, ...(await Promise.all(meanwhile))];
-    return { answeredMs, madeMs, refused, servers, waits };
+    return { answeredMs, madeMs: createdMs, refused, servers, waits };
   } finally {
     await Promise.all([client.close(), others.close()]);
   }
@@ -102,8 +102,8 @@ const logIn = (name: string): Call => ({
   },
 });
 
-/** A project with room for everything, a security group, and what its servers are asked for with. */
-async function roomFor(
+/** Creates a project with enough quota and a security group, and builds its server request. */
+async function prepareProject(
   world: World,
   name: string,
 ): Promise<{ readonly token: string; readonly server: Json }> {
@@ -131,8 +131,8 @@ async function roomFor(
   return { token, server };
 }
 
-/** How many servers ended in which status. */
-const untilMade = (client: Client, token: string) =>
+/** Counts the servers by final status. */
+const untilCreated = (client: Client, token: string) =>
   until(
     () => countServers(client, token),
     (count) => count.BUILD === undefined,

@@ -1,6 +1,6 @@
 /**
- * The real `openstack` client on one cloud, with every option that its commands have, and what comes of each. It takes long, so it runs before a
- * release; what nobody tried is listed by `node test/coverage/client-options.ts`.
+ * Tests every option of the real `openstack` client. It is slow, so it runs before a release. `node
+ * test/coverage/client-options.ts` lists the untested options.
  */
 // @needs root networks images python3-openstackclient python3-heatclient python3-neutronclient python3-osc-placement python3-swiftclient
 
@@ -14,7 +14,7 @@ import { asked, filled, foundIn, mismatch, type Step } from './client-options/st
 import { coverage, walk } from './client-options/walk.ts';
 
 const files = scratchFolder('client-options');
-/** What earlier answers said, by the names that steps gave it. */
+/** Values from earlier responses, by the names that their steps assigned. */
 const named = new Map([['files', files]]);
 
 let cloud: TestCloud;
@@ -57,7 +57,7 @@ describe.each(Object.entries(walk))('%s', (_family, steps) => {
   );
 });
 
-test('no option is left without a reason', async () => {
+test('every option is tested or has a reason why not', async () => {
   const { left } = await coverage();
   expect(left.filter(({ why }) => why === undefined)).toEqual([]);
 });

@@ -1,10 +1,10 @@
 /**
- * An ordinary Debian image with cloud-init finds out who it is: host name, keys, users, disks and networks. The image is built at the first time, and each
- * emulated boot takes minutes:
+ * cloud-init in a stock Debian image configures host name, keys, users, disks and networks. The
+ * first run builds the image, and each emulated boot takes minutes:
  *
  *     ./pileus test --kind release cloud-image
  *
- * With `PILEUS_ACCELERATOR=tcg` guests are emulated on a machine that has KVM, too.
+ * `PILEUS_ACCELERATOR=tcg` forces emulation on a machine with KVM.
  */
 // @needs root servers networks mmdebstrap fdisk e2fsprogs openssh-client python3-openstackclient
 
@@ -41,7 +41,7 @@ write_files:
 const script = '#!/bin/sh\necho by a script >/var/lib/told\n';
 const windows = (text: string) => text.replaceAll('\n', '\r\n');
 
-/** Each way of telling and each way of giving IPv6 addresses once. */
+/** Covers each metadata source and each IPv6 address mode once. */
 const boots = [
   { name: 'told', six: 'slaac', data: gzipSync(windows(config)), drive: false },
   { name: 'driven', six: 'dhcpv6-stateful', data: windows(script), drive: true },
@@ -67,7 +67,7 @@ beforeAll(async () => {
   ])
     await client.ok(command);
   await client.until('image show debian', { status: 'active' });
-  // Making its volume takes longer than a request waits on a busy machine.
+  // On a busy machine, creating its volume takes longer than a request's timeout.
   const first = 'server create --image debian --flavor ordinary --nic none first';
   await until(
     () => client.run(first),
@@ -83,7 +83,7 @@ afterAll(async () => {
 });
 
 test.each(boots)(
-  'an ordinary image that is $name, with addresses by $six',
+  'a stock image that is $name, with addresses by $six',
   async ({ name, six, data, drive }) => {
     const at = boots.findIndex((one) => one.name === name) + 1;
     const range = `fd00:${at}::/64`;
@@ -97,7 +97,7 @@ test.each(boots)(
     ])
       await client.ok(command);
     const idOf = (kind: string, one: string) => client.ok(`${kind} show ${one} -f value -c id`);
-    // By hand, since the command line takes no compressed user data.
+    // Through the API, because the client does not accept compressed user data.
     await new ProjectClient(cloud).call('POST', '/compute/v2.1/servers', {
       server: {
         name,
@@ -125,7 +125,7 @@ test.each(boots)(
         ...['-o', 'StrictHostKeyChecking=no', '-o', 'UserKnownHostsFile=/dev/null'],
         ...[`debian@${floating.floating_ip_address}`, command],
       ]);
-    // What it was told is done last.
+    // User data runs last.
     const isReady = async () => (await inside('cloud-init status --wait; hostname')).stdout;
     await until(async () => expect(await isReady()).toContain(name));
     process.stdout.write(`${name}: ${Math.round((performance.now() - began) / 1_000)} s\n`);

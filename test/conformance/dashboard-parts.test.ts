@@ -12,7 +12,7 @@ import { sumOf } from '../../dashboard/pages/usage/sums.ts';
 
 afterEach(() => vi.unstubAllGlobals());
 
-test('sends again what a broken connection took along, and nothing that would be done twice', async () => {
+test('retries a request after a broken connection only if repeating it is safe', async () => {
   const sent: { method: string; key: string | undefined }[] = [];
   vi.stubGlobal('addEventListener', () => {});
   vi.stubGlobal('fetch', async (_: string, { method = '', headers }: RequestInit) => {
@@ -20,7 +20,7 @@ test('sends again what a broken connection took along, and nothing that would be
     if (sent.length % 2 === 1) throw new TypeError('Failed to fetch');
     return new Response('{}', { headers: { 'Content-Type': 'application/json' } });
   });
-  // By a name that is made up here: its types are those of browsers.
+  // A computed path, because the module needs the browser's types.
   const source = new URL('../../dashboard/api/http.ts', import.meta.url).pathname;
   const { call } = (await import(source)) as {
     call(
@@ -41,7 +41,7 @@ test('sends again what a broken connection took along, and nothing that would be
   expect(sent).toEqual([{ method: 'POST', key: undefined }]);
 });
 
-test('writes templates as people do, and loses nothing', () => {
+test('writes templates as conventional YAML without losing data', () => {
   const script = '#!/bin/sh\nset -e\n\n  echo "a: b" # c\n';
   const template = {
     heat_template_version: '2021-04-16',
@@ -74,7 +74,7 @@ test('writes templates as people do, and loses nothing', () => {
   expect(text).toContain('  echo "a: b" # c\n');
 });
 
-test('knows the template among files that come together', () => {
+test('identifies the template among several uploaded files', () => {
   const file = (path: string, text: string) => ({ path, text });
   const inner = file('web/lib/one.yaml', 'heat_template_version: 2021-04-16\n');
   const main = file('web/all.yaml', 'heat_template_version: 2021-04-16\n# lib/one.yaml, run.sh\n');
@@ -101,7 +101,7 @@ test('shows the numbers of a template as they were written', () => {
   expect(yamlOf(JSON.parse(text, keepingNumbers))).toBe('a: [1.0, 1.5, 2, 12345678901234567890]\n');
 });
 
-test('draws each resource to the right of what it needs, and none upon another', () => {
+test('draws each resource to the right of its dependencies, without overlaps', () => {
   const node = (id: string, ...needs: string[]) => ({ id, needs });
   const all = [node('server', 'port', 'key'), node('port', 'net'), node('net'), node('key')];
   const places = layoutOf(all);
@@ -112,7 +112,7 @@ test('draws each resource to the right of what it needs, and none upon another',
   expect(new Set(taken).size).toBe(all.length);
 });
 
-test('adds up what was used within a month, and no moment more', () => {
+test('sums usage exactly within a month', () => {
   const period = { start: new Date('2026-01-01T00:00:00Z'), end: new Date('2026-02-01T00:00:00Z') };
   const span = { kind: 'server', resource_id: 'a', project_id: 'p', labels: {} } as const;
   const facts = { vcpus: 2, memory_mib: 2048, disk_gib: 10, ephemeral_gib: 0 };
@@ -125,7 +125,7 @@ test('adds up what was used within a month, and no moment more', () => {
   expect(sumOf(spans, period, Date.parse('2026-03-01T00:00:00Z')).hours).toBe(31 * 24);
 });
 
-test('shows what months cost, whoever costs most first, in the currency of the day', () => {
+test('shows monthly costs, highest first, in the current currency', () => {
   expect(monthsUntil(new Date('2027-01-31T23:00:00Z'), 3)).toEqual([
     ...['2027-01', '2026-12', '2026-11'],
   ]);
@@ -149,7 +149,7 @@ test('shows what months cost, whoever costs most first, in the currency of the d
   expect(currencyIn(books, Date.parse('2027-02-01'))).toBe('CHF');
 });
 
-test('a name that begins with a dash is no option of a command', () => {
+test('a name that begins with a dash is not parsed as an option in a shown command', () => {
   expect([...option('--flavor', 'small'), ...operands('web')]).toEqual([
     '--flavor',
     'small',

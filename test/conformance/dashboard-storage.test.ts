@@ -361,7 +361,7 @@ test('a cancelled upload leaves no parts, and an interrupted one resumes after a
   const file = sparseFile('paused.bin', 20 * 1024 ** 2);
   const second = /partNumber=2$/;
   await bucketWith('uploads', []);
-  // The second part gets no answer.
+  // The request for the second part hangs.
   await page.route(second, () => undefined);
   await Promise.all([page.waitForRequest(second), person.upload(file)]);
   await person.button('Cancel paused.bin').click();

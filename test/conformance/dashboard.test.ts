@@ -1,4 +1,4 @@
-/** The dashboard: what a person does in a browser, on a real cloud. Guests that only the books know start at once, and have a screen all the same. */
+/** The dashboard in a real browser. Simulated guests start at once and have a fake console. */
 // @needs root networks images chromium python3-openstackclient
 
 import { writeFileSync } from 'node:fs';
@@ -43,7 +43,7 @@ beforeAll(async () => {
   const disk = join(cloud.data, '..', 'disk.raw');
   writeFileSync(disk, Buffer.alloc(1024 * 1024));
   await cloud.pileus(['image', 'create', disk, '--name', 'empty']);
-  // The smallest is what people get who choose none. Its disk is as large as the image: a snapshot of it is made at once.
+  // The smallest flavor is the default. Its disk has the image's size, so snapshots are fast.
   const flavor = { name: 's0', ram: 64, vcpus: 1, disk: 0 };
   await client.call('POST', '/compute/v2.1/flavors', { flavor });
   person = await Person.before(cloud);
@@ -60,7 +60,7 @@ afterAll(async () => {
 });
 afterEach(() => expect(person.faults.splice(0)).toEqual([]));
 
-/** Each task needs what others made: after several failures the rest could only wait for what never comes. */
+/** Tasks depend on earlier ones, so after several failures the rest would only time out. */
 const failuresMax = 3;
 let failures = 0;
 beforeEach(({ skip }) => skip(failures >= failuresMax, `${failures} tests failed before`));
@@ -71,12 +71,12 @@ const keepPicture = async ({ task }: TestContext) => {
   const path = join(scratchFolder('dashboard-failed'), 'page.png');
   await person.page.screenshot({ path, fullPage: true });
   console.log(`the page is in ${path}`);
-  // A dialog that was left open is in nobody's way.
+  // Closes any dialog that was left open.
   await person.page.goto(person.home);
   await person.link('Home').waitFor();
 };
 
-/** Test of each task, which takes no more of a person than it says. */
+/** Declares a test for each task, which must stay within its clicks and fields. */
 function allOf(tasks: readonly Task[], way: 'mouse' | 'keys'): void {
   for (const task of tasks) {
     if (task.only !== undefined && task.only !== way) continue;
@@ -89,7 +89,7 @@ function allOf(tasks: readonly Task[], way: 'mouse' | 'keys'): void {
 }
 
 describe('an empty cloud', () => {
-  test('leads to the first bucket and the first user', async () => {
+  test('guides the user to the first bucket and the first user', async () => {
     onTestFailed(keepPicture);
     await person.link('Create a bucket').waitFor();
     await person.page.getByText('0 of 10').first().waitFor();
@@ -104,7 +104,7 @@ describe('an empty cloud', () => {
   });
 });
 
-test('a part of the program that does not arrive is fetched again', async () => {
+test('a script that fails to load is fetched again', async () => {
   onTestFailed(keepPicture);
   const { page } = person;
   await page.route('**/assets/**', (route) => route.abort(), { times: 1 });
@@ -119,12 +119,12 @@ describe('by mouse', () => {
   allOf(operatorTasks, 'mouse');
 });
 
-describe('by keys alone', () => {
+describe('by keyboard only', () => {
   allOf(userTasks, 'keys');
   allOf(operatorTasks, 'keys');
 });
 
-describe('beside that', () => {
+describe('other features', () => {
   test('objects are uploaded, shared, replaced on request and restored', async () => {
     onTestFailed(keepPicture);
     await useVersions(person);
@@ -132,7 +132,7 @@ describe('beside that', () => {
     await dropFolder(person, join(cloud.data, '..', 'holiday'));
   });
 
-  test('volumes have snapshots, clones and backups, each by one click', async () => {
+  test('volume snapshots, clones and backups each take one click', async () => {
     onTestFailed(keepPicture);
     const available = (name: string) => person.row(name).getByText('Available').waitFor();
     await person.show('volumes?new');
@@ -160,7 +160,7 @@ describe('beside that', () => {
     await available('ledger');
   });
 
-  test('networks are a drawing whose changes are planned first', async () => {
+  test('networks are shown as a diagram, and changes are previewed', async () => {
     onTestFailed(keepPicture);
     const { page } = person;
     await person.link('Networks').click();
@@ -174,12 +174,12 @@ describe('beside that', () => {
     await person.button('Disconnect mouse from keys-net').waitFor();
   });
 
-  test('stacks are told before they are made, changed or deleted', async () => {
+  test('stack creations, updates and deletions are previewed', async () => {
     onTestFailed(keepPicture);
     await keepStack(person);
   });
 
-  test('secrets are shown to who asks, and things say what they cost', async () => {
+  test('secrets are revealed on request, and resources show their cost', async () => {
     onTestFailed(keepPicture);
     await keepSecret(person);
     const all = '/compute/v2.1/servers';
@@ -189,7 +189,7 @@ describe('beside that', () => {
     await setPrices(person);
   });
 
-  test('screens hear what is typed, and let go', async () => {
+  test('the console receives keystrokes, and releases the keyboard', async () => {
     onTestFailed(keepPicture);
     const { page } = person;
     await person.nav('Servers').click();
@@ -204,20 +204,20 @@ describe('beside that', () => {
     await page.keyboard.type('k');
     await until(async () => expect(await colour()).not.toBe(before));
     expect(await person.broken()).toEqual([]);
-    // The guest gets all other keys, Tab as well.
+    // The guest receives all other keys, including Tab.
     for (const key of ['Control', 'Alt', 'Shift']) await page.keyboard.down(key);
     for (const key of ['Control', 'Alt', 'Shift']) await page.keyboard.up(key);
     await until(async () =>
       expect(await page.evaluate('document.activeElement.tagName')).toBe('BUTTON'),
     );
-    // What somebody else does is seen without a reload. Whatever is in a name, it is text.
+    // Another client's change appears without a reload, and markup in a name stays text.
     const id = new URL(page.url()).pathname.split('/').at(-1);
     const name = 'web <img src=x onerror=alert(1)> Žluťoučký';
     await client.call('PUT', `/compute/v2.1/servers/${id}`, { server: { name } });
     await page.getByRole('heading', { name }).waitFor();
   });
 
-  test('what is shown for programs works as it is pasted', async () => {
+  test('the shown client configuration works when pasted', async () => {
     onTestFailed(keepPicture);
     await person.show('access/applications?new');
     await person.submit({ Name: 'pasted' });
@@ -229,15 +229,15 @@ describe('beside that', () => {
     await person.button('Close').click();
   });
 
-  test('all pages can be looked at and used by everybody', async () => {
+  test('all pages pass the accessibility and layout checks', async () => {
     onTestFailed(keepPicture);
     await lookAround(person);
   });
 
-  test('everybody comes in by their own way, in their own language, and sees what is theirs', async () => {
+  test("each login method works, in the user's language, and shows only the user's resources", async () => {
     onTestFailed(keepPicture);
     const { page } = person;
-    // A cloud that takes its time is not asked for the things of nobody meanwhile.
+    // During a slow logout the page must not request resources without a session.
     await page.route('**/session', async (route) => {
       await sleep(1_000);
       await route.continue();
@@ -252,7 +252,7 @@ describe('beside that', () => {
     await client.call('PATCH', `/identity/v3/users/${users[0]?.id}`, { user });
     await person.logIn('ada', user.password);
     await page.getByText('0 of 3').waitFor();
-    // A window that is in another project than the others would ask for what is out of its reach.
+    // A window that stayed in the old project would request resources that it cannot access.
     const other = await page.context().newPage();
     await other.goto(person.home);
     const projectIn = (one: Page) => one.getByLabel('Project', { exact: true }).inputValue();

@@ -1,4 +1,4 @@
-/** A day's work with the clients that people have: trees of oddly named files, large files, ranges. */
+/** Everyday use with real clients: trees of oddly named files, large files and ranges. */
 // @needs awscli curl python3-swiftclient rclone
 
 import { createHash } from 'node:crypto';
@@ -38,7 +38,7 @@ const rclone = (args: readonly string[]) =>
   runOk('rclone', ['--transfers=16', '--checkers=16', ...args], { env: cloud.rcloneEnv() });
 
 describe(`a tree of ${treeFiles} oddly named files`, () => {
-  test('rclone takes it up by S3, checks it by Swift, and brings it down by Swift', async () => {
+  test('rclone uploads it by S3, and checks and downloads it by Swift', async () => {
     await rclone(['copy', tree, 's3:tree']);
     await rclone(['check', '--download', tree, 'swift:tree']);
     const back = join(scratch, 'back-rclone');
@@ -46,7 +46,7 @@ describe(`a tree of ${treeFiles} oddly named files`, () => {
     expect(digestTree(back)).toEqual(digestTree(tree));
   });
 
-  test('rclone takes it up by Swift, and brings it down by S3', async () => {
+  test('rclone uploads it by Swift, and downloads it by S3', async () => {
     await rclone(['copy', tree, 'swift:tree2']);
     const back = join(scratch, 'back-rclone-s3');
     await rclone(['copy', 's3:tree2', back]);
@@ -64,7 +64,7 @@ describe(`a tree of ${treeFiles} oddly named files`, () => {
   });
 });
 
-describe('a smaller tree by every other client', () => {
+describe('a smaller tree with each other client', () => {
   test('swift upload, list, download, delete', async () => {
     await swift(['upload', '--object-threads', '16', 'by-swift', '.'], small);
     const back = join(scratch, 'back-swift');
@@ -83,7 +83,7 @@ describe('a smaller tree by every other client', () => {
     await aws(['s3', 'rb', '--force', 's3://by-aws']);
   });
 
-  test('curl with a token, and by a listing in JSON', async () => {
+  test('curl uploads with a token, and reads a JSON listing', async () => {
     const { url, token } = await cloud.session();
     const auth = ['-sS', '-f', '-H', `X-Auth-Token: ${token}`];
     await runOk('curl', [...auth, '-X', 'PUT', `${url}/by-curl`]);

@@ -1,4 +1,4 @@
-/** The tour runs, to its last line. */
+/** Runs `pileus demo` to its end. */
 // @needs root guest networks demo python3-gnocchiclient python3-heatclient
 
 import { dirname } from 'node:path';
@@ -7,7 +7,7 @@ import { quickly } from '../../common/testing/python-programs.ts';
 import { pileus } from '../support/cloud.ts';
 
 test('pileus demo: network, server, ssh, volume, kill -9, image, end', async () => {
-  // It calls its client by name, a score of times.
+  // The tour runs `openstack` from PATH about twenty times.
   const PATH = `${dirname(await quickly('openstack'))}:${process.env.PATH}`;
   const ran = await pileus(['demo'], { env: { PATH }, timeoutMs: 600_000 });
   expect(ran.stdout + ran.stderr).toContain('what the guest had synced was there after the kill');

@@ -1,4 +1,4 @@
-/** A guest that writes to a full cluster: QEMU stops it, and it goes on when there is room, having noticed nothing. */
+/** QEMU pauses a guest that writes to a full cluster. It resumes without an I/O error. */
 // @needs servers
 
 import { spawn } from 'node:child_process';
@@ -13,9 +13,9 @@ import { Monitor } from '../../compute-hooks/drivers/qemu/monitor.ts';
 
 const pieceBytes = 64 * 1024;
 
-/** Prints B, writes a sector of the first disk through the firmware, and prints W, or F when that failed. */
+/** Prints B, writes a sector through the BIOS, and prints W, or F on an error. */
 const program = '31c08ed8b042e6e9be207cb80043b280cd13b0577302b046e6e9f4ebfd';
-/** What is written: one sector from 0:7c00, to sector 10. */
+/** The disk address packet: one sector from 0:7c00 to sector 10. */
 const request = '10000100007c00000a00000000000000';
 
 function bootFloppy(): Buffer {
@@ -40,7 +40,7 @@ afterAll(async () => {
   await world.close();
 });
 
-it('stands still while the cluster is full, and goes on by itself', async () => {
+it('a guest pauses while the cluster is full, and resumes automatically', async () => {
   const { volumes, store, folder, socketPath } = world;
   const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 128 * pieceBytes });
   const { volume, release } = await volumes.open(id);

@@ -1,4 +1,4 @@
-/** Everybody stays with what is theirs, and nobody's burst of work stops the others: on one cloud, one after the other. */
+/** Authorization on every route, and isolation between projects under a burst of work. */
 // @needs images
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -13,13 +13,13 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.remove());
 
-test('every route refuses everybody who must not, by any route of any API', async () => {
+test('every route of every API refuses unauthorized callers', async () => {
   const { asked, problems } = await sweep(cloud);
   expect(problems).toEqual([]);
   expect(asked).toBeGreaterThan(8_000);
 });
 
-test('a credential with access rules is good for what they name, at every service', async () => {
+test('a credential with access rules allows only the listed requests, in every service', async () => {
   const { admin, endpoints } = cloud.info;
   const client = openClient(endpoints.api);
   const domain = { name: admin.domain };
@@ -75,8 +75,8 @@ test('a credential with access rules is good for what they name, at every servic
   expect(statuses).toEqual(Object.fromEntries(named.map(([service]) => [service, [200, 401]])));
 });
 
-test('many servers at once are all created, and nobody is refused meanwhile', async () => {
-  // More than operations have places; `node test/conformance/burst.ts` asks for 400.
+test('a burst of servers is created completely, and no other request is refused', async () => {
+  // More than can run concurrently. `node test/conformance/burst.ts` creates 400.
   const count = 40;
   const { refused, servers } = await burst(cloud.info, count);
   expect(refused).toEqual([]);

@@ -1,7 +1,7 @@
 /**
- * What a real guest has written is there wherever it is looked for: in its volume on the other of two hosts, in snapshots, clones and images that
- * were taken while it went on writing, and after its volume was swapped and it was moved to the other host in the middle of that. One guest
- * writes, another boots from an image of it; `GUEST_COPIES=all` boots a clone and a snapshot as well.
+ * A real guest's writes survive snapshots, clones and images taken under load, a volume swap, and a
+ * migration between two hosts. One guest writes and another boots from its image.
+ * `GUEST_COPIES=all` also boots a clone and a snapshot.
  */
 // @needs root guest networks
 
@@ -115,16 +115,16 @@ async function snapshotOf(volume: string): Promise<string> {
 
 const password = 'correct horse';
 
-/** Writes numbered blocks one after the other, each synced before its number is told. */
+/** Writes numbered blocks in order, and syncs each before it prints the number. */
 const load =
   '{ (i=0; while true; do printf "blk%08d\\n" $i | dd of=/dev/vdb bs=512 seek=$i conv=notrunc,fsync 2>/dev/null && echo $i > /tmp/acked; i=$((i+1)); done) & }';
 
-/** Behind what the load writes. */
+/** Beyond the range that the load writes. */
 const fill = 'dd if=/dev/urandom of=/dev/vdb bs=1M seek=512 count=2 conv=fsync 2>/dev/null';
 const sum = 'dd if=/dev/vdb bs=1M skip=512 count=2 2>/dev/null | md5sum';
 const visible = 'while [ ! -e /dev/vdb ]; do sleep 0.2; done';
 
-it('keeps what guests write, wherever it goes', async () => {
+it("a guest's writes survive snapshots, images, volume swaps and migration", async () => {
   await client.call('POST', '/compute/v2.1/flavors', {
     flavor: { name: 'grain', id: 'grain', ram: 128, vcpus: 1, disk: 1 },
   });
@@ -141,7 +141,7 @@ it('keeps what guests write, wherever it goes', async () => {
   const mark = await line.run('md5sum < /root/mark');
   await line.run(load);
 
-  // Its agent sets passwords, and has it write out what it has not told its disk to keep when an image is taken.
+  // The guest agent sets passwords, and flushes the guest's cache before an image is taken.
   const changePassword = { adminPass: password };
   await until(
     () => client.attempt('POST', `${servers}/${writer}/action`, { changePassword }),
@@ -157,11 +157,11 @@ it('keeps what guests write, wherever it goes', async () => {
       await boot('restored', fromVolume(await makeVolume({ snapshot_id: await snapshotOf(root) }))),
     );
 
-  // A volume that grows is larger in the guest at once.
+  // The guest sees an extended volume at once.
   await client.call('POST', `${volumes}/${data}/action`, { 'os-extend': { new_size: 2 } });
   await becomes(data, 'in-use', 2);
   expect(await line.run('cat /sys/block/vdb/size')).toBe('4194304');
-  // Another volume takes its place under the guest, which writes on; what it was told is written is in the other one.
+  // After a volume swap under load, the new volume has all acknowledged writes.
   const first = data;
   data = await makeVolume({ size: 2 });
   const swap = { volumeAttachment: { volumeId: data } };
@@ -184,7 +184,7 @@ it('keeps what guests write, wherever it goes', async () => {
   });
   await settled(writer);
   expect(await hostOf(writer)).not.toBe(before);
-  // The process that holds the guest now, or held it, is killed and started again: the guest does not notice.
+  // Restarting the guest's current or former host process does not affect the guest.
   await host?.killNine();
   await host?.again();
   line = await GuestLine.open(client, writer);
@@ -195,7 +195,7 @@ it('keeps what guests write, wherever it goes', async () => {
   expect(Number(await line.run(found))).toBe(last + 1);
   line.close();
 
-  // Its data goes to a guest on the host that it has left.
+  // Its data is read by a guest on its former host.
   expect(await hostOf(reader)).toBe(before);
   await client.call('DELETE', `${attachments(writer)}/${data}`);
   await becomes(data, 'available', 2);

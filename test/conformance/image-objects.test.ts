@@ -1,7 +1,4 @@
-/**
- * Whose objects can become whose images: real users, roles and tokens, real objects, and everything one might try to read through an image
- * what the object store would not give.
- */
+/** Creating an image from an object must not bypass the object store's authorization. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { SourceObject, UserObjects } from '#cloud/image';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
@@ -111,7 +108,7 @@ afterAll(async () => {
   await cloud.close();
 });
 
-test('who may GET an object may make an image of it', async () => {
+test('a user who may GET an object may create an image from it', async () => {
   for (const [who, uri, letter] of [
     ['alpha.ann', swift('alpha', 'secret/crown'), 'c'],
     ['alpha.rob', 'swift://secret/crown', 'c'],
@@ -124,7 +121,7 @@ test('who may GET an object may make an image of it', async () => {
   }
 });
 
-test('what the caller may not read is as if it were not there', async () => {
+test('an object that the caller may not read appears to be missing', async () => {
   const { account } = image;
   const own = { container: await containerOf('beta', 'own'), body: Buffer.alloc(0) };
   const link = { kind: 'symlink' as const };
@@ -161,12 +158,12 @@ test('what the caller may not read is as if it were not there', async () => {
     ['beta.forged', 'swift://own/mine'],
   ] as const)
     await expect(find(who, uri), `${who} ${uri}`).rejects.toThrow(nothing);
-  // Nobody at all names where images are kept, administrators included.
+  // No user, not even an administrator, may refer to the account that stores images.
   tokens['alpha.root'] = await adminToken(cloud);
   await expect(
     find('alpha.root', `http://127.0.0.1:1/v1/${account}/images/content`),
   ).rejects.toThrow(nothing);
-  // Others' addresses, and requests of their own kind, are none of these.
+  // Foreign URLs and temporary URLs are not treated as local objects.
   for (const uri of [
     'http://127.0.0.1:9/v1/a/b/c',
     `${swift('alpha', 'secret/crown')}?temp_url_sig=x`,
@@ -174,7 +171,7 @@ test('what the caller may not read is as if it were not there', async () => {
     expect(await find('beta.mallory', uri)).toBeUndefined();
 });
 
-test('a manifest shows only what its reader may read of the whole account', async () => {
+test('a manifest exposes its segments only to a caller who may read the whole account', async () => {
   const system = { 'x-object-manifest': 'secret/cr' };
   await put('alpha', 'lent', 'manifest', { body: Buffer.from('x'), system });
   await expect(find('beta.mallory', swift('alpha', 'lent/manifest'))).rejects.toThrow(nothing);
@@ -182,7 +179,7 @@ test('a manifest shows only what its reader may read of the whole account', asyn
   expect((await whole(source)).equals(bytes('c'))).toBe(true);
 });
 
-test('an object that turns into a manifest of its own ETag after it was asked for is not followed', async () => {
+test('an object replaced by a manifest with the same ETag after the request is not followed', async () => {
   const ref = { container: await containerOf('alpha', 'lent'), name: 'turncoat' };
   await put('alpha', 'lent', 'turncoat');
   const source = (await find('beta.mallory', swift('alpha', 'lent/turncoat'))) as SourceObject;
@@ -206,7 +203,7 @@ test('an object that turns into a manifest of its own ETag after it was asked fo
   await expect(objects.share(source, 'stolen')).rejects.toMatchObject({ code: 'source-changed' });
 });
 
-test('a token that is held to requests names no objects but those it may GET', async () => {
+test('a token with access rules can refer only to objects that it may GET', async () => {
   const users = await call(cloud, 'GET', '/v3/users?name=ann', { token: await adminToken(cloud) });
   const userId = textAt(users, 'users.0.id');
   const credential = async (path: string) => {

@@ -1,4 +1,4 @@
-/** Images by the clients people have: `openstack image`, openstacksdk, python-glanceclient; on a real cloud. */
+/** Images with the real `openstack image`, openstacksdk and python-glanceclient. */
 // @needs images python3-openstackclient python3-gnocchiclient python3-heatclient python3-openstacksdk python3-glanceclient
 
 import { randomBytes } from 'node:crypto';
@@ -64,7 +64,7 @@ const environment = (): Record<string, string> => {
   };
 };
 
-/** Runs commands through one interactive `openstack`, whose start costs more than all of them. */
+/** Uses one interactive `openstack` process, because its start dominates the time. */
 async function openstack(commands: readonly string[], extra: Record<string, string> = {}) {
   const env = { HOME: folder, ...environment(), ...extra };
   const input = `${commands.join('\n')}\n`;
@@ -75,7 +75,7 @@ async function openstack(commands: readonly string[], extra: Record<string, stri
 /** A line of `-f shell` output. */
 const field = (out: string, name: string) => new RegExp(`^${name}="(.*)"$`, 'm').exec(out)?.[1];
 
-/** How many blobs lie on the devices. */
+/** The number of blobs on the devices. */
 async function used(): Promise<number> {
   const { devices } = await cloudStatus(cloud);
   return devices.reduce((sum, device) => sum + device.blobs, 0);
@@ -84,7 +84,7 @@ async function used(): Promise<number> {
 const untilBlobs = (count: number) => until(used, (blobs) => blobs === count);
 
 // This test and the next count all blobs, so they come before any that leaves images.
-test('the same image twice takes its room once, and none when both are gone', async () => {
+test('two identical images share their blobs, which are freed when both are deleted', async () => {
   fs.writeFileSync(join(folder, 'big.raw'), Buffer.alloc(4 << 20, 'the same bytes in two images '));
   await openstack(['image create --disk-format raw --file big.raw first']);
   const once = await until(used, (blobs) => blobs > 0);
@@ -96,7 +96,7 @@ test('the same image twice takes its room once, and none when both are gone', as
   await untilBlobs(0);
 });
 
-test('an object becomes an image without a copy, and neither needs the other', async () => {
+test('an object becomes an image without a copy, and either can be deleted', async () => {
   const { endpoints } = cloud.info;
   const bytes = randomBytes(3 << 20);
   fs.writeFileSync(join(folder, 'object.raw'), bytes);

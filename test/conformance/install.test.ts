@@ -1,6 +1,6 @@
 /**
- * Pileus as npm puts it below `node_modules`: packed from a folder, and from a git address. Each runs from a folder that has nothing to do
- * with it, as an ordinary user to whom the program's folder is read-only.
+ * Pileus installed by npm, from a folder and from a git URL. It runs in an unrelated directory, as
+ * an ordinary user who cannot write to the installation.
  */
 // @needs root
 
@@ -44,7 +44,7 @@ test.each([
   await runOk('tar', ['xzf', packed.filename, '--strip-components=1', '-C', program], {
     cwd: place,
   });
-  // Node.js and the packages that npm would install are mounted: the clone may be closed to others.
+  // Node.js and the dependencies are mounted, because other users may not read the clone.
   const [bin, modules] = [join(place, 'bin'), join(program, 'node_modules')];
   for (const folder of [bin, modules]) fs.mkdirSync(folder);
   const script = 'mount --bind "$0" "$1"; mount --bind "$2" "$3"; shift 3; exec "$@"';
@@ -82,9 +82,9 @@ test.each([
   expect(fs.readdirSync(program)).toEqual(before);
 });
 
-test('runs joined sources until one of them changes', async () => {
+test('runs the bundle until a source file changes', async () => {
   fs.symlinkSync(join(root, 'node_modules'), join(sources, 'node_modules'));
-  // As old as the packages: nothing is to be installed.
+  // No newer than the installed packages, so that the launcher installs nothing.
   fs.utimesSync(join(sources, 'package-lock.json'), 0, 0);
   const launcher = join(sources, 'pileus');
   const traced = async () => {

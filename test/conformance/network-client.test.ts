@@ -1,4 +1,4 @@
-/** The `openstack` client's network commands against a whole cloud, and the way from the machine to a router of it. */
+/** The `openstack` client's network commands, and connectivity from the host to a router. */
 // @needs root networks iputils-ping python3-openstackclient python3-neutronclient
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -9,7 +9,7 @@ import { steps } from './network-verbs.ts';
 
 let cloud: TestCloud;
 let client: OpenStackClient;
-/** What was printed, by the name that a step gave it. */
+/** Saved output, by the name that its step assigned. */
 const named = new Map<string, string>();
 
 beforeAll(async () => {
@@ -28,7 +28,7 @@ afterAll(async () => {
 const filled = (text: string) =>
   text.replace(/\$(\w+)/g, (all, name: string) => named.get(name) ?? all);
 
-describe('each verb of the client', () => {
+describe('each network command of the client', () => {
   const walk = steps.map(([command, says, as]) => ({ command, says, as }));
   test.each(walk)('$command', async ({ command, says, as }) => {
     const { stdout, stderr } = await client.run(filled(command));
@@ -38,12 +38,12 @@ describe('each verb of the client', () => {
     if (as !== undefined) named.set(as, says.exec(printed)?.[1] ?? '');
   });
 
-  test('there is none that is not walked', async () => {
+  test('no command is left untested', async () => {
     const uncalled = [
       ...(await client.uncalled('openstack.network.v2')),
       ...(await client.uncalled('openstack.neutronclient.v2')),
     ];
-    // Of services beside Neutron, which are absent or have tests of their own.
+    // Commands of Neutron extensions that are absent or have their own tests.
     const others = /^(bgp|bgpvpn|firewall|sfc|taas|tap|vpn) /;
     const verbs = uncalled.filter((line) => !line.includes(' -') && !others.test(line));
     expect(verbs).toEqual([]);

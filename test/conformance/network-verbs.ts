@@ -1,6 +1,6 @@
 /**
- * Every verb that the `openstack` client has for networks: the command, and what the client prints then. What changes something is followed by
- * what shows that it did. In this order, each on what those before it made; a third member names what was printed, for `$name` further on.
+ * Every network command of the `openstack` client, with its expected output. Steps run in order,
+ * and each change is followed by a check. A third element saves the output as `$name`.
  */
 export type Step = readonly [command: string, says: RegExp, as?: string];
 
@@ -212,7 +212,7 @@ const families: Readonly<Record<string, readonly Step[]>> = {
     [`network agent show $agent ${value} binary`, /ovn-controller|pileus/],
     ['network agent set --disable $agent', fixed],
     ['network agent delete $agent', fixed],
-    // Refused, which the client keeps to itself.
+    // The server refuses this, but the client prints no error.
     ['network agent add network --dhcp $agent n1', nothing],
     ['network agent remove network --dhcp $agent n1', nothing],
     ['network agent add router --l3 $agent r1', nothing],

@@ -1,4 +1,4 @@
-/** One address and one certificate serve the whole cloud, to clients that trust its authority and to nobody else. */
+/** All services share one address and one certificate, which clients verify against the CA. */
 // @needs awscli curl python3-boto3 python3-swiftclient python3-keystoneclient python3-openstackclient python3-gnocchiclient python3-heatclient
 
 import * as fs from 'node:fs';
@@ -26,7 +26,7 @@ afterAll(() => cloud.remove());
 const client = (program: string, ...args: string[]) => runOk(program, args, { env });
 
 describe('one address', () => {
-  it('is where the catalog sends clients, for identity, images and objects alike', async () => {
+  it("is the catalog's endpoint for identity, images and objects", async () => {
     const catalog = await client('openstack', 'catalog', 'list', '-f', 'value', '-c', 'Endpoints');
     const urls = [...catalog.matchAll(/'url': '([^']+)'/g)].map(([, url]) => url ?? '');
     expect(urls.length).toBeGreaterThan(10);
@@ -36,7 +36,7 @@ describe('one address', () => {
     expect(await client('openstack', 'image', 'list', '-f', 'json')).toContain('[');
   });
 
-  it('answers what operators ask, and finds what has a name', async () => {
+  it("serves the operator's API, and finds resources by name", async () => {
     const token = await client('openstack', 'token', 'issue', '-f', 'value', '-c', 'id');
     const header = `X-Auth-Token: ${token.trim()}`;
     const get = async (path: string) =>
@@ -61,7 +61,7 @@ describe('one address', () => {
     expect(await client('curl', '-sf', '--cacert', env.OS_CACERT ?? '', presigned)).toBe(copy);
   });
 
-  it('tells where an object that was put together can be fetched', async () => {
+  it('returns the location of a completed multipart upload', async () => {
     const script = [
       'import boto3, sys',
       "s3 = boto3.client('s3', endpoint_url=sys.argv[1], region_name='us-east-1')",
@@ -82,7 +82,7 @@ describe('one address', () => {
     expect(told.trim()).toBe(`${api}/s3/second/put%20together`);
   });
 
-  it('is nothing to clients that do not trust it, or speak plain HTTP', async () => {
+  it('refuses clients that do not trust the CA or use plain HTTP', async () => {
     const distrusting = await run('curl', ['-s', `${api}/identity/v3`], {
       env: { CURL_CA_BUNDLE: '' },
     });
@@ -91,7 +91,7 @@ describe('one address', () => {
     expect(plain.code).not.toBe(0);
   });
 
-  it('tells operators what the cloud did', async () => {
+  it("reports the cloud's activity to operators", async () => {
     const lines = await cloud.pileus(['audit', '--action', 'POST /v3/auth/tokens', '--json']);
     expect(JSON.parse(lines)).not.toEqual([]);
     expect(await cloud.pileus(['operation', 'list', '--json'])).toContain('[');

@@ -1,4 +1,4 @@
-/** `pileus up --only storage`, as a container runs it and as a folder that grows later. */
+/** `pileus up --only storage`, as in a container, and with more services added later. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -57,7 +57,7 @@ async function inForeground(
   return { code, output, isJoined, sources: sourcesIn(urls) };
 }
 
-/** A joined file names each of its sources in a comment. */
+/** A bundle names each of its sources in a comment. */
 function sourcesIn(urls: readonly string[]): string[] {
   const paths = urls.filter((url) => url.startsWith('file:')).map((url) => fileURLToPath(url));
   return paths.flatMap((path) =>
@@ -67,7 +67,7 @@ function sourcesIn(urls: readonly string[]): string[] {
   );
 }
 
-/** The schema and the settings are the same in every cloud, and the replicator must know every table of the store. */
+/** Every cloud loads all schemas and settings, and the replicator needs all tables. */
 const ofOtherServices = (sources: readonly string[]) =>
   sources
     .filter((path) =>
@@ -93,11 +93,11 @@ describe('in the foreground, with a key and buckets from the environment', () =>
     expect(fs.existsSync(data)).toBe(false);
   });
 
-  test('a first start that failed is continued; the joined program loads no other service', async () => {
+  test('a failed first start is resumed, and the bundle loads no other service', async () => {
     portBase = await freePortBase();
     fs.mkdirSync(data);
     fs.writeFileSync(join(data, 'settings.yaml'), `cloud: { workers: ${testWorkers} }`);
-    // It is read after the folder and the devices are made, and before the key and the buckets.
+    // This file is read after the devices are created, and before the key and the buckets.
     fs.writeFileSync(join(data, 'policy.yaml'), '[]');
     const args = ['--only', 'storage', '--replicas', '1', '--port-base', String(portBase)];
     const env = { ...first, PILEUS_BUCKETS: 'uploads,cache' };
@@ -128,7 +128,7 @@ describe('in the foreground, with a key and buckets from the environment', () =>
     expect(ofOtherServices(ran.sources)).toEqual([]);
   });
 
-  test('a later start keeps key and buckets, and says so; the sources load no other service', async () => {
+  test('a later start keeps the key and buckets with a note, and the sources load no other service', async () => {
     const env = { ...first, PILEUS_SECRET_KEY: 'another-one', PILEUS_BUCKETS: 'uploads,cache' };
     const args = ['--data', data, '--replicas', '2'];
     const ran = await inForeground(
@@ -151,7 +151,7 @@ describe('in the foreground, with a key and buckets from the environment', () =>
   });
 });
 
-test('a storage folder has encrypted volumes, explains what it lacks, is restored, and grows', async () => {
+test('a storage-only cloud encrypts volumes, explains missing services, is restored, and adds services', async () => {
   const settings =
     'image: { guest: false }\ncompute: { hypervisor: fake }\nnetwork: { backend: none }';
   const cloud = await TestCloud.start('storage', settings, ['--only', 'storage']);

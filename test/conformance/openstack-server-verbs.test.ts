@@ -1,6 +1,6 @@
 /**
- * The real `openstack` command line on servers and all that they are made of and run on: every verb that the installed client has, and what came of it.
- * A verb that nobody tried fails the last test. Servers that only the books know of are enough here; openstack-server.test.ts has real ones.
+ * Every compute command of the installed `openstack` client. An untested command fails the last
+ * test. The servers are simulated; openstack-server.test.ts uses real ones.
  */
 // @needs root networks images python3-openstackclient python3-heatclient python3-osc-placement
 
@@ -22,7 +22,7 @@ import { stackVerbs } from './openstack-server-verbs/stacks.ts';
 
 const settings = [
   'image: { guest: false }',
-  // Deleted servers are kept for a while, or there would be nothing to restore.
+  // Soft deletion, so that `server restore` can be tested.
   'compute: { hypervisor: fake, hosts: 2, reclaimAfterMs: 3600000 }',
 ].join('\n');
 
@@ -70,12 +70,12 @@ describe('openstack', () => {
   placementVerbs(of);
   stackVerbs(of);
 
-  it('has no verb that was not tried', async () => {
+  it('has no untested command', async () => {
     const { admin } = of();
     const groups = ['openstack.compute.v2', 'openstack.placement.v1', 'openstack.common'];
     const left: string[] = [];
     for (const group of groups) left.push(...(await admin.uncalled(group)));
-    // It only calls ssh, with which openstack-server.test.ts goes into a real guest.
+    // It only runs ssh, which openstack-server.test.ts tests with a real guest.
     expect(left.filter((verb) => !verb.includes(' -'))).toEqual(['server ssh']);
   });
 });

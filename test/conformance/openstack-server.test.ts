@@ -1,4 +1,4 @@
-/** The real `openstack server` command line and its like against the running product, with a real guest under QEMU. */
+/** The real `openstack` client with a real guest under QEMU. */
 // @needs root guest networks openssh-client python3-openstackclient python3-gnocchiclient python3-heatclient python3-osc-placement
 
 import * as fs from 'node:fs';
@@ -33,16 +33,16 @@ async function openstack(commands: readonly string[]): Promise<string[]> {
   return answers;
 }
 
-/** Asks again until the answer is this. */
+/** Repeats the command until its output matches. */
 async function untilPrints(command: string, wanted: RegExp): Promise<void> {
   const ask = async () => (await openstack([command]))[0];
   await until(async () => expect(await ask()).toMatch(wanted));
 }
 
-/** A session on the serial line, from the prompt to a command's answer; the address is good once. */
+/** Logs in on the serial console and runs a command. The URL works only once. */
 async function logsIn(address: string): Promise<void> {
   const line = new ConsoleClient(address);
-  // An empty word asks for the prompt again, should it have come before.
+  // An empty line repeats the prompt, in case it was printed earlier.
   await until(() => expect(line.ready).toBe(true));
   line.say('\n');
   await line.hear(/login: /);
@@ -57,7 +57,7 @@ async function logsIn(address: string): Promise<void> {
 
 const oneKind = new RegExp(`${String.fromCharCode(1)}{2}`);
 
-/** RFB's handshake with the guest's screen, as a viewer does it. */
+/** Performs a viewer's RFB handshake with the guest's console. */
 async function showsScreen(address: string): Promise<void> {
   expect(await (await fetch(address)).text()).toMatch(/console\.js/);
   const { protocol, host, searchParams } = new URL(address);
@@ -67,7 +67,7 @@ async function showsScreen(address: string): Promise<void> {
   );
   await screen.hear(/RFB 003\.008\n/);
   screen.say('RFB 003.008\n');
-  // One kind of security: none, the token was it. Then the verdict, and what the screen is called.
+  // Security type None, because the token authenticates. Then the result and the desktop name.
   await screen.hear(oneKind);
   screen.say('\x01');
   await screen.hear(/\0{4}/);
@@ -76,7 +76,7 @@ async function showsScreen(address: string): Promise<void> {
   screen.close();
 }
 
-/** On a network without a way out: the guest answers at the metadata address. */
+/** The network has no router, so the guest signals through the metadata address. */
 const setUp = `heat_template_version: 2021-04-16
 resources:
   net: {type: OS::Neutron::Net}
@@ -107,7 +107,7 @@ outputs:
 `;
 
 describe('openstack server', () => {
-  it('keys, sizes and a guest from its making to its end', async () => {
+  it('key pairs, flavors and a guest from creation to deletion', async () => {
     await untilPrints('image show pileus-guest -f value -c status', /active/);
     await openstack(['volume create --size 1 data']);
     await untilPrints('volume show data -f value -c status', /available/);
@@ -180,7 +180,7 @@ describe('openstack server', () => {
     await untilPrints('volume show data -f value -c status', /available/);
   });
 
-  it('is reached by ssh at its floating IP, finds its metadata and gets out', async () => {
+  it('is reachable by ssh at its floating IP, reads its metadata and has outbound access', async () => {
     const key = join(cloud.data, 'guest-key');
     await runOk('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
     await untilPrints('image show pileus-guest -f value -c status', /active/);
@@ -214,7 +214,7 @@ describe('openstack server', () => {
     );
     expect(found.stdout).toMatch(/"name": ?"reached"/);
     expect(found.stdout).toMatch(/ 0% packet loss/);
-    // All of that was measured.
+    // Metering has recorded this activity.
     const [id = ''] = await openstack(['server show reached -f value -c id']);
     const measured = async (resource: string, metric: string) =>
       await untilPrints(
@@ -228,7 +228,7 @@ describe('openstack server', () => {
     expect((await inGuest('true')).code).not.toBe(0);
   });
 
-  it('is set up by a stack, and says what came of it', async () => {
+  it('is configured by a stack, and signals the result', async () => {
     await untilPrints('image show pileus-guest -f value -c status', /active/);
     const file = join(cloud.data, 'set-up.yaml');
     fs.writeFileSync(file, setUp);

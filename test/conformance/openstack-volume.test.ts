@@ -1,6 +1,6 @@
 /**
- * The real `openstack` command line on volumes, secrets, measures, alarms and costs: every verb that the installed client has, every option that a verb documents, and what came
- * of it. A verb or an option that nobody tried fails the last test.
+ * Every command and option of the installed `openstack` client for volumes, secrets, metrics,
+ * alarms and rating. An untested command or option fails the last test.
  */
 // @needs images libnbd-bin python3-libnbd python3-openstackclient python3-openstacksdk python3-aodhclient python3-barbicanclient python3-cloudkittyclient python3-gnocchiclient python3-heatclient
 
@@ -20,18 +20,18 @@ import { snapshotVerbs } from './openstack-volume/snapshots.ts';
 import { typeVerbs } from './openstack-volume/types.ts';
 import { volumeVerbs } from './openstack-volume/volumes.ts';
 
-// Servers that only the books know of are enough to attach volumes to.
+// Simulated servers are enough for attachments.
 const settings = [
   'image: { guest: false }',
   'compute: { hypervisor: fake }',
   'network: { backend: none }',
   'cloud: { workers: 1 }',
   'volume: { volumesPerProject: 20 }',
-  // What lists show is the tests' own.
+  // Polling is off, so lists show only the tests' own data.
   'metering: { sweepSeconds: 0 }',
   'alarm: { actionHosts: 127.0.0.1, delayMs: 0 }',
 ].join('\n');
-// With newer ones this client refuses to make snapshots without --force.
+// With newer microversions this client refuses to create snapshots without --force.
 const version = '3.65';
 
 let clients: Clients | undefined;
@@ -70,18 +70,18 @@ describe('openstack', () => {
   ratingVerbs(of);
   alarmVerbs(of);
 
-  it('has no verb or option that was not tried', async () => {
+  it('has no untested command or option', async () => {
     const { admin } = of();
     expect(await admin.uncalled('openstack.volume.v3')).toEqual([]);
     expect(await admin.uncalled('openstack.key_manager.v1')).toEqual([]);
     expect(await admin.uncalled('openstack.alarming.v2')).toEqual([]);
     const metrics = await admin.uncalled('openstack.metric.v1');
-    // Those put load on a server, and ask nothing else of it.
+    // The benchmark commands only generate load with requests that are tested elsewhere.
     expect(metrics.filter((name) => !name.startsWith('metric benchmark'))).toEqual([]);
   });
 });
 
-it('openstacksdk’s block_storage.v3: every method that it has', async () => {
+it('every method of openstacksdk’s block_storage.v3', async () => {
   const script = join(import.meta.dirname, 'openstack-volume/sdk.py');
   await runOk('/usr/bin/python3', [script], { env: environmentOf(of().cloud) });
 });

@@ -1,4 +1,4 @@
-/** Who is disabled, or whose token is revoked, is refused at every endpoint from the next request on. */
+/** A disabled user or a revoked token is refused at every endpoint from the next request on. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -67,7 +67,7 @@ async function idOf(path: string, collection: string): Promise<string> {
   return found[collection]?.[0]?.id ?? '';
 }
 
-/** The status of a request of the user's at each endpoint that takes tokens. */
+/** The response status for this user at each endpoint that accepts tokens. */
 async function byToken({ token, projectId, id }: User): Promise<Record<string, number>> {
   const { swift, image } = cloud.info.endpoints as Record<string, string>;
   const headers = { 'x-auth-token': token };
@@ -95,14 +95,14 @@ function listBuckets({ key }: User): Promise<Response> {
 const good = { swift: 204, image: 200, identity: 200 };
 const refused = { swift: 401, image: 401, identity: 401 };
 
-it('S3 and Swift answer 503 while their copy of identity is missing, and then go on', async () => {
+it('S3 and Swift return 503 while their copy of identity data is missing, and then recover', async () => {
   const user = await newUser('dan');
   const account = `${cloud.info.endpoints.swift}/AUTH_${user.projectId}`;
   const listContainers = () => fetch(account, { headers: { 'x-auth-token': user.token } });
   for (const ask of [() => listBuckets(user), listContainers]) {
     const failures = new Set<string>();
     const hasRecovered = async () => {
-      // Until a request has missed it: the control plane soon writes it again.
+      // Repeats until a request has failed, because the control plane soon rewrites the copy.
       if (failures.size === 0)
         fs.rmSync(join(cloud.data, 'state', 'identity.copy'), { force: true });
       const { ok, status, headers } = await ask();
@@ -115,7 +115,7 @@ it('S3 and Swift answer 503 while their copy of identity is missing, and then go
 });
 
 describe('from the next request on', () => {
-  it('a revoked token is refused at every endpoint, and no other', async () => {
+  it('a revoked token is refused at every endpoint, and other tokens still work', async () => {
     const user = await newUser('ann');
     expect(await byToken(user)).toEqual(good);
     await fetch(`${cloud.info.endpoints.identity}/auth/tokens`, {
@@ -137,7 +137,7 @@ describe('from the next request on', () => {
     expect(await byKey(user)).toEqual(403);
   });
 
-  it('so is a user who has lost the role, and one whose project is disabled', async () => {
+  it('a user without a role or with a disabled project is refused at every endpoint', async () => {
     const user = await newUser('cat');
     const role = await idOf('/roles?name=member', 'roles');
     const grant = `/projects/${user.projectId}/users/${user.id}/roles/${role}`;

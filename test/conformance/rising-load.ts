@@ -1,12 +1,13 @@
 /**
- * A group of real servers under a load that rises and falls, and a client that follows the group's list of members:
+ * Autoscaling of real servers under a rising and falling load:
  *
  *     node test/conformance/rising-load.ts
  *
- * Says how long after the rise there were twice as many members, how long after its end half as many, and how many requests failed. Exits 1 unless the group
- * doubles within two minutes and no request fails. Takes ten minutes, and about five of processor time where guests are emulated (`PILEUS_ACCELERATOR=tcg`).
+ * Prints the times until the group doubles and halves, and the number of failed requests. Exits
+ * with 1 unless the group doubles within two minutes and no request fails. It takes ten minutes,
+ * and about five minutes of CPU time with emulated guests (`PILEUS_ACCELERATOR=tcg`).
  *
- * The load is what members send: that is the same on a busy machine, where emulated processors get what is left.
+ * The load metric is the bytes sent, which unlike CPU use does not depend on the host's load.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -24,10 +25,10 @@ const settings = JSON.stringify({
 });
 
 const [few, many] = [2, 4];
-/** Bytes that a member sends between two sweeps, from which on more are needed, and up to which fewer are. */
+/** The thresholds for scaling up and down, in bytes that a member sends per polling interval. */
 const [busy, idle] = [600_000, 200_000];
 
-/** A member is complete when it has said so: only then clients are led to it. */
+/** A member gets traffic only after it has signaled completion. */
 const member = `heat_template_version: 2021-04-16
 parameters: {net: {type: string}}
 resources:
@@ -117,7 +118,7 @@ class Group {
   }
 }
 
-/** Asks all members that are listed, round after round, and one after another for much when the load is high. */
+/** Requests a page from each listed member in rounds. Under high load it adds large downloads. */
 class Visitor {
   asked = 0;
   readonly failures: string[] = [];
@@ -134,15 +135,15 @@ class Visitor {
     const members = await this.group.output<readonly string[]>('members');
     const pages = members.map((address) => `${address}/`);
     const much = this.isHigh ? [`${members[turn % members.length]}/data`] : [];
-    const wanted = [...pages, ...much];
-    // Busybox' own limit of time breaks it.
-    const ask = `timeout 60 wget -q -O /dev/null http://$page || echo "failed $page"`;
-    const said = await this.line.run(`for page in ${wanted.join(' ')}; do ${ask}; done`);
-    this.asked += wanted.length;
-    this.failures.push(...said.split('\n').filter((one) => one.startsWith('failed')));
+    const urls = [...pages, ...much];
+    // BusyBox wget's own timeout option is broken.
+    const fetchPage = `timeout 60 wget -q -O /dev/null http://$page || echo "failed $page"`;
+    const output = await this.line.run(`for page in ${urls.join(' ')}; do ${fetchPage}; done`);
+    this.asked += urls.length;
+    this.failures.push(...output.split('\n').filter((one) => one.startsWith('failed')));
   }
 
-  /** Until the group has so many members, and all who are listed are so many; how long each took. */
+  /** Sends rounds until the group, and then its member list, has `size`. Returns both times. */
   async goOn(size: number): Promise<{ readonly had: number; readonly listed: number }> {
     const startedMs = systemClock.monotonicMs();
     const seconds = () => Math.round((systemClock.monotonicMs() - startedMs) / 1_000);
@@ -197,7 +198,7 @@ try {
   visitor.isHigh = false;
   const fallen = await visitor.goOn(few);
   console.log(`${few} members ${fallen.had} s after its end`);
-  // Those that have left the list go a minute later.
+  // Members are deleted a minute after they leave the list.
   for (let turn = 0; turn < 20; turn++) {
     await visitor.round(turn);
     await sleep(5_000);

@@ -1,4 +1,4 @@
-/** S3 tools as people have them, each through its full cycle with real data against a running cloud. */
+/** Real S3 tools, each through its full cycle against a running cloud. */
 // @needs root awscli python3-boto3 rclone restic s3cmd s3fs
 
 import { execFileSync } from 'node:child_process';
@@ -126,7 +126,7 @@ test('s3cmd: sync, list, remove, with either signature', async () => {
 });
 
 describe('aws s3api', () => {
-  test('versions, tags, policy, lifecycle and who one is', async () => {
+  test('versions, tags, policy, lifecycle and caller identity', async () => {
     const api = async (...args: string[]) => JSON.parse((await aws('s3api', ...args)) || '{}');
     const bucket = 'api-bucket';
     await api('create-bucket', '--bucket', bucket);
@@ -167,7 +167,7 @@ describe('aws s3api', () => {
   });
 });
 
-test('boto3: bodies by every framing and under every key, many at once', async () => {
+test('boto3: concurrent uploads with every body encoding and awkward keys', async () => {
   const folderOf = path.join(import.meta.dirname, '../../proxy/s3/testing/boto3');
   const { access_key, secret_key } = cloud.info.s3;
   const names = { S3_ENDPOINT: endpoint, MAIN_ID: '-', ALT_ID: '-', PYTHONDONTWRITEBYTECODE: '1' };
@@ -176,7 +176,7 @@ test('boto3: bodies by every framing and under every key, many at once', async (
   await runOk('/usr/bin/python3', ['-W', 'ignore', 'harness.py', 'bodies'], how);
 });
 
-test("a lock file as Terraform's S3 back end takes it: one holder, until it lets go", async () => {
+test("a lock file of Terraform's S3 back end has one holder until it is released", async () => {
   const s3 = new S3Client(endpoint, cloud.info.s3);
   const lock = '/tf-bucket/state.tfstate.tflock';
   try {

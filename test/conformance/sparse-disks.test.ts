@@ -1,4 +1,4 @@
-/** Work on a disk costs what its data costs. Prints the times for 20 MiB of data on disks of 1 and 20 GiB. */
+/** Disk operations scale with the data, not the size: 20 MiB on disks of 1 and 20 GiB. */
 // @needs images python3-openstackclient python3-gnocchiclient python3-heatclient
 
 import { randomBytes } from 'node:crypto';
@@ -151,7 +151,7 @@ test('a disk of 20 GiB takes at most twice as long as one of 1 GiB with the same
       await timed('retype to encrypted', () => encrypt(volume));
     }
   console.table(bestMs);
-  // Reading 20 GiB takes many seconds; the floor keeps scheduling noise out of very short times.
+  // The floor keeps scheduling noise out of short times. Reading 20 GiB would take far longer.
   for (const [name, { 1: small = 0, 20: large }] of Object.entries(bestMs))
     expect(large, name).toBeLessThanOrEqual(2 * Math.max(small, 250));
 });

@@ -1,6 +1,6 @@
 /**
- * How long stacks take on a cloud of its own: one of 100 network resources, an update of it that changes nothing, and many stacks of ten resources at
- * once. `node test/conformance/stack-burst.ts [STACKS]` prints it.
+ * Times a stack of 100 network resources, a no-op update of it, and many concurrent stacks of ten
+ * resources: `node test/conformance/stack-burst.ts [STACKS]`.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,23 +8,23 @@ import { parseStat } from '../../bench/processes.ts';
 import type { CloudInfo } from '../support/cloud.ts';
 import { type Client, type Json, openClient, projectScope, World } from './guards/world.ts';
 
-/** How long it took, and how long the cloud's processes were busy with it. */
+/** Elapsed time, and the CPU time of the cloud's processes. */
 export interface Time {
   readonly ms: number;
   readonly cpuMs: number;
 }
 
 export interface StackTimes {
-  /** Of a stack of 100 network resources: created, and updated to the same. */
+  /** The creation and the no-op update of a stack with 100 network resources. */
   readonly networks: Time;
   readonly unchanged: Time;
-  /** Until the last of many was complete, and one list of them. */
+  /** The time until all concurrent stacks are complete, and that of one listing. */
   readonly many: Time;
   readonly list: Time;
   readonly failed: number;
 }
 
-/** Of Linux's clock for processes, on every machine that this runs on. */
+/** Linux's USER_HZ on all supported architectures. */
 const ticksPerSecond = 100;
 
 const head = { heat_template_version: '2021-04-16' };
@@ -65,9 +65,9 @@ export async function stackBurst(info: CloudInfo, count: number): Promise<StackT
     await client.call({ method: 'PUT', path, token, body: { quota: none } });
     const create = async (name: string, resources: Json) => {
       const body = { stack_name: name, template: { ...head, resources } };
-      const made = await client.call({ method: 'POST', path: stacks, token, body });
-      if (made.status !== 201) throw new Error(`${made.status} ${made.text}`);
-      return `${stacks}/${name}/${(made.json.stack as { readonly id: string }).id}`;
+      const created = await client.call({ method: 'POST', path: stacks, token, body });
+      if (created.status !== 201) throw new Error(`${created.status} ${created.text}`);
+      return `${stacks}/${name}/${(created.json.stack as { readonly id: string }).id}`;
     };
     const cpuS = (plane: string) => {
       const pid = Number(readFileSync(`${info.data}/run/${plane}.pid`, 'utf8'));
@@ -131,12 +131,12 @@ if (import.meta.main) {
   try {
     const count = Number(process.argv[2] ?? 1_000);
     const times = await stackBurst(cloud.info, count);
-    const said = ({ ms, cpuMs }: Time) =>
+    const render = ({ ms, cpuMs }: Time) =>
       `${(ms / 1_000).toFixed(2)} s, busy for ${(cpuMs / 1_000).toFixed(2)} s`;
-    console.log(`100 network resources: ${said(times.networks)}`);
-    console.log(`an update without changes: ${said(times.unchanged)}`);
-    console.log(`${count} stacks of 10: ${said(times.many)}; ${times.failed} failed`);
-    console.log(`a list of them: ${said(times.list)}`);
+    console.log(`100 network resources: ${render(times.networks)}`);
+    console.log(`an update without changes: ${render(times.unchanged)}`);
+    console.log(`${count} stacks of 10: ${render(times.many)}; ${times.failed} failed`);
+    console.log(`a list of them: ${render(times.list)}`);
   } finally {
     await cloud.remove();
   }

@@ -1,4 +1,4 @@
-/** Stacks keep data, with the real compute, volume, network and image services: rollbacks, retired servers and volumes, rebuilds. */
+/** Stacks keep data through rollbacks, replacements and rebuilds, with the real services. */
 // @needs root networks images
 
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,6 +1,6 @@
 /**
- * The cloud is killed at every event of a stack's life: while it is created, changed, goes back after a change that failed, and is deleted. Nobody helps it, and
- * what is there after each is what the stack says, once.
+ * Kills the cloud at every event of a stack's creation, update, rollback and deletion. Each must
+ * finish without intervention, and create every resource exactly once.
  *
  *     ./pileus test --kind release stack-kills
  */
@@ -19,7 +19,7 @@ let client: ProjectClient;
 let stacks: string;
 let atFirst: Record<string, number>;
 
-/** Where things of a stack are, and how lists call them. */
+/** The API path of each resource type, by its key in list responses. */
 const places: Readonly<Record<string, string>> = {
   networks: '/network/v2.0/networks',
   subnets: '/network/v2.0/subnets',
@@ -55,7 +55,7 @@ async function counts(): Promise<Record<string, number>> {
   return { ...found, volumes: volumes.length };
 }
 
-/** What there is beside what was there before any stack. */
+/** Resource counts, without those that existed before the first stack. */
 async function made(): Promise<Record<string, number>> {
   const now = await counts();
   return Object.fromEntries(
@@ -81,7 +81,7 @@ const template = (name: string, flavor: string, more: Json = {}): Json => ({
     way: of('Neutron::RouterInterface', { router: get('router'), subnet: get('subnet') }),
     group: of('Neutron::SecurityGroup', { rules: [{ protocol: 'tcp' }] }),
     port: of('Neutron::Port', { network: get('net'), security_groups: [get('group')] }),
-    // Another secret makes another server, which takes over the port and the disk.
+    // A new secret replaces the server, and the new one takes over the port and the volume.
     secret: of('Heat::RandomString', { salt: name }),
     disk: of('Cinder::Volume', { size: 1 }),
     server: of('Nova::Server', {
@@ -103,10 +103,10 @@ const template = (name: string, flavor: string, more: Json = {}): Json => ({
   },
 });
 
-/** Of a whole stack: the router has a port at each side, and its subnet one for addresses. */
+/** The counts for a complete stack. The router has two ports, and the subnet one more. */
 const whole = { networks: 3, subnets: 1, routers: 1, floatingips: 1, servers: 1, volumes: 1 };
 
-/** Kills the cloud whenever there is another event, until the stack has come to rest; returns how often. */
+/** Kills the cloud at each new event until the stack settles. Returns the number of kills. */
 async function killedAtEveryEvent(path: string, change: () => Promise<unknown>): Promise<number> {
   const events = async () => {
     const answer = await client.attempt<{ events: Json[] }>('GET', `${path}/events?limit=1000`);
@@ -131,7 +131,7 @@ async function killedAtEveryEvent(path: string, change: () => Promise<unknown>):
   }
 }
 
-test('a stack outlives its cloud at every event', { timeout: 3_600_000 }, async () => {
+test('a stack operation survives a kill at every event', { timeout: 3_600_000 }, async () => {
   const kills: Record<string, number> = {};
   const body = { stack_name: 'life', disable_rollback: false };
   const { stack } = await client.call<{ stack: Json }>('POST', stacks, {

@@ -1,4 +1,4 @@
-/** Other people's templates on a real cloud: each is created, gets another network, and is deleted. */
+/** Creates, updates and deletes third-party templates on a real cloud. */
 
 import * as fs from 'node:fs';
 import { relative } from 'node:path';
@@ -12,22 +12,22 @@ import { everywhere, type Given, readGiven, stacksOf, templatesIn } from './stac
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** What guests would look for elsewhere, and what waits for an image with agents of its own. */
+/** Matches templates that need the internet, or an image with its own agents. */
 const outside =
   /https?:|8\.8\.|\b(wget|curl|yum|dnf|apt|apt-get|pip|git clone|docker)\b|WaitCondition|Deployment/;
 
 const ground = { ...everywhere, 'glance.image': 'pileus-guest' };
 
-/** Emulated guests are slow, and the only ones that some machines run well. */
+/** Emulated guests are slow, but KVM is unreliable on some machines. */
 export const guestSettings = JSON.stringify({
   image: { guest: true },
   compute: { accelerator: process.env.PILEUS_ACCELERATOR ?? 'auto' },
 });
 
-export async function createSome(folders: readonly string[], wanted: number): Promise<void> {
+export async function createSome(folders: readonly string[], count: number): Promise<void> {
   const cloud = await TestCloud.start('stack-lives', guestSettings);
   try {
-    await liveOn(cloud, folders, wanted);
+    await liveOn(cloud, folders, count);
   } finally {
     await cloud.remove();
   }
@@ -36,7 +36,7 @@ export async function createSome(folders: readonly string[], wanted: number): Pr
 export async function liveOn(
   cloud: TestCloud,
   folders: readonly string[],
-  wanted: number,
+  count: number,
 ): Promise<void> {
   const openstack = new OpenStackClient(cloud, { version: '3.59' });
   const client = new ProjectClient(cloud);
@@ -47,13 +47,13 @@ export async function liveOn(
     let lived = 0;
     for (const folder of folders)
       for (const path of templatesIn(folder)) {
-        if (lived >= wanted) break;
-        const given = suitable(path);
-        if (given === undefined) continue;
-        const said = await live(client, stacks, given);
-        if (said === undefined) continue;
-        console.log(`${relative(folder, path)}: ${said}`);
-        if (said === 'created, updated, deleted') lived++;
+        if (lived >= count) break;
+        const template = suitable(path);
+        if (template === undefined) continue;
+        const outcome = await live(client, stacks, template);
+        if (outcome === undefined) continue;
+        console.log(`${relative(folder, path)}: ${outcome}`);
+        if (outcome === 'created, updated, deleted') lived++;
       }
     console.log(`${lived} lived`);
   } finally {
@@ -63,11 +63,11 @@ export async function liveOn(
 
 function suitable(path: string): Given | undefined {
   try {
-    const given = readGiven(path, ground);
-    const text = [fs.readFileSync(path, 'utf8'), ...Object.values(given.files)].join('\n');
-    return outside.test(text) ? undefined : given;
+    const template = readGiven(path, ground);
+    const text = [fs.readFileSync(path, 'utf8'), ...Object.values(template.files)].join('\n');
+    return outside.test(text) ? undefined : template;
   } catch {
-    // What cannot be read is told by those who only look it over.
+    // The validation mode reports unreadable templates.
     return undefined;
   }
 }
@@ -80,13 +80,13 @@ function withMore(template: Value): Value {
   return { ...template, [section]: { ...(isMap(resources) ? resources : {}), 'one-more': more } };
 }
 
-/** Undefined for those that need what is not here. */
+/** Undefined for a template that needs an unsupported feature. */
 async function live(
   client: ProjectClient,
   stacks: string,
-  given: Given,
+  template: Given,
 ): Promise<string | undefined> {
-  const body = { stack_name: 'life', ...given };
+  const body = { stack_name: 'life', ...template };
   if ((await client.attempt('POST', `${stacks}/preview`, body)) === undefined) return undefined;
   const { stack } = await client.call<{ stack: Json }>('POST', stacks, body);
   const path = `${stacks}/life/${stack.id}`;
@@ -100,7 +100,10 @@ async function live(
   };
   const steps: readonly (readonly [string, () => Promise<unknown>])[] = [
     ['created', async () => undefined],
-    ['updated', () => client.call('PUT', path, { ...given, template: withMore(given.template) })],
+    [
+      'updated',
+      () => client.call('PUT', path, { ...template, template: withMore(template.template) }),
+    ],
     ['deleted', () => client.call('DELETE', path)],
   ];
   const done: string[] = [];

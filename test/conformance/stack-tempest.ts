@@ -1,12 +1,13 @@
 /**
- * The tests that OpenStack's orchestration service brings along for clouds (Debian package `heat-tempest-plugin`), with servers from a Debian image:
+ * Runs Heat's Tempest plugin (Debian package `heat-tempest-plugin`) with Debian guests:
  *
  *     node test/conformance/stack-tempest.ts [--results FILE] [REGEX]
  *
- * Says at the end what became of each group of tests, and exits 1 if others than those that `notHere` names have not passed. The image has other people's
- * agents, and is built at the first time. Where guests are emulated, all of them take an hour of one processor, since seven servers are waited for until they
- * have done their work; with `PILEUS_ACCELERATOR=tcg` they are on a machine that has KVM, too. With `--results`, tests that have passed are written to that
- * file, and the next call with it runs the others. Where the package is unpacked somewhere else, PYTHONPATH names its `dist-packages`.
+ * Prints the results by group, and exits with 1 if a test fails that is not a known failure. The
+ * first run builds an image with upstream's agents. With emulated guests, which
+ * `PILEUS_ACCELERATOR=tcg` forces, a full run takes an hour of CPU time. `--results` records passed
+ * tests in FILE, and the next run skips them. If the package is unpacked elsewhere, PYTHONPATH must
+ * name its `dist-packages`.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +18,7 @@ import { OpenStackClient } from '../support/openstack-client.ts';
 import { guestSettings } from './stack-lives.ts';
 import { type Course, type Ended, runTempest, type TempestResult } from './tempest/tempest.ts';
 
-/** Tests that do not pass, by a part of their names, and why. The list only shrinks. */
+/** Known failures with reasons, by a part of the test's name. Do not add entries. */
 const notHere: Readonly<Record<string, string>> = {
   ZaqarEventSinkTest: 'there is no service for message queues',
   ZaqarSignalTransportTest: 'there is no service for message queues',
@@ -28,7 +29,7 @@ const notHere: Readonly<Record<string, string>> = {
 /** Their servers need BusyBox, so `tempest/heat-balancers.test.ts` runs them. */
 export const balancerTests = '.*test_(autoscaling_lb|lbaasv2|octavia_lbaas)';
 
-/** What the tests count on: a network with a way out, a flavor and an image. */
+/** The tests need a routed network, a flavor and an image. */
 export const network = [
   'network create heat-net',
   'subnet create --network heat-net --subnet-range 10.60.0.0/24 heat-subnet',
@@ -86,7 +87,7 @@ export async function runHeatTests(
   );
 }
 
-/** What the tests have no settings for: guests ask no name servers outside, and an emulated one takes longer than three minutes. */
+/** Patches where the tests have no setting: no external DNS, and longer boot timeouts. */
 const usualChanges = [
   {
     file: 'tests/scenario/templates/test_server_signal.yaml',
@@ -100,7 +101,7 @@ const usualChanges = [
   },
 ];
 
-/** A folder with the tests so changed, which Python finds before the installed ones. */
+/** A folder with the patched tests, which precedes the installed ones on Python's path. */
 export async function changedTests(
   changes = usualChanges,
   env: Record<string, string> = {},
@@ -137,7 +138,7 @@ function readResults(file: string | undefined): Ended[] {
   });
 }
 
-/** `functional.test_hooks` of a test of hooks. */
+/** The test's module, such as `functional.test_hooks`. */
 const groupOf = ({ name }: Ended): string => name.split('.').slice(2, 4).join('.');
 
 function tableOf(tests: readonly Ended[]): string {
@@ -155,7 +156,7 @@ function tableOf(tests: readonly Ended[]): string {
 const reasonFor = (name: string): string | undefined =>
   Object.entries(notHere).find(([part]) => name.includes(part))?.[1];
 
-/** Prints the table, and why tests have not passed; whether all is as this file says. */
+/** Prints the table and the reasons for failures. Returns whether the results are as expected. */
 function report(tests: readonly Ended[]): boolean {
   console.log(tableOf(tests));
   for (const { name, outcome } of tests)

@@ -1,10 +1,10 @@
 /**
- * Other people's templates: each validates, or is told what it lacks.
+ * Validates third-party templates, and reports what each one lacks.
  *
- *     node test/conformance/stack-templates.ts FOLDER...             # one line a template, then how many of each kind
- *     node test/conformance/stack-templates.ts --create 20 FOLDER... # so many are created, updated and deleted on a real cloud
+ *     node test/conformance/stack-templates.ts FOLDER...             # validate and summarize
+ *     node test/conformance/stack-templates.ts --create 20 FOLDER... # also create, update, delete
  *
- * Their files are read as the command line reads them. Only templates whose guests ask no other host are created.
+ * Files are read as the client reads them. Only templates that need no other host are created.
  */
 import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -22,7 +22,7 @@ export interface Given {
   readonly parameters: Readonly<Record<string, Value>>;
 }
 
-/** What there is of the things that templates call by name. */
+/** The existing resources that templates can refer to by name. */
 export interface Ground {
   readonly [constraint: string]: string;
 }
@@ -39,7 +39,7 @@ export function templatesIn(folder: string): string[] {
     .sort();
 }
 
-/** A template with the files that it names, and a value for each parameter that has none. */
+/** Reads a template and its files, and picks a value for each parameter without a default. */
 export function readGiven(path: string, ground: Ground): Given {
   const files: Record<string, string> = {};
   const template = withFiles(parseYaml(fs.readFileSync(path, 'utf8')).value, path, files);
@@ -48,7 +48,7 @@ export function readGiven(path: string, ground: Ground): Given {
     template,
   ).parameters.values()) {
     const kind = constraints.find((one) => one.custom_constraint)?.custom_constraint ?? '';
-    const known = ground[kind] ?? ground[wordFor(name)];
+    const known = ground[kind] ?? ground[valueFor(name)];
     const allowed = constraints.find((one) => one.allowed_values)?.allowed_values?.[0];
     if (known !== undefined && type === 'string' && preset !== '') parameters[name] = known;
     else if (preset === undefined) parameters[name] = allowed ?? samples[type];
@@ -64,8 +64,8 @@ const samples = {
   comma_delimited_list: 'abcdefgh',
 } as const;
 
-/** Most templates say by a parameter's name alone what it shall be. */
-const words: readonly (readonly [RegExp, string])[] = [
+/** In most templates only a parameter's name indicates its meaning. */
+const valuesByName: readonly (readonly [RegExp, string])[] = [
   [/flavor|instance_?type/i, 'nova.flavor'],
   [/image/i, 'glance.image'],
   [/key_?(name|pair)|^key$|sshkey/i, 'nova.keypair'],
@@ -79,9 +79,12 @@ const words: readonly (readonly [RegExp, string])[] = [
   [/_pool_start$/, 'pool_start'],
   [/_pool_end$/, 'pool_end'],
 ];
-const wordFor = (name: string): string => words.find(([word]) => word.test(name))?.[1] ?? '';
+const valueFor = (name: string): string =>
+  valuesByName.find(([pattern]) => pattern.test(name))?.[1] ?? '';
 
-/** As the client sends them: `get_file` and types that are files by their addresses, with what these name in turn. */
+/**
+ * Collects `get_file` targets and nested templates recursively, keyed by URL as the client does.
+ */
 function withFiles(value: Value, path: string, files: Record<string, string>): Value {
   if (isList(value)) return value.map((one) => withFiles(one, path, files));
   if (!isMap(value)) return value;
@@ -104,7 +107,7 @@ function withFiles(value: Value, path: string, files: Record<string, string>): V
   );
 }
 
-/** What every cloud has, or takes. */
+/** Values that are valid in every cloud. */
 export const everywhere = {
   'nova.flavor': 'm1.tiny',
   'nova.keypair': 'mine',
@@ -121,7 +124,7 @@ export const everywhere = {
 
 const ground = { ...everywhere, 'glance.image': 'blank' };
 
-/** Each is looked over as a new stack would be; nothing is made. */
+/** Previews each template as a new stack, without creating it. */
 export async function validateAll(
   client: ProjectClient,
   folders: readonly string[],
@@ -130,10 +133,10 @@ export async function validateAll(
   const counts = new Map<string, number>();
   for (const folder of folders)
     for (const path of templatesIn(folder)) {
-      const said = await verdict(client, `${stacks}/preview`, path);
-      const kind = said.replace(/^.*?: (?=The Resource Type)|\(line \d+\)$/g, '').trim();
+      const outcome = await verdict(client, `${stacks}/preview`, path);
+      const kind = outcome.replace(/^.*?: (?=The Resource Type)|\(line \d+\)$/g, '').trim();
       counts.set(kind, (counts.get(kind) ?? 0) + 1);
-      console.log(`${relative(folder, path)}: ${said}`);
+      console.log(`${relative(folder, path)}: ${outcome}`);
     }
   for (const [kind, count] of [...counts].sort(([, one], [, other]) => other - one))
     console.log(`${String(count).padStart(5)} ${kind}`);
@@ -152,16 +155,16 @@ async function verdict(client: ProjectClient, preview: string, path: string): Pr
     await client.call('POST', preview, { stack_name: 'looked-over', ...readGiven(path, ground) });
     return 'valid';
   } catch (error) {
-    const [, said = messageOf(error)] =
+    const [, outcome = messageOf(error)] =
       /"message": ?("(?:[^"\\]|\\.)*")/.exec(messageOf(error)) ?? [];
-    return said.startsWith('"') ? String(JSON.parse(said)) : said;
+    return outcome.startsWith('"') ? String(JSON.parse(outcome)) : outcome;
   }
 }
 
 if (import.meta.main) {
   const [first, count, ...others] = process.argv.slice(2);
   if (first === '--create') {
-    // Not awaited: that file needs this one, which is not there before its last line has run.
+    // Not awaited: that module imports this one, which must finish loading first.
     void import('./stack-lives.ts').then((lives) => lives.createSome(others, Number(count)));
   } else {
     const { TestCloud } = await import('../support/cloud.ts');

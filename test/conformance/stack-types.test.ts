@@ -1,4 +1,7 @@
-/** Resource types against the real services: containers, signals, quotas, aggregates, groups, VPCs, QoS specs and the key manager. */
+/**
+ * Resource types against the real services: containers, signals, quotas, aggregates, groups, VPCs,
+ * QoS specs and the key manager.
+ */
 // @needs root networks images
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -245,7 +248,7 @@ test.concurrent.each([
   [files('a', { 'X-Container-Read': 'a\r\nb: c' }), /line break/],
   [{ quota: of('Nova::Quota', { project: 'admin' }) }, /At least one/],
   [{ config: aws('AutoScaling::LaunchConfiguration', { KernelId: 'k' }) }, /not supported/],
-])('what cannot be honored is refused: %j', async (resources, why) => {
+])('an unsupported property is refused: %j', async (resources, why) => {
   await expect(stackNamed('refused').create(resources)).rejects.toThrow(why);
 });
 
@@ -284,32 +287,35 @@ test.concurrent.each([
   ['Nova', '/compute/v2.1/os-quota-sets', 'quota_set', ['cores', 'instances', 'ram']],
   ['Cinder', '/volume/v3/os-quota-sets', 'quota_set', ['volumes', 'backups', 'gigabytes']],
   ['Neutron', '/network/v2.0/quotas', 'quota', ['port', 'router', 'subnet']],
-] as const)('a %s quota gives back what the project had', async (service, base, key, [a, b, c]) => {
-  const made = await client.call<Parsed>('POST', '/v3/projects', { project: { name: service } });
-  const path = `${base}/${made.project.id}`;
-  // The volume type of another test comes and goes, with limits of its own.
-  const limits = async () =>
-    Object.fromEntries(
-      Object.entries((await read(path))[key]).filter(([name]) => !name.endsWith('_limited')),
-    );
-  const quota = (set: Json) => of(`${service}::Quota`, { project: service, ...set });
-  const defaults = await limits();
-  const plain = stackNamed(`plain${service}`);
-  expect(await plain.create({ quota: quota({ [a]: 71 }) })).toBe('CREATE_COMPLETE');
-  expect(await plain.remove()).toBe('DELETE_COMPLETE');
-  expect(await limits()).toEqual(defaults);
+] as const)(
+  "a %s quota restores the project's previous values",
+  async (service, base, key, [a, b, c]) => {
+    const made = await client.call<Parsed>('POST', '/v3/projects', { project: { name: service } });
+    const path = `${base}/${made.project.id}`;
+    // Another test creates and deletes a volume type, which has its own limits.
+    const limits = async () =>
+      Object.fromEntries(
+        Object.entries((await read(path))[key]).filter(([name]) => !name.endsWith('_limited')),
+      );
+    const quota = (set: Json) => of(`${service}::Quota`, { project: service, ...set });
+    const defaults = await limits();
+    const plain = stackNamed(`plain${service}`);
+    expect(await plain.create({ quota: quota({ [a]: 71 }) })).toBe('CREATE_COMPLETE');
+    expect(await plain.remove()).toBe('DELETE_COMPLETE');
+    expect(await limits()).toEqual(defaults);
 
-  await client.call('PUT', path, { [key]: { [a]: 77, [c]: 78 } });
-  const before = await limits();
-  const stack = stackNamed(`quota${service}`);
-  expect(await stack.create({ quota: quota({ [a]: 3 }) })).toBe('CREATE_COMPLETE');
-  expect(await stack.rollBack({ quota: quota({ [a]: 4, [b]: 5 }) })).toBe('ROLLBACK_COMPLETE');
-  expect(await limits()).toEqual({ ...before, [a]: 3 });
-  expect(await stack.update({ renamed: quota({ [a]: 3, [b]: -1 }) })).toBe('UPDATE_COMPLETE');
-  expect(await limits()).toEqual({ ...before, [a]: 3, [b]: -1 });
-  expect(await stack.remove()).toBe('DELETE_COMPLETE');
-  expect(await limits()).toEqual(before);
-});
+    await client.call('PUT', path, { [key]: { [a]: 77, [c]: 78 } });
+    const before = await limits();
+    const stack = stackNamed(`quota${service}`);
+    expect(await stack.create({ quota: quota({ [a]: 3 }) })).toBe('CREATE_COMPLETE');
+    expect(await stack.rollBack({ quota: quota({ [a]: 4, [b]: 5 }) })).toBe('ROLLBACK_COMPLETE');
+    expect(await limits()).toEqual({ ...before, [a]: 3 });
+    expect(await stack.update({ renamed: quota({ [a]: 3, [b]: -1 }) })).toBe('UPDATE_COMPLETE');
+    expect(await limits()).toEqual({ ...before, [a]: 3, [b]: -1 });
+    expect(await stack.remove()).toBe('DELETE_COMPLETE');
+    expect(await limits()).toEqual(before);
+  },
+);
 
 // Alone, since it moves the only host into another availability zone.
 test('a host aggregate changes in place, and only the stack’s own is deleted', async () => {

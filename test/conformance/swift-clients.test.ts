@@ -1,4 +1,4 @@
-/** Swift's clients as people have them against a running cloud: each command of `swift`, rclone, restic, Python, curl. */
+/** Real Swift clients: each `swift` command, rclone, restic, Python and curl. */
 // @needs curl python3-swiftclient python3-keystoneclient python3-openstacksdk rclone restic
 
 import { createHash, randomBytes } from 'node:crypto';
@@ -59,7 +59,7 @@ describe('swift', () => {
     expect(read('piped').equals(big)).toBe(true);
   });
 
-  test('download: segments, by prefix, to a folder, to standard output, to nowhere', async () => {
+  test('download: segments, by prefix, to a folder, to standard output, discarded', async () => {
     for (const container of ['static', 'dynamic']) {
       await swift('download', container, 'up/big', '-o', `down-${container}`);
       expect(read(`down-${container}`).equals(big)).toBe(true);
@@ -70,7 +70,7 @@ describe('swift', () => {
     expect(await swift('download', 'tree', '--no-download')).toContain('up/big');
   });
 
-  test('list: long, lined up, by delimiter, totals', async () => {
+  test('list: long, aligned, by delimiter, totals', async () => {
     expect(await swift('list', '--lh', 'tree')).toMatch(/text\/css\s+up\/a\.txt/);
     expect(await swift('list', 'tree', '-d', '/')).toContain('up/\n');
     expect(await swift('list', 'tree', '-p', 'up/a')).toBe('up/a.txt\n');
@@ -130,7 +130,7 @@ describe('swift', () => {
     expect(await swift('auth')).toMatch(/export OS_STORAGE_URL=/);
   });
 
-  test('by Keystone’s tokens: what is left of the options', async () => {
+  test('the remaining options, with Keystone tokens', async () => {
     const { admin, endpoints } = cloud.info;
     const env = {
       OS_AUTH_URL: endpoints.identity,
@@ -159,7 +159,7 @@ describe('swift', () => {
 });
 
 describe('backups', () => {
-  test('restic keeps a tree, forgets, checks and restores it', async () => {
+  test('restic backs up a tree, forgets, checks and restores it', async () => {
     const env = {
       ...cloud.swiftEnv(),
       RESTIC_PASSWORD: 'restic',
@@ -229,7 +229,7 @@ c.delete_container('py')
     await runOk('/usr/bin/python3', args, { cwd: folder });
   });
 
-  test('curl: a form with a file, a chunked upload with its metadata behind it, several ranges', async () => {
+  test('curl: a form upload, a chunked upload with trailing metadata, multiple ranges', async () => {
     const { url, token } = await cloud.session();
     const curl = async (...args: string[]) =>
       (await run('curl', ['-s', '-H', `X-Auth-Token: ${token}`, ...args], { cwd: folder })).stdout;

@@ -1,4 +1,4 @@
-/** A compute host that was taken over asks for what belongs to servers elsewhere, by everything that its certificate opens. */
+/** A compromised compute host cannot use its certificate to reach other hosts' servers. */
 // @needs root servers networks
 
 import * as fs from 'node:fs';
@@ -50,7 +50,7 @@ async function makeServer(imageRef: string): Promise<string> {
     await client.attempt<{ server: { id: string } }>('POST', servers, {
       server: { name: 'other', imageRef, flavorRef: flavor.id, networks: [{ uuid: network }] },
     });
-  // The image's volume may still be in the making.
+  // The image's volume may not be ready yet.
   const made = await until(create, (one) => one !== undefined);
   const id = made?.server.id ?? '';
   await until(
@@ -68,7 +68,7 @@ interface Shown {
 const shown = async (id: string) =>
   (await client.call<{ server: Shown }>('GET', `${servers}/${id}`)).server;
 
-/** The secret that the guest has its disk by, out of its process's memory, which who is root at its host can read. */
+/** Reads the guest's disk secret from its process's memory, as root on the host could. */
 function secretOf(id: string): string {
   const pid = fs.readFileSync(join(cloud.data, 'guests', id, 'pid'), 'utf8');
   const [, from = '', to = ''] =
@@ -85,7 +85,7 @@ function secretOf(id: string): string {
   );
 }
 
-it('opens no disk of a server elsewhere, whatever it calls it', async () => {
+it("cannot open the disk of another host's server under any name", async () => {
   const secret = secretOf(server);
   const [volume = ''] = secret.split('.');
   expect(volume).toMatch(/^[0-9a-f-]{36}$/);
@@ -94,12 +94,12 @@ it('opens no disk of a server elsewhere, whatever it calls it', async () => {
   expect(await impostor.opens('')).toBe(false);
 });
 
-it('is told nothing of what a guest elsewhere is told', async () => {
+it("cannot read the metadata of another host's guest", async () => {
   const { addresses } = await shown(server);
   expect(await impostor.metadata(network, addresses.one?.[0]?.addr ?? '')).toBe(404);
 });
 
-it('has the southbound database alone, and there what a controller may change', async () => {
+it('reaches only the southbound database, with the rights of ovn-controller', async () => {
   expect(await impostor.ovsdb('list_dbs', [])).not.toContain('OVN_Northbound');
   const transact = async (operation: object) => {
     const [result] = (await impostor.ovsdb('transact', ['OVN_Southbound', operation])) as {
@@ -128,7 +128,7 @@ it('has the southbound database alone, and there what a controller may change', 
   ).toMatchObject(refused);
 });
 
-it('is nobody any more when it was removed', async () => {
+it('loses all access when it is removed', async () => {
   await cloud.pileus(['host', 'remove', 'taken']);
   await expect(impostor.opens(secretOf(server))).rejects.toThrow();
   await expect(impostor.metadata(network, '10.78.0.2')).rejects.toThrow();

@@ -1,4 +1,4 @@
-/** 256 uploads of 1 GiB in flight at once: memory stays below what proxy/DESIGN.md says, and none of them is to be seen. */
+/** With 256 stalled 1 GiB uploads, memory stays within the bound of proxy/DESIGN.md. */
 
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
@@ -12,9 +12,9 @@ const declaredBytes = 1 << 30;
 /** What each upload sends before it stalls. Together that is well above the limit. */
 const sentBytes = 4 * 1024 * 1024;
 
-/** Growth per upload in flight: the gathered body, what is on its way to three replicas, and the allocator's slack. */
+/** Per upload: the buffered body, data in flight to three replicas, and allocator slack. */
 const bytesPerUpload = 1.5 * 1024 * 1024;
-/** Garbage that waits for collection, whatever the number of uploads. */
+/** Uncollected garbage, independent of the number of uploads. */
 const bytesOverall = 256 * 1024 * 1024;
 
 function figureOf(pid: number, file: 'status' | 'io', name: string): number {
@@ -22,7 +22,7 @@ function figureOf(pid: number, file: 'status' | 'io', name: string): number {
   return Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1]);
 }
 
-test('256 uploads of 1 GiB', async () => {
+test('256 stalled uploads of 1 GiB stay within the memory bound and are not visible', async () => {
   const cloud = await startStorage('uploads');
   onTestFinished(() => cloud.remove());
   const { url, token } = await cloud.session();
@@ -46,7 +46,7 @@ test('256 uploads of 1 GiB', async () => {
   expect(errors).toEqual([]);
   const growthBytes = (figureOf(pid, 'status', 'VmHWM') - idleKiB) * 1024;
   expect(growthBytes).toBeLessThan(uploads * bytesPerUpload + bytesOverall);
-  // The server closes its side when it has given an upload up.
+  // The server closes its side when it has aborted an upload.
   await Promise.all(
     sockets.map((socket) => new Promise((resolve) => socket.once('close', resolve).resume().end())),
   );

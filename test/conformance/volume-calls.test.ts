@@ -1,7 +1,6 @@
 /**
- * Hundreds of random calls of the volume API, many at once, against the running product: nothing is left in between, every quota is what is
- * there, and when everything has been deleted the store holds no blob more than before. PILEUS_TEST_CLONES makes as many volumes
- * of one image before that.
+ * Hundreds of random concurrent volume API calls leave no transitional state, no quota drift and no
+ * leaked blob. PILEUS_TEST_CLONES first creates that many volumes from one image.
  */
 // @needs images
 
@@ -30,7 +29,7 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.remove());
 
-/** The same calls each time; how they meet is up to the machine. */
+/** The calls are deterministic, but their interleaving is not. */
 function pick<T>(from: readonly T[]): T | undefined {
   seed = (seed * 48_271) % 2_147_483_647;
   return from[seed % Math.max(from.length, 1)];
@@ -41,7 +40,7 @@ interface Listed {
   readonly status: string;
 }
 
-/** Every page. */
+/** Reads all pages. */
 async function listed(kind: 'volumes' | 'snapshots' | 'attachments'): Promise<Listed[]> {
   const path = kind === 'attachments' ? '/attachments' : `/${kind}/detail`;
   const all: Listed[] = [];
@@ -62,7 +61,7 @@ async function blobs(): Promise<number> {
   return counts.reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
-it('leave nothing in between and nothing behind', async () => {
+it('random concurrent calls leave no transitional state and no leaked blob', async () => {
   const image = await makeImage();
   const before = await blobs();
   const wanted = { volume: { size: 1, imageRef: image } };
@@ -101,7 +100,7 @@ it('leave nothing in between and nothing behind', async () => {
 
 async function makeImage(): Promise<string> {
   const id = await new ProjectClient(cloud).uploadImage('small', Buffer.alloc(4 << 20, 7));
-  // Its disk is made with the first volume of it.
+  // The image's base volume is created with the first volume that uses it.
   const { volume } = await api.ok('POST', '/volumes', {
     volume: { size: 1, imageRef: id },
   });

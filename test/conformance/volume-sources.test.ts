@@ -1,4 +1,4 @@
-/** Volumes made of objects, and of what a volume was at an instant, with the commands a user types. */
+/** Volumes created from objects and from earlier points in time, with real commands. */
 // @needs images python3-openstackclient
 
 import { createHash, randomBytes } from 'node:crypto';
@@ -27,7 +27,7 @@ let client: OpenStackClient;
 beforeAll(async () => {
   cloud = await startStorage('volume-sources', settings);
   api = await VolumeApi.open(cloud);
-  // With newer ones the client refuses to make snapshots without --force.
+  // With newer microversions the client refuses to create snapshots without --force.
   client = new OpenStackClient(cloud, { version: '3.65' });
 });
 afterAll(async () => {
@@ -82,13 +82,13 @@ async function uploadInParts(parts: readonly Buffer[]): Promise<void> {
   expect((await s3.send({ method: 'POST', path: upload, body })).status).toBe(200);
 }
 
-/** What lies on the devices, whoever refers to it. */
+/** All bytes on the devices, whether referenced or not. */
 async function storedBytes(): Promise<number> {
   const { devices } = await cloudStatus(cloud);
   return devices.reduce((sum, device) => sum + device.usedBytes, 0);
 }
 
-/** The names under which blobs are kept for volumes. */
+/** The names of the holds that retain blobs for volumes. */
 async function holds(): Promise<string> {
   const { url, token } = await cloud.session();
   const service = await openstack('project', 'show', 'service', '-f', 'value', '-c', 'id');
@@ -99,7 +99,7 @@ async function holds(): Promise<string> {
 const io = (volume: string, ...commands: string[]) =>
   runOk('qemu-io', ['-f', 'raw', ...commands.flatMap((one) => ['-c', one]), uriOf(volume)]);
 
-it('a volume of an object shares its bytes, and keeps them when the object goes', async () => {
+it("a volume created from an object shares its bytes, and survives the object's deletion", async () => {
   await put('disks', '');
   await put('disks/disk.raw', disk);
   const before = await storedBytes();
@@ -119,12 +119,12 @@ it('a volume of an object shares its bytes, and keeps them when the object goes'
   expected.fill(7, 12 * mib, 13 * mib);
   expect((await read(clone, disk.length)).equals(expected)).toBe(true);
   expect(await holds()).toMatch(/^[0-9a-f-]+$/);
-  // With the last of them goes what was kept for it.
+  // Deleting the last volume releases the retained blobs.
   await openstack('volume', 'delete', clone);
   await until(async () => expect(await holds()).toBe(''));
 });
 
-it('so does one of a large object in segments, and of an upload in parts', async () => {
+it('a volume can also be created from a segmented or multipart object', async () => {
   const pieces = [disk.subarray(0, 9 * mib), disk.subarray(9 * mib, 11 * mib)];
   await put('pieces', '');
   for (const [at, piece] of pieces.entries()) await put(`pieces/${at}`, piece);
@@ -143,7 +143,7 @@ it('so does one of a large object in segments, and of an upload in parts', async
   expect((await read(parts, 12 * mib)).equals(disk.subarray(0, 12 * mib))).toBe(true);
 });
 
-it('what is no disk, not there, or somebody else’s is refused', async () => {
+it('a source that is not a disk, is missing or belongs to another project is refused', async () => {
   await put('disks/qcow', Buffer.concat([Buffer.from('QFI\xfb', 'latin1'), disk.subarray(0, mib)]));
   const hint = (uri: string) => ({
     volume: { size: 1 },
@@ -166,11 +166,11 @@ it('what is no disk, not there, or somebody else’s is refused', async () => {
     expect(await refused(uri)).toMatchObject([400, {}]);
 });
 
-it('a volume whose type keeps its past is read and branched as of any instant of it', async () => {
+it('a volume with retention can be read and branched at any earlier time', async () => {
   await openstack('volume', 'type', 'create', 'kept', '--property', 'pileus:retention=1h');
   const volume = await created('--size', '1', '--type', 'kept');
   await io(volume, 'write -P 1 0 1M', 'flush');
-  // Instants are kept a second apart.
+  // Points in time are recorded a second apart.
   await sleep(1_500);
   const then = new Date().toISOString();
   await sleep(1_500);

@@ -1,4 +1,4 @@
-/** Every operation of the alarm service, and what of Aodh it refuses. */
+/** API coverage of the alarm service (Aodh). */
 import type { AlarmCaller } from '../../cloud/alarm/caller.ts';
 import type { Route } from '../../cloud/api/index.ts';
 

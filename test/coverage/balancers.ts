@@ -1,4 +1,4 @@
-/** Every operation of the load balancer service, and what of Octavia it refuses. */
+/** API coverage of the load balancer service (Octavia). */
 import type { Caller, Route } from '../../cloud/api/index.ts';
 
 export function balancerRows(routes: readonly Route<Caller>[]): string[][] {

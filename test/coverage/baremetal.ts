@@ -1,4 +1,4 @@
-/** The operations of the bare-metal service, and what of Ironic it refuses. */
+/** API coverage of the bare-metal service (Ironic). */
 import type { Routes } from '../../cloud/baremetal/resources/requests.ts';
 
 export const bareMetalRows = (routes: Routes): string[][] => [

@@ -1,4 +1,4 @@
-/** Every operation of the billing service: CloudKitty's, and its own. */
+/** API coverage of the billing service: CloudKitty's operations and our own. */
 import type { Route } from '../../cloud/api/index.ts';
 import type { BillingCaller } from '../../cloud/billing/caller.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Prints which options of the installed `openstack` client no test gives, with the reason: `node test/coverage/client-options.ts`. It asks no
- * cloud; `./pileus test --kind release client-options` tries them.
+ * Prints the untested options of the installed `openstack` client, with reasons: `node
+ * test/coverage/client-options.ts`. It needs no cloud.
  */
 import { coverage } from '../conformance/client-options/walk.ts';
 

@@ -1,4 +1,4 @@
-/** docs/commands.md: every command with its options, from the help that the program prints. */
+/** Generates docs/commands.md from the commands' help texts. */
 import type { Command } from 'commander';
 
 export function renderCommands(program: Command): string {
@@ -21,7 +21,7 @@ function sectionsOf(command: Command, parent: string): string[] {
     '',
     sentence(command.description()),
     '',
-    // What only groups others does nothing by itself.
+    // A command that only groups others has no usage line.
     ...(command.commands.length > 0 ? [] : [`    ${helper.commandUsage(command)}`, '']),
     ...options,
   ];

@@ -1,4 +1,4 @@
-/** Every operation of Nova's API 2.1 (to 2.93), and what of it is there: from the route table, the actions, and what is absent. */
+/** API coverage of Nova 2.1 to 2.93, from the route table and the server actions. */
 import type { Route } from '#cloud/api';
 import type { ComputeCaller } from '../../compute-hooks/caller.ts';
 import { serverActions } from '../../compute-hooks/resources/actions/index.ts';
@@ -14,7 +14,7 @@ const notes: Readonly<Record<string, string>> = {
   'os-getSPICEConsole': '400: consoles are VNC and serial',
 };
 
-/** What else upstream has. */
+/** Upstream operations without a route here. */
 const refusals: readonly (readonly [operation: string, state: string, note: string])[] = [
   ['POST /servers with trusted_image_certificates', 'refused', '501'],
   [

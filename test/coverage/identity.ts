@@ -1,4 +1,4 @@
-/** All operations of Keystone's v3 API, as its own route tables have them; a GET answers HEAD too. */
+/** All operations of Keystone's v3 API, from its route tables. Each GET includes HEAD. */
 import { refusedOperations } from '../../cloud/identity/resources/refused.ts';
 import { identityRoutes } from '../../cloud/identity/service.ts';
 
@@ -9,7 +9,7 @@ export interface IdentityOperation {
   readonly policy: string;
 }
 
-// The names of parameters are each program's own.
+// Parameter names differ between implementations.
 const keyOf = (operation: string) => operation.replace(/:\w+/g, ':');
 
 export function identityOperations(

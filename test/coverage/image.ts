@@ -1,4 +1,4 @@
-/** Every operation of Glance's Image API v2 (2.0 to 2.17) with its parameters, and what of it is there. */
+/** API coverage of Glance's Image API 2.0 to 2.17, with parameters. */
 import type { State } from './upstream.ts';
 
 export interface ImageOperation {
@@ -147,7 +147,7 @@ export const imageOperations: readonly ImageOperation[] = [
   ]),
 ];
 
-/** The rows of the table; throws when it and the routes that exist say different things. */
+/** Throws if the table and the declared routes disagree. */
 export function imageRows(
   routes: readonly { readonly method: string; readonly path: string }[],
 ): string[][] {

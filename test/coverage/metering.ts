@@ -1,4 +1,4 @@
-/** Every operation of Gnocchi's API v1, and what of it is there. */
+/** API coverage of Gnocchi v1. */
 import type { Route } from '../../cloud/api/index.ts';
 import type { MeteringCaller } from '../../cloud/metering/caller.ts';
 

@@ -1,4 +1,4 @@
-/** Every operation of Neutron's API 2.0, and what of it is there: from the route table and the list of what is absent. */
+/** API coverage of Neutron 2.0, from the route table and the list of absent features. */
 import type { Caller, Route } from '../../cloud/api/index.ts';
 import { absent } from '../../cloud/network/resources/absent.ts';
 import { refusedRules } from '../../cloud/network/resources/qos.ts';
@@ -36,7 +36,7 @@ const refused: Readonly<Record<string, string>> = {
   'DELETE /agents/:id': '400: agents reflect OVN chassis and are read-only',
 };
 
-/** Routes of the reference that are not there at all, and answer 404. */
+/** Routes of the API reference that return 404 here. */
 const unknown: readonly string[] = [
   'dhcp-agents and l3-agents schedulers (/agents/:id/dhcp-networks, l3-routers; /routers/:id/l3-agents)',
   'routers/:id/conntrack_helpers',

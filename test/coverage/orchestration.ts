@@ -1,4 +1,4 @@
-/** Every operation of Heat's API v1 and the types of resources that are there. */
+/** API coverage of Heat v1 and its resource types. */
 import { readFileSync } from 'node:fs';
 import type { Route } from '../../cloud/api/index.ts';
 import type { StackCaller } from '../../cloud/orchestration/caller.ts';
@@ -61,7 +61,7 @@ export function stackRows(routes: readonly Route<StackCaller>[]): string[][] {
 export const typeRows = (): string[][] =>
   [...resourceTypes.keys()].sort().map((name) => [`\`${name}\``, typeNotes[name] ?? '']);
 
-/** The first pattern that fits counts. */
+/** The first matching pattern applies. */
 const absences: readonly (readonly [types: RegExp, reason: string])[] = [
   [
     /^OS::(Monasca|Sahara|Senlin|Vitrage|Aodh::(Combination)?Alarm$|Heat::(HARestarter|CWLiteAlarm)|Designate::(Domain|Record)$|Magnum::Bay)/,
@@ -87,7 +87,7 @@ const absences: readonly (readonly [types: RegExp, reason: string])[] = [
   ],
 ];
 
-/** Heat's types that are not here, by reason. */
+/** Unsupported Heat resource types, grouped by reason. */
 export function absentTypeRows(): string[][] {
   const golden = `${import.meta.dirname}/../../cloud/orchestration/types/golden/heat-flags.json`;
   const absent = Object.keys(JSON.parse(readFileSync(golden, 'utf8')).types).filter(

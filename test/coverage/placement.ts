@@ -1,4 +1,4 @@
-/** Every operation of Placement's API (to 1.39), and the rule that each asks. */
+/** API coverage of Placement up to 1.39, with the policy rule of each operation. */
 import type { Route } from '#cloud/api';
 import type { ComputeCaller } from '../../compute-hooks/caller.ts';
 

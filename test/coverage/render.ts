@@ -1,4 +1,4 @@
-/** docs/api-coverage.md, rendered from the route tables; `node test/coverage/write.ts` writes it, the tidy test compares. */
+/** Generates docs/api-coverage.md from the route tables. A tidy test checks that it is current. */
 
 import { alarmApiRoutes } from '../../cloud/alarm/service.ts';
 import { balancerApiRoutes } from '../../cloud/balancer/service.ts';
@@ -37,7 +37,7 @@ import { swiftEntries } from './swift.ts';
 import { upstreamServices } from './upstream.ts';
 import { volumeRows } from './volume.ts';
 
-/** Route tables close over services they only use when called: something that answers anything stands in for those. */
+/** A universal stub for the services that route tables capture but use only in handlers. */
 export function hollow(): never {
   const target = () => undefined;
   const proxy: unknown = new Proxy(target, {

@@ -1,4 +1,4 @@
-/** The S3 API's operations: what is served, what of it is not, and which of boto3's tests call it. */
+/** API coverage of S3, with the boto3 tests that call each operation. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { queryActions, s3Routes } from '../../proxy/s3/index.ts';
@@ -6,7 +6,7 @@ import { queryActions, s3Routes } from '../../proxy/s3/index.ts';
 export interface S3Row {
   readonly operation: string;
   readonly state: string;
-  /** What of a served operation is refused or different. */
+  /** The parts of a supported operation that are refused or differ. */
   readonly note: string;
   readonly tests: string;
 }

@@ -1,4 +1,4 @@
-/** Every operation of Barbican's API v1 (1.0 to 1.1), and what of it is there. */
+/** API coverage of Barbican 1.0 to 1.1. */
 import type { Route } from '../../cloud/api/index.ts';
 import type { SecretCaller } from '../../cloud/secret/caller.ts';
 
@@ -12,7 +12,7 @@ const notes: Readonly<Record<string, string>> = {
   'GET /v1/transport_keys': 'always empty',
 };
 
-/** What upstream's table has beside the routes that are declared. */
+/** Upstream operations without a route here. */
 const refusals: readonly (readonly [operation: string, note: string])[] = [
   ['POST /v1/transport_keys', '501: use TLS to protect secrets in transit'],
   ['PUT /v1/orders', '405, as upstream'],

@@ -1,4 +1,4 @@
-/** The Swift API by its reference: operations with their headers and query parameters, and its middlewares; what of each is there. */
+/** API coverage of Swift: operations, headers, query parameters and middleware. */
 import type { State } from './upstream.ts';
 
 export interface SwiftEntry {

@@ -1,9 +1,9 @@
-/** What the upstream references have that a route table of ours cannot tell: the operations we are to be measured against. */
+/** Upstream services and coverage states, which cannot be derived from our route tables. */
 
-/** Whether something is there. `refused` answers the API's own error. */
+/** `refused` means that the API's own error is returned. */
 export type State = 'works' | 'partly' | 'refused' | 'missing';
 
-/** OpenStack's services by their catalog types. Those that Pileus does not run are listed as not implemented. */
+/** OpenStack's services by catalog type, including those that Pileus does not implement. */
 export const upstreamServices: Readonly<Record<string, string>> = {
   alarming: 'alarms (Aodh)',
   baremetal: 'bare metal (Ironic)',

@@ -1,10 +1,10 @@
-/** Every operation of Cinder's API v3 (3.0 to 3.70), and what of it is there: from the route table and the list of what is absent. */
+/** API coverage of Cinder 3.0 to 3.70, from the route table and the list of absent features. */
 
 import type { Route } from '../../cloud/api/index.ts';
 import type { VolumeCaller } from '../../cloud/volume/caller.ts';
 import { absent } from '../../cloud/volume/resources/absent.ts';
 
-/** Actions in the body of one route. */
+/** Actions that share one route and are selected by the body. */
 const actions: Readonly<Record<string, readonly string[]>> = {
   'POST /volumes/:volume_id/action': [
     'os-attach',
@@ -60,7 +60,7 @@ const notes: Readonly<Record<string, string>> = {
   reset_status: 'clears the last failure',
 };
 
-/** What other actions and routes of the reference answer. */
+/** The responses to the other actions and routes of the API reference. */
 const refusals: readonly (readonly [operation: string, note: string])[] = [
   ['PUT /os-services/get-log, set-log', '404'],
 ];

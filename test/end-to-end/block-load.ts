@@ -1,4 +1,4 @@
-/** Writes over NBD, and knows for every block what a reader may find after a crash. */
+/** NBD writes with a model of each block's valid contents after a crash. */
 import { type Random, seededRandom } from '#common';
 import { withNbd } from '../support/nbd-client.ts';
 

@@ -1,4 +1,4 @@
-/** `kill -9` of every process under object and volume load. `test/cluster/kill-nine.test.ts` does it with real clients. */
+/** `kill -9` under object and volume load. The test in `test/cluster/` uses real clients. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** A user's session with the OpenStack APIs. Like a real client, it finds each service in the catalog. */
+/** An OpenStack API session that finds each service in the catalog, like a real client. */
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import type { CloudInfo } from '../support/cloud.ts';
@@ -36,7 +36,7 @@ export class OpenStackSession {
     return new OpenStackSession(token, JSON.parse(text).token);
   }
 
-  /** `target` is a service type followed by a path, as in `compute/servers`. Throws for an error status. */
+  /** `target` is a service type and a path, as in `compute/servers`. Throws for an error status. */
   async call(method: string, target: string, body?: object): Promise<Json> {
     const [type, ...path] = target.split('/');
     const entry = this.catalog.find((service) => service.type === type);
@@ -61,7 +61,7 @@ export class OpenStackSession {
   }
 
   /** Waits until the resource has this status, and returns it. A failed resource ends the wait. */
-  async untilStatus(target: string, wanted: string): Promise<Json> {
+  async untilStatus(target: string, expected: string): Promise<Json> {
     const read = async () => {
       const body = await this.call('GET', target);
       const resource = 'status' in body ? body : Object.values(body)[0];
@@ -70,6 +70,6 @@ export class OpenStackSession {
         throw new Error(`${target}: ${JSON.stringify(body)}`);
       return { resource, status };
     };
-    return (await until(read, ({ status }) => status === wanted)).resource;
+    return (await until(read, ({ status }) => status === expected)).resource;
   }
 }

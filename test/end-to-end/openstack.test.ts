@@ -1,4 +1,4 @@
-/** A member's work with the OpenStack APIs, on two simulated hosts. Servers have no ports, since those need OVN. The tests run in order. */
+/** The OpenStack APIs on two simulated hosts, without OVN or ports. The tests run in order. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';

@@ -1,4 +1,4 @@
-/** One storage cloud as its clients use it: S3 through Amazon's SDK, Swift, and a volume over NBD. */
+/** One storage cloud through Amazon's S3 SDK, Swift and NBD. */
 import { createHmac } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { GetObjectCommand, paginateListObjectsV2, type S3 } from '@aws-sdk/client-s3';

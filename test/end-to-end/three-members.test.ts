@@ -1,4 +1,4 @@
-/** One cloud grows to three members on the loopback. The tests run in order, on the same cluster. */
+/** One cloud grows to three members on the loopback. The tests run in order. */
 
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -79,7 +79,7 @@ test('a member serves the APIs and the dashboard, and its catalog names it', asy
   expect(c.read('openrc')).toContain(c.url('identity'));
 });
 
-test('a command brings its file to the controller, and the key that it makes reaches all', async () => {
+test('a command sends its file to the controller, and the created key reaches all members', async () => {
   const file = b.folder.path('..', 'disk.raw');
   fs.writeFileSync(file, Buffer.alloc(1024 * 1024, 7));
   expect((await b.call('volume-create', { name: 'disk', file, encrypt: 'later' })).size).toBe(

@@ -1,4 +1,4 @@
-/** Everything that a cloud fetches from or posts to a web server, against one that goes silent, asks for a delay, or speaks HTTP/1.0. */
+/** Outgoing HTTP against a server that hangs, requests a delay or uses HTTP/1.0. */
 // @needs images
 
 import { createServer } from 'node:http';
@@ -17,7 +17,7 @@ const port = await freePortBase();
 const origin = `http://${host}:${port}`;
 const arrivals = new Map<string, number[]>();
 
-/** The first segment of a path names the fault that its first request meets. */
+/** The first path segment selects the fault for its first request. */
 const server = createServer(async (request, response) => {
   await request.toArray();
   const { url = '' } = request;
@@ -96,7 +96,7 @@ describe.concurrent.each(faults)('a web server that is %s', (fault) => {
     expect(image.size).toBe(template.length);
   });
 
-  test('serves a template, or the request says why not', async () => {
+  test('serves a template, or the request fails with the reason', async () => {
     const validate = () =>
       api.call('POST', `/orchestration/v1/${project}/validate`, {
         template_url: `${origin}/${fault}/template`,

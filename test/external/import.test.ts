@@ -1,4 +1,4 @@
-/** Imports from real MinIO and real Swift under writes on both sides. `PILEUS_TEST_IMPORT_OBJECTS` sets the size. */
+/** Imports from real MinIO and Swift under writes. `PILEUS_TEST_IMPORT_OBJECTS` sets the size. */
 // @needs python3-swift
 
 import { hash, randomBytes } from 'node:crypto';
@@ -120,7 +120,7 @@ const xmlValues = ({ body }: S3Answer, name: string) =>
 /** Pileus's S3 listings show whole seconds, like Amazon's. */
 const inSeconds = (value = '') => value.replace(/\.\d{3}Z$/, '.000Z');
 
-/** Fills a bucket of the source. Returns clients of both stores, which know what Pileus must answer. */
+/** Fills a source bucket. Returns clients of both stores, which track the expected contents. */
 async function workload(source: Store, bucket: string) {
   const model = new Map<string, string | undefined>();
   const write = async (store: Store, key: string) => {

@@ -1,4 +1,4 @@
-/** Replication, TLS and PgBouncer. Silent connections and migrations are in cloud/state/postgres/outages.test.ts. */
+/** Replication, TLS and PgBouncer. See also cloud/state/postgres/outages.test.ts. */
 // @needs postgresql pgbouncer openssl
 
 import * as fs from 'node:fs';
@@ -75,7 +75,7 @@ test('follows the address to a standby, and writes once that is promoted', async
   expect((await sql`select id from fruit`.execute(state.db)).rows).toHaveLength(3);
 });
 
-test('says what a server with TLS needs, and connects with each remedy', async () => {
+test('explains each TLS error, and connects after its remedy', async () => {
   const { server, port, restart, open } = await setUp();
   const data = `${server.folder}/data`;
   const request = `req -x509 -newkey rsa:2048 -nodes -subj /CN=db -addext subjectAltName=DNS:localhost -keyout server.key -out server.crt`;

@@ -1,6 +1,7 @@
 /**
- * A load balancer, firewalls, a VPN and a detector together, with real guests. Each test builds on the earlier ones.
- * The guest `office` relays connections through the VPN to the guest `app`, so the test can time traffic between guests.
+ * A load balancer, firewalls, a VPN and a detector together, with real guests. Each test builds on
+ * the earlier ones. The guest `office` relays connections through the VPN to the guest `app`, so
+ * the test can time traffic between guests.
  */
 
 import * as fs from 'node:fs';
@@ -54,7 +55,7 @@ const create = async (path: string, member: string, values: object): Promise<Jso
   (await api.call<Json>('POST', path, { [member]: values }))[member] ?? {};
 const alerts = () => list('/control/v1/events?type=network.intrusion.alert&limit=1000');
 
-/** The status of a request on a new connection, or why there is none. */
+/** The status of a request on a new connection, or the error. */
 function ask(host: string, port: number, { path = '/', localPort = 0 } = {}): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, localPort, signal: AbortSignal.timeout(10_000) });

@@ -1,4 +1,4 @@
-/** What firewall groups pass and block, on real OVN with two hosts. */
+/** Firewall groups with real traffic, on OVN with two hosts. */
 // @needs root networks busybox python3 iputils-ping tcpdump
 
 import { hash } from 'node:crypto';

@@ -1,4 +1,4 @@
-/** VPNs in a whole cloud with a real guest: the guide as printed, the `openstack` client, stacks and the dashboard. */
+/** VPNs with a real guest: the guide, the `openstack` client, stacks and the dashboard. */
 // @needs root servers networks guest ipsec wireguard bubblewrap chromium curl iputils-ping jq openssl wireguard-tools python3-openstackclient python3-neutronclient
 
 import * as fs from 'node:fs';

@@ -1,4 +1,4 @@
-/** The other ends of VPNs, each in a network namespace: a strongSwan configured by swanctl, and a client of wg-quick. */
+/** VPN peers in network namespaces: strongSwan with swanctl, and a wg-quick client. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -34,7 +34,7 @@ export class VpnPeer {
     return this.start({ 'wg0.conf': configuration }, ['wg-quick up ./wg0.conf >&2']);
   }
 
-  /** Without a word to the other end. */
+  /** Does not notify the other end. */
   async kill(): Promise<void> {
     const { child } = this;
     if (child === undefined) return;

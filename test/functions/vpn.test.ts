@@ -1,4 +1,4 @@
-/** IPsec and WireGuard with real traffic on two hosts. The office and the laptop are namespaces on the external network. */
+/** IPsec and WireGuard with real traffic on two hosts. The peers are network namespaces. */
 // @needs root networks busybox python3 ipsec wireguard bubblewrap curl iputils-ping tcpdump wireguard-tools
 
 import * as fs from 'node:fs';
@@ -132,7 +132,7 @@ describe('VPN', { timeout: 180_000 }, () => {
       expect(peer.log).not.toContain('initiating');
     });
 
-    test('IKEv2 tells a wrong key from wrong policies, and recovers', async () => {
+    test('IKEv2 distinguishes a wrong key from wrong policies, and recovers', async () => {
       const esp = {
         encryption_algorithm: 'aes-256-gcm-16',
         auth_algorithm: 'sha256',
@@ -180,7 +180,7 @@ describe('VPN', { timeout: 180_000 }, () => {
       await untilReached('fd00:50::1');
     });
 
-    test('a second site with two subnets comes and goes without disturbing the first', async () => {
+    test('a second site with two subnets is added and removed without disturbing the first', async () => {
       const branch = await site.server(admin, 'p', 'public', site.hosts[0], {
         port_security_enabled: false,
       });

@@ -1,4 +1,4 @@
-/** HTTP through HAProxy, on two hosts with OVN. The client and the members are network namespaces. */
+/** HTTP through HAProxy on two OVN hosts. The client and the members are namespaces. */
 // @needs root networks balancers bubblewrap curl openssl python3
 
 import { expect, onTestFinished, test } from 'vitest';

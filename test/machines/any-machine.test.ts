@@ -1,6 +1,7 @@
 /**
- * Each of three machines in turn fails in each way, while it is the controller and runs the database guest.
- * A case takes about two minutes; `PILEUS_FAULTS='m1 frozen,m2 destroyed'` selects some.
+ * Each of three machines in turn fails in each way, while it is the controller and runs the
+ * database guest. A case takes about two minutes; `PILEUS_FAULTS='m1 frozen,m2 destroyed'` selects
+ * some.
  */
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
 
@@ -59,7 +60,7 @@ test('four commands make a cluster whose idle members take at most 600 MB', asyn
   expect(Math.max(...megabytes)).toBeLessThanOrEqual(600);
 });
 
-/** Puts the most on the victim. Returns the machine that has neither guest. */
+/** Moves the most work onto the victim. Returns the machine that has neither guest. */
 async function arrange(victim: TestMachine): Promise<TestMachine> {
   const others = machines.all.filter((one) => one !== victim).map(({ name }) => name);
   await load.database.moveTo(victim.name);

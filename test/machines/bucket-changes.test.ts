@@ -1,4 +1,4 @@
-/** A client whose requests alternate between members sees every change of a bucket at once, also with one machine of three off. */
+/** Bucket changes are visible at once on all members, even with one of three machines off. */
 // @needs root namespaces procps
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** The operator's pages on three storage members that lose power. The tests run in order, on the same cluster. */
+/** The operator's pages while storage members lose power. The tests run in order. */
 // @needs root namespaces procps chromium
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -35,7 +35,7 @@ const card = (name: string) => person.page.getByRole('article', { name });
 const isHealthy = () =>
   person.page.getByRole('banner').getByText('Healthy', { exact: true }).waitFor();
 
-/** Returns what the overview says. */
+/** Returns the overview's text. */
 async function cutPower(name: string, headline: string): Promise<string | null> {
   await person.show('overview');
   await sees('Usable capacity');
@@ -108,7 +108,7 @@ test('a dead member is reported within 10 s, with the risk and the remedy', asyn
   await isHealthy();
 });
 
-test('so is a dead controller, also after a reload, but only to administrators', async () => {
+test('a dead controller is reported even after a reload, but only to administrators', async () => {
   const user = { project: 'p', name: 'u', password: 'a long password', role: 'member' };
   await call(dataFolder(machines.get('m1').data), 'user-create', user);
   const headers = { 'X-Pileus-Dashboard': 'idle', Prefer: 'wait=0' };

@@ -1,4 +1,4 @@
-/** Network functions on three members: one WireGuard gateway on each, and clients that ping their routers through them. */
+/** Network function failover: three members with a WireGuard gateway each, and their clients. */
 // @needs root failover networks wireguard bubblewrap iputils-ping procps wireguard-tools
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';

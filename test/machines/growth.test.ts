@@ -1,4 +1,7 @@
-/** A single machine of release 9fb59517 with objects, volumes and running servers is upgraded, grows to three under load, and is then destroyed. */
+/**
+ * A single machine of release 9fb59517 with objects, volumes and running servers is upgraded, grows
+ * to three under load, and is then destroyed.
+ */
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
 
 import * as fs from 'node:fs';
@@ -41,7 +44,7 @@ afterAll(async () => {
   await machines?.remove();
 });
 
-test('the cloud grows while its clients and servers go on', async () => {
+test('the cloud grows while its clients and servers keep running', async () => {
   const first = machines.get('m1');
   const guests = () => [load.database.processes(), load.small.processes()];
   const before = guests();

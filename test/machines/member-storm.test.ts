@@ -1,7 +1,9 @@
 /**
- * The storm of faults on three members. The clients of test/cluster/storm alternate between all members, the probes use the shared address, and
- * two guests run. First all machines lose power. Each later fault lasts from 3 to 50 s, so it also ends in the middle of a failover or an evacuation.
- * `PILEUS_STORM_SECONDS`, `PILEUS_STORM_SEED` and `PILEUS_STORM_FAULTS` are as in test/cluster/storm/DESIGN.md.
+ * The storm of faults on three members. The clients of test/cluster/storm alternate between all
+ * members, the probes use the shared address, and two guests run. First all machines lose power.
+ * Each later fault lasts from 3 to 50 s, so it also ends in the middle of a failover or an
+ * evacuation. `PILEUS_STORM_SECONDS`, `PILEUS_STORM_SEED` and `PILEUS_STORM_FAULTS` are as in
+ * test/cluster/storm/DESIGN.md.
  */
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
 
@@ -38,7 +40,7 @@ afterAll(async () => {
   await machines?.remove();
 });
 
-/** Every item once in a random order, and so on for ever. */
+/** Yields the items endlessly, in a new random order each time. */
 function* shuffled<T>(items: readonly T[], random: Random): Generator<T, never> {
   if (items.length === 0) throw new Error('PILEUS_STORM_FAULTS names no known fault');
   for (;;) {

@@ -1,4 +1,4 @@
-/** OVN's Raft clusters with real daemons on loopback addresses: growth, a wiped member, a removed one, a lost majority, and terms. */
+/** OVN's Raft clusters with real daemons: growth, lost members, a lost majority and terms. */
 // @needs root networks
 
 import * as fs from 'node:fs';

@@ -1,4 +1,4 @@
-/** Real guests on three machines: growth, migration, evacuation after each kind of failure, and the outages that must evacuate nothing. */
+/** Real guests on three machines: migration, evacuation, and outages that must not evacuate. */
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps curl
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -36,7 +36,7 @@ afterAll(async () => {
 
 const pids = () => [guests.small, guests.database].flatMap((server) => server.processes());
 
-/** Waits until the cluster is healthy and all hosts are connected. Returns its machines, the controller first. */
+/** Waits for a healthy cluster with all hosts connected. Returns the controller first. */
 async function settled(hosts = 4): Promise<[TestMachine, TestMachine, TestMachine]> {
   const status = await until(
     () => machines.get('m1').status(),
@@ -53,7 +53,7 @@ async function settled(hosts = 4): Promise<[TestMachine, TestMachine, TestMachin
   return [at(0), at(1), at(2)];
 }
 
-test('servers and floating IPs go on while their machine becomes a member', async () => {
+test('servers and floating IPs keep working while their machine becomes a member', async () => {
   const { small, database } = guests;
   const first = machines.get('m1');
   const [before, gapMs] = [pids(), small.probe(first)];
@@ -170,7 +170,7 @@ test('a total cut pauses the guests, and restarts none', async () => {
   expect(pids()).toEqual(before);
 });
 
-test('after all machines lose power, the guests run again and the database is whole', async () => {
+test('after all machines lose power, the guests run again and the database is consistent', async () => {
   const { small, database } = guests;
   await Promise.all(machines.all.map((machine) => machine.powerOff()));
   const startMs = performance.now();

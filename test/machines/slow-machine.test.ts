@@ -1,4 +1,4 @@
-/** A member that is frozen, cut off one way or behind a slow link holds up no request and no `status`. Prints the figures that it checks. */
+/** A frozen, half-connected or slow member delays no request and no `status`. */
 // @needs root namespaces procps nftables
 
 import { randomBytes } from 'node:crypto';

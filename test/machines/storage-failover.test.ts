@@ -1,4 +1,4 @@
-/** Three members with `--only storage`: objects and volumes go on without any one of them, and `recover` moves the control plane. */
+/** Three storage members survive the loss of any one, and `recover` moves the control plane. */
 // @needs root namespaces procps address images e2fsprogs libnbd-bin nftables
 
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-/** Real NBD clients on a cluster of three members, while the machine that holds their volume fails. */
+/** Real NBD clients on three members, while the machine that holds their volume fails. */
 // @needs root namespaces procps images libnbd-bin nftables python3-libnbd
 
 import { spawn } from 'node:child_process';

@@ -1,7 +1,9 @@
 /**
- * Asynchronous buckets between three regions that are 100 ms apart. Prints each figure, and asserts its goal.
+ * Asynchronous buckets between three regions that are 100 ms apart. Prints each figure, and asserts
+ * its goal.
  *
- * Sizes: PILEUS_TEST_OBJECTS (200000; a twentieth changes during the cut), PILEUS_TEST_MIB (1024), PILEUS_TEST_SECONDS (60).
+ * Sizes: PILEUS_TEST_OBJECTS (200000; a twentieth changes during the cut), PILEUS_TEST_MIB (1024),
+ * PILEUS_TEST_SECONDS (60).
  */
 // @needs root namespaces procps vde2 awscli python3-swiftclient
 

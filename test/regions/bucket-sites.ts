@@ -1,4 +1,4 @@
-/** Three joined regions with the policies `pair` (paris and oslo) and `all`, and one user's S3 client for each. */
+/** Three joined regions with the policies `pair` (paris, oslo) and `all`, and their S3 clients. */
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import type { TestMachine } from '../support/machines/test-machine.ts';

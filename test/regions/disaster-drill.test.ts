@@ -1,4 +1,4 @@
-/** The drill of docs/regions.md as printed, on a machine of its own, followed by the other replication commands of the real clients. */
+/** The drill of docs/regions.md as printed, and the real clients' other replication commands. */
 // @needs root namespaces procps images awscli python3-openstackclient python3-cinderclient
 
 import * as fs from 'node:fs';

@@ -24,11 +24,11 @@ export async function createMirrored(at: TestMachine, name: string): Promise<str
 }
 
 /** `wanted` is the `status` and the `replication_status`. */
-export async function untilState(at: TestMachine, id: string, wanted: string): Promise<void> {
+export async function untilState(at: TestMachine, id: string, expected: string): Promise<void> {
   const api = await volumeApi(at);
   await until(
     async () => (await api.call('GET', `/volumes/${id}`)).body.volume,
-    (volume) => `${volume?.status} ${volume?.replication_status}` === wanted,
+    (volume) => `${volume?.status} ${volume?.replication_status}` === expected,
   );
 }
 

@@ -56,7 +56,7 @@ async function expectFastPuts(at: string, when: string): Promise<void> {
   console.log(
     `PUT 4 KiB at ${at}, ${when}: median ${trips[12]?.toFixed(2)} round trips, longest ${trips[24]?.toFixed(2)}`,
   );
-  // Any faster, and no other region has it.
+  // A faster PUT could not have reached another region.
   expect(trips[0]).toBeGreaterThan(0.95);
   expect.soft(trips[12]).toBeLessThan(1.3);
 }

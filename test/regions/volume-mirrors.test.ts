@@ -147,7 +147,7 @@ async function recover(file: string): Promise<number> {
   }
 }
 
-test("a guest's database is whole and recent after a forced failover, and fails back by its difference", async () => {
+test("a guest's database is consistent and recent after a forced failover, and fails back incrementally", async () => {
   const files = new DatabaseFiles(folder);
   const id = await createMirrored(paris, 'ledger');
   await runOk('nbdcopy', ['--flush', files.path('database.raw'), nbdUri(paris, id)]);

@@ -1,4 +1,4 @@
-/** A real cloud for tests: started by the launcher as a person would, on a folder and ports of its own. */
+/** A real cloud for tests, started by the launcher with its own folder and ports. */
 
 import { spawn, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -48,17 +48,17 @@ export interface RunOptions {
   readonly cwd?: string;
   readonly input?: string | Buffer;
   readonly timeoutMs?: number;
-  /** Hears standard output as it comes. */
+  /** Receives standard output as it arrives. */
   readonly heard?: (text: string) => void;
 }
 
-// Clients talk to this machine only: a certificate bundle or proxy of the surroundings is not for them.
+// Drops proxy and CA bundle variables, because the clients contact only this machine.
 const environment = Object.fromEntries(
   Object.entries(withoutClientVariables(process.env)).filter(([name]) => !/_proxy$/i.test(name)),
 );
 
 const children = new Set<number>();
-/** Clouds that a failed test did not stop: nothing of a test run may outlive it. */
+/** Running clouds, which are killed at exit in case a failed test did not stop them. */
 const clouds = new Set<TestCloud>();
 process.on('exit', () => {
   for (const pid of children) killGroup(pid);
@@ -72,12 +72,12 @@ function killGroup(pid: number): void {
   try {
     process.kill(-pid, 'SIGKILL');
   } catch (error) {
-    // Gone already: that is what was wanted.
+    // The process has already exited.
     if (!(error instanceof Error && 'code' in error && error.code === 'ESRCH')) throw error;
   }
 }
 
-/** Runs a program to its end, in a process group of its own; never throws for its exit code. */
+/** Runs a program in its own process group. Never throws for its exit code. */
 export async function run(
   command: string,
   args: readonly string[],
@@ -118,7 +118,7 @@ export async function run(
   });
 }
 
-/** The same, failing loudly unless it exits 0; returns standard output. */
+/** Like `run`, but throws unless the exit code is 0. Returns standard output. */
 export async function runOk(
   command: string,
   args: readonly string[],
@@ -129,8 +129,8 @@ export async function runOk(
 
 function printedBy(command: string, args: readonly string[], ran: Ran): string {
   if (ran.code === 0) return ran.stdout;
-  const said = `${ran.stdout.slice(-4000)}\n${ran.stderr.slice(-4000)}`;
-  throw new Error(`${command} ${args.join(' ')} exited ${ran.code}\n${said}`);
+  const output = `${ran.stdout.slice(-4000)}\n${ran.stderr.slice(-4000)}`;
+  throw new Error(`${command} ${args.join(' ')} exited ${ran.code}\n${output}`);
 }
 
 export function pileus(args: readonly string[], options: RunOptions = {}): Promise<Ran> {
@@ -140,23 +140,23 @@ export function pileus(args: readonly string[], options: RunOptions = {}): Promi
 const portBases = { first: 20_000, end: 32_700, step: 20 } as const;
 
 /**
- * A public range that is reserved together with the port base, also while the cloud restarts. It is never the default range, which a cloud that is
- * stopped now needs again at its next start.
+ * A public range tied to the port base, so that it stays reserved across restarts. It is never the
+ * default range, which a stopped cloud may need again.
  */
 function publicRangeOf(portBase: number): string {
-  const place = (portBase - portBases.first) / portBases.step;
-  return `172.${25 + Math.floor(place / 256)}.${place % 256}.0/24`;
+  const slot = (portBase - portBases.first) / portBases.step;
+  return `172.${25 + Math.floor(slot / 256)}.${slot % 256}.0/24`;
 }
 
 /**
- * A port base whose ports are free, and stay so until this process ends: others who look for one find its last port taken, which nobody else uses. Below the
- * ports that the system gives to whoever connects (from 32,768 on), or a client of another test could take one between the look and the start.
+ * Reserves a free port base until this process exits, by listening on its unused last port. It is
+ * below the ephemeral range (32,768 and up), where another test's client could take a port.
  */
 export async function freePortBase(): Promise<number> {
   const { first, end, step } = portBases;
-  const places = (end - first) / step;
-  for (let tried = 0; tried < places; tried++) {
-    const base = first + ((process.pid + tried) % places) * step;
+  const slots = (end - first) / step;
+  for (let tried = 0; tried < slots; tried++) {
+    const base = first + ((process.pid + tried) % slots) * step;
     const hold = await listenAt(base + step - 1);
     if (hold === undefined) continue;
     if (await allFree(base)) return base;
@@ -174,7 +174,7 @@ async function allFree(base: number): Promise<boolean> {
   return true;
 }
 
-/** Undefined when somebody else does. Keeps no process alive. */
+/** Undefined if the port is in use. The listener does not keep the process alive. */
 function listenAt(port: number): Promise<Server | undefined> {
   return new Promise((resolve) => {
     const server = createServer().unref();
@@ -187,15 +187,15 @@ export function scratchFolder(name: string): string {
   return fs.mkdtempSync(join(tmpdir(), `pileus-${name}-`));
 }
 
-/** Several, as on every machine with four cores or more. */
+/** Several workers, as on any machine with four or more cores. */
 export const testWorkers = Number(process.env.PILEUS_TEST_WORKERS ?? 3);
 
-/** Building and registering the guest image is work that tests of other things should not wait beside. */
+/** Skips building the guest image, which would slow unrelated tests. */
 const withoutGuest = 'image:\n  guest: false\n';
 
 /**
- * Passwords are hashed at the least cost, unless a test says otherwise: clients log in again and again, at 0.1 s of processor time each.
- * Unless it sets `cloud.workers`, a cloud has `testWorkers` on any machine.
+ * Adds test defaults: the cheapest password hash, because each login would cost 0.1 s of CPU time,
+ * and `testWorkers` workers on any machine.
  */
 function forTests(settings: string, portBase: number): string {
   const { identity, network, proxy, ...others } = parse(settings) ?? {};
@@ -239,7 +239,7 @@ export class TestCloud {
     return this.info;
   }
 
-  /** What a power cut does to the process. */
+  /** Kills the process, as a power loss would. */
   killNine(): void {
     const planes = fs.globSync('run/*-plane.pid', { cwd: this.data });
     const pids = planes.map((file) => Number(fs.readFileSync(join(this.data, file), 'utf8')));
@@ -252,12 +252,12 @@ export class TestCloud {
   }
 
   async down(): Promise<void> {
-    await patiently(['down', '--data', this.data]);
+    await runUntilDone(['down', '--data', this.data]);
   }
 
   /** Stops it, with servers that a failed test left running, and removes its data. */
   async remove(): Promise<void> {
-    // They would outlive the cloud, and keep its networks in the way of the next.
+    // Guests would outlive the cloud, and their networks would conflict with the next one's.
     const guests = fs.globSync(['guests', 'guests-*', 'hosts/*/data/guests'], { cwd: this.data });
     // A running cloud would tear containers down at the same time as the loop below.
     if (guests.some((folder) => activeContainers(join(this.data, folder)).length > 0))
@@ -343,15 +343,15 @@ function alive(pid: number): boolean {
   }
 }
 
-/** For one that hangs: a start that fails ends by itself, and on a busy host others take their time. */
+/** Only for hangs: a failed start exits by itself, and a start on a busy host is slow. */
 const startMsMax = 580_000;
 
 async function up(data: string, args: readonly string[]): Promise<CloudInfo> {
-  return JSON.parse(await patiently(['up', '--data', data, '--json', ...args])) as CloudInfo;
+  return JSON.parse(await runUntilDone(['up', '--data', data, '--json', ...args])) as CloudInfo;
 }
 
-/** Whoever is told on a busy machine that it takes longer asks again. */
-async function patiently(args: readonly string[]): Promise<string> {
+/** Repeats `up` or `down` while it reports that the cloud is still starting or stopping. */
+async function runUntilDone(args: readonly string[]): Promise<string> {
   const endMs = performance.now() + startMsMax;
   for (;;) {
     const ran = await run(launcher, args, { timeoutMs: startMsMax });

@@ -1,4 +1,4 @@
-/** A compute host in a process of its own, joined to a test's cloud. */
+/** A compute host in a separate process, joined to a test cloud. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -33,7 +33,7 @@ export class ComputeProcess {
     return Number(fs.readFileSync(join(this.data, 'run', 'pid'), 'utf8').split(' ')[0]);
   }
 
-  /** Starts it, and waits until the controller has it. */
+  /** Starts the host, and waits until it is connected to the controller. */
   async again(): Promise<void> {
     const config = join(this.cloud.data, 'hosts', this.name, 'compute.yaml');
     const child = spawn(launcher, ['run', 'compute', '--config', config], {
@@ -48,14 +48,14 @@ export class ComputeProcess {
     await this.untilJoined(true);
   }
 
-  private async untilJoined(wanted: boolean): Promise<void> {
+  private async untilJoined(expected: boolean): Promise<void> {
     await until(
       () => call(dataFolder(this.cloud.data), 'host-list'),
-      (hosts) => hosts.some(({ name, joined }) => name === this.name && joined) === wanted,
+      (hosts) => hosts.some(({ name, joined }) => name === this.name && joined) === expected,
     );
   }
 
-  /** Waits until the controller has noticed as well. */
+  /** Also waits until the controller has detected the loss. */
   async killNine(): Promise<void> {
     process.kill(this.pid, 'SIGKILL');
     await this.ended();

@@ -1,17 +1,17 @@
-/** A client of consoles: what a terminal or a screen would be to a guest. */
+/** A WebSocket client for serial and VNC consoles. */
 import { until } from '#common/testing/until';
 
 export class ConsoleClient {
   private readonly socket: WebSocket;
-  private heard = '';
-  /** The code that the connection ended with. */
+  private received = '';
+  /** The connection's close code. */
   readonly closed: Promise<number>;
 
   constructor(address: string) {
     this.socket = new WebSocket(address);
     this.socket.binaryType = 'arraybuffer';
     this.socket.onmessage = ({ data }) => {
-      this.heard += Buffer.from(data as ArrayBuffer).toString('latin1');
+      this.received += Buffer.from(data as ArrayBuffer).toString('latin1');
     };
     this.closed = new Promise((resolve) => {
       this.socket.onclose = ({ code }) => resolve(code);
@@ -26,23 +26,23 @@ export class ConsoleClient {
     this.socket.send(Buffer.from(what, 'latin1'));
   }
 
-  /** If this was heard, returns it and forgets everything up to its end. */
+  /** Returns the match in the received text, if any, and discards the text up to its end. */
   take(pattern: RegExp): string | undefined {
-    const match = pattern.exec(this.heard);
-    if (match !== null) this.heard = this.heard.slice(match.index + match[0].length);
+    const match = pattern.exec(this.received);
+    if (match !== null) this.received = this.received.slice(match.index + match[0].length);
     return match?.[0];
   }
 
-  /** Waits until this was heard, and takes it. */
+  /** Waits for a match, and takes it. */
   async hear(pattern: RegExp): Promise<string> {
     await until(
-      () => this.heard,
-      (heard) => pattern.test(heard) || this.socket.readyState > WebSocket.OPEN,
+      () => this.received,
+      (received) => pattern.test(received) || this.socket.readyState > WebSocket.OPEN,
     );
     const text = this.take(pattern);
     if (text === undefined)
       throw new Error(
-        `The console closed before ${pattern}. It printed: ${this.heard.slice(-500)}`,
+        `The console closed before ${pattern}. It printed: ${this.received.slice(-500)}`,
       );
     return text;
   }

@@ -10,13 +10,13 @@ import { until } from '#common/testing/until';
 import { run, runOk } from './cloud.ts';
 
 /** Mounts an empty file system on `place`, with its image beside it. */
-export async function mountImage(place: string): Promise<void> {
-  await runOk('mount', ['-o', 'loop', await makeImage(place), place]);
+export async function mountImage(mountPoint: string): Promise<void> {
+  await runOk('mount', ['-o', 'loop', await makeImage(mountPoint), mountPoint]);
 }
 
-async function makeImage(place: string): Promise<string> {
-  const image = `${place}.img`;
-  fs.mkdirSync(place);
+async function makeImage(mountPoint: string): Promise<string> {
+  const image = `${mountPoint}.img`;
+  fs.mkdirSync(mountPoint);
   await runOk('mkfs.ext4', ['-q', '-E', 'assume_storage_prezeroed=1', image, '2G']);
   return image;
 }
@@ -25,13 +25,13 @@ export class FaultyDisk {
   readonly place: string;
   private readonly server: ChildProcess;
 
-  private constructor(place: string, server: ChildProcess) {
-    this.place = place;
+  private constructor(mountPoint: string, server: ChildProcess) {
+    this.place = mountPoint;
     this.server = server;
   }
 
-  static async mount(place: string): Promise<FaultyDisk> {
-    const [image, file] = [await makeImage(place), `${place}.fuse`];
+  static async mount(mountPoint: string): Promise<FaultyDisk> {
+    const [image, file] = [await makeImage(mountPoint), `${mountPoint}.fuse`];
     fs.writeFileSync(file, '');
     // Not QEMU's own FUSE export: in 7.2 its file system got corrupt under concurrent writes.
     // A paused server that outlived the test would leave the disk hung for good.
@@ -42,8 +42,8 @@ export class FaultyDisk {
     await until(() => fs.statSync(file).size > 0);
     const loop = (await runOk('losetup', ['--find', '--show', '--direct-io=on', file])).trim();
     // The loop device is in use then, so it is detached when the file system is unmounted.
-    await runOk('mount', [loop, place]).finally(() => runOk('losetup', ['--detach', loop]));
-    return new FaultyDisk(place, server);
+    await runOk('mount', [loop, mountPoint]).finally(() => runOk('losetup', ['--detach', loop]));
+    return new FaultyDisk(mountPoint, server);
   }
 
   hang(): void {
@@ -68,7 +68,7 @@ export class FaultyDisk {
     this.server.kill('SIGKILL');
   }
 
-  /** Does to the index tables what memory pressure would, in whichever process maps them. */
+  /** Evicts the index tables from memory, in whichever process maps them. */
   async evictIndex(): Promise<void> {
     const parameters = Array.from({ length: 6 }, (_, at) => (at === 2 ? 'void *' : 'long'));
     const syscall = loadKoffi().load(null).func('syscall', 'long', parameters);

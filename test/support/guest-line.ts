@@ -1,4 +1,4 @@
-/** A shell on a guest's serial line, by its server's console address. */
+/** A shell on a guest's serial console. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '#common/testing/until';
@@ -7,7 +7,7 @@ import type { ProjectClient } from './project-client.ts';
 
 /** Between two attempts to log in. */
 const loginPauseMs = 2_000;
-/** The guest says on the same line what happens to it, whatever runs there. */
+/** The guest's status messages, which interleave with any output. */
 const announcement = /^pileus-guest .*\n/gm;
 
 export class GuestLine {
@@ -17,7 +17,7 @@ export class GuestLine {
     this.line = line;
   }
 
-  /** To a shell's prompt, whether the guest is still booting or somebody is logged in. */
+  /** Gets a shell prompt, whether the guest is still booting or already logged in. */
   static async open(client: ProjectClient, serverId: string, password = ''): Promise<GuestLine> {
     const { remote_console } = await client.call<{ remote_console: { url: string } }>(
       'POST',
@@ -31,7 +31,7 @@ export class GuestLine {
     return guest;
   }
 
-  /** A getty that is just coming up loses what it is told; a shell takes the name for a command, and is none the worse. */
+  /** Retries, because a starting getty drops input. To a shell the name is a harmless command. */
   private async login(password: string): Promise<void> {
     const hasPrompt = async () => {
       this.line.say('root\n');
@@ -45,9 +45,9 @@ export class GuestLine {
     await until(hasPrompt, (found) => found || !this.line.ready);
   }
 
-  /** What a command prints; fails unless it succeeds. */
+  /** Returns the command's output. Fails unless it succeeds. */
   async run(command: string): Promise<string> {
-    // Split in what is typed, so that the echo of the typed line is not taken for the answer.
+    // The markers are split, so that the echoed command does not match them.
     this.line.say(`echo BEG''IN; ${command}; echo "EN""D $?"\n`);
     await this.line.hear(/BEGIN\r\n/);
     const answer = await this.line.hear(/.*?END \d+\r\n/s);

@@ -1,4 +1,4 @@
-/** What somebody can do who has taken over a compute host: everything that its certificate opens. */
+/** Simulates a compromised compute host that uses its certificate for every service. */
 import * as fs from 'node:fs';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
@@ -33,20 +33,20 @@ export class HostImpostor {
     });
   }
 
-  /** Asks for a disk by the name of its export; whether it was let in. */
+  /** Returns whether the NBD export can be opened. */
   async opens(exportName: string): Promise<boolean> {
     const socket = await this.connect('pileus-nbd/1');
     try {
       const read = reader(socket);
       await read(18);
       const name = Buffer.from(exportName);
-      const asked = Buffer.alloc(4 + 16 + 4);
-      asked.writeUInt32BE(3, 0);
-      asked.write('IHAVEOPT', 4);
-      asked.writeUInt32BE(7, 12);
-      asked.writeUInt32BE(name.length + 6, 16);
-      asked.writeUInt32BE(name.length, 20);
-      socket.write(Buffer.concat([asked, name, Buffer.alloc(2)]));
+      const message = Buffer.alloc(4 + 16 + 4);
+      message.writeUInt32BE(3, 0);
+      message.write('IHAVEOPT', 4);
+      message.writeUInt32BE(7, 12);
+      message.writeUInt32BE(name.length + 6, 16);
+      message.writeUInt32BE(name.length, 20);
+      socket.write(Buffer.concat([message, name, Buffer.alloc(2)]));
       for (;;) {
         const header = await read(20);
         await read(header.readUInt32BE(16));
@@ -58,7 +58,7 @@ export class HostImpostor {
     }
   }
 
-  /** Asks OVN's database server one thing. */
+  /** Sends one request to OVN's database server. */
   async ovsdb(method: string, params: readonly unknown[]): Promise<unknown> {
     const socket = await this.connect('pileus-ovn/1');
     try {
@@ -69,7 +69,7 @@ export class HostImpostor {
         try {
           return (JSON.parse(text) as { result: unknown }).result;
         } catch (error) {
-          // There is more to come.
+          // The response is still incomplete.
           if (!(error instanceof SyntaxError)) throw error;
         }
       }
@@ -79,10 +79,10 @@ export class HostImpostor {
     }
   }
 
-  /** The status of what a guest would be told that asks from this address in this network. */
+  /** The status of a metadata request from this address in this network. */
   metadata(network: string, address: string): Promise<number> {
     return new Promise((resolve, reject) => {
-      const asked = request(
+      const message = request(
         {
           agent: new Agent({ ...this.tls, ALPNProtocols: ['http/1.1'] }),
           host: this.tls.host,
@@ -95,13 +95,13 @@ export class HostImpostor {
           resolve(answer.statusCode ?? 0);
         },
       );
-      asked.once('error', reject);
-      asked.end();
+      message.once('error', reject);
+      message.end();
     });
   }
 }
 
-/** Reads so many bytes at a time. */
+/** Returns a function that reads an exact number of bytes. */
 function reader(socket: TLSSocket): (count: number) => Promise<Buffer> {
   const chunks = socket[Symbol.asyncIterator]();
   let held: Buffer = Buffer.alloc(0);

@@ -1,4 +1,4 @@
-/** Network and mount namespaces in which a guide's host names, ports and paths can be used as printed. Nothing leaves them. */
+/** Isolated namespaces in which a guide's host names, ports and paths work as printed. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -10,7 +10,7 @@ export const machineAddress = '192.0.2.1';
 
 export type IsolatedMachine = Awaited<ReturnType<typeof startIsolatedMachine>>;
 
-/** `hosts` becomes its `/etc/hosts`. Every process in it ends with `close`, or with this process. */
+/** `hosts` becomes its `/etc/hosts`. Its processes end with `close` or with this process. */
 export async function startIsolatedMachine(hosts: string) {
   const folder = scratchFolder('machine');
   const file = (name: string, text: string, mode = 0o600): string => {

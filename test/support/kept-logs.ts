@@ -1,14 +1,14 @@
-/** What a failed test leaves behind, since its clouds go: the logs of every process. */
+/** Saves the logs of a failed test before its clouds are removed. */
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { scratchFolder } from './cloud.ts';
 
-/** Copies the logs out of the folder of a cluster; returns where they are from now on. */
+/** Copies the logs out of a cluster's folder, and returns their new location. */
 export function keepLogs(cluster: string): string {
-  const kept = scratchFolder('logs');
+  const target = scratchFolder('logs');
   for (const path of fs.globSync(['*.log', '*/log/*.log'], { cwd: cluster })) {
-    fs.mkdirSync(dirname(join(kept, path)), { recursive: true });
-    fs.copyFileSync(join(cluster, path), join(kept, path));
+    fs.mkdirSync(dirname(join(target, path)), { recursive: true });
+    fs.copyFileSync(join(cluster, path), join(target, path));
   }
-  return kept;
+  return target;
 }

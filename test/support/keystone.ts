@@ -1,4 +1,4 @@
-/** Projects, users and roles made through the identity API, for suites that want certain ones. */
+/** Creates the projects, users and roles that external suites need. */
 import { request } from '#common/testing/http';
 import type { CloudInfo } from './cloud.ts';
 
@@ -7,7 +7,7 @@ export interface WantedUser {
   readonly name: string;
   readonly password: string;
   readonly role: string;
-  /** A domain's name; the default one when it is absent. */
+  /** The domain's name. The default domain if absent. */
   readonly domain?: string;
 }
 
@@ -24,14 +24,14 @@ export class Keystone {
 
   static async open({ endpoints, admin }: CloudInfo): Promise<Keystone> {
     const { username: name, password, project, domain } = admin;
-    const place = { domain: { name: domain } };
+    const scope = { domain: { name: domain } };
     const answer = await request(`${endpoints.identity}/auth/tokens`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({
         auth: {
-          identity: { methods: ['password'], password: { user: { name, password, ...place } } },
-          scope: { project: { name: project, ...place } },
+          identity: { methods: ['password'], password: { user: { name, password, ...scope } } },
+          scope: { project: { name: project, ...scope } },
         },
       }),
     });
@@ -39,33 +39,33 @@ export class Keystone {
     return new Keystone(endpoints.identity, String(answer.headers['x-subject-token']));
   }
 
-  /** The id of what has the name, made when there is nothing of it. */
+  /** Returns the ID of the named resource, and creates it if necessary. */
   async ensure(
     kind: 'role' | 'domain' | 'project' | 'user',
     name: string,
     more: Json = {},
   ): Promise<string> {
     const domain = typeof more.domain_id === 'string' ? `&domain_id=${more.domain_id}` : '';
-    const found = (await this.call(
+    const existing = (await this.call(
       'GET',
       `/${kind}s?name=${encodeURIComponent(name)}${domain}`,
     )) as Record<string, { id: string }[]>;
-    const [present] = found[`${kind}s`] ?? [];
+    const [present] = existing[`${kind}s`] ?? [];
     if (present !== undefined) return present.id;
-    const made = (await this.call('POST', `/${kind}s`, { [kind]: { name, ...more } })) as Record<
+    const created = (await this.call('POST', `/${kind}s`, { [kind]: { name, ...more } })) as Record<
       string,
       { id: string }
     >;
-    const { id } = made[kind] ?? {};
-    if (id === undefined) throw new Error(`no ${kind} ${name}: ${JSON.stringify(made)}`);
+    const { id } = created[kind] ?? {};
+    if (id === undefined) throw new Error(`no ${kind} ${name}: ${JSON.stringify(created)}`);
     return id;
   }
 
   async ensureUser({ project, name, password, role, domain }: WantedUser): Promise<void> {
     const domainId = domain === undefined ? 'default' : await this.ensure('domain', domain);
-    const place = { domain_id: domainId };
-    const projectId = await this.ensure('project', project, place);
-    const userId = await this.ensure('user', name, { ...place, password });
+    const scope = { domain_id: domainId };
+    const projectId = await this.ensure('project', project, scope);
+    const userId = await this.ensure('user', name, { ...scope, password });
     const roleId = await this.ensure('role', role);
     await this.call('PUT', `/projects/${projectId}/users/${userId}/roles/${roleId}`);
   }

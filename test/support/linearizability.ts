@@ -1,19 +1,24 @@
 /**
- * Whether a recorded history of one register could have happened one operation at a time, each at some moment between its start and its end
- * (Wing and Gong's search, with what was tried remembered as Lowe does). Three things keep it short:
- *   - What only reads, and fits, is taken at once: later it could at best fit as well.
- *   - Operations of which nobody knows whether they took effect come last, and who got nowhere without some of them gets nowhere after them.
- *   - Of several such that are the same the first is as good as the others.
+ * A linearizability checker for one register: Wing and Gong's search with Lowe's memoization. Three
+ * optimizations keep it short:
+ *
+ * - A read that matches the state is taken at once, because delaying it cannot help.
+ * - Operations with an unknown outcome are tried last, and a state that failed without some of them
+ *   is not retried with them.
+ * - Of identical operations with an unknown outcome, only the first is tried.
  */
 
-/** The value that a register holds; undefined for none. */
+/** The register's value, or undefined if it is empty. */
 export type Value = string | undefined;
 
 export interface Operation {
   readonly startMs: number;
-  /** Infinity when it is not known whether it took effect. */
+  /** Infinity if the outcome is unknown. */
   readonly endMs: number;
-  /** The state after it, or `impossible` when it could not have answered as it did. `isRead`: it changes nothing, whatever the state. */
+  /**
+   * The next state, or `impossible` if the response contradicts the state. `isRead` means that the
+   * operation changes no state.
+   */
   readonly apply: (
     state: Value,
   ) => { readonly next: Value; readonly isRead?: boolean } | 'impossible';
@@ -23,13 +28,15 @@ export interface Operation {
 }
 
 export interface SearchBounds {
-  /** False for states from which the last one cannot be reached. */
+  /** False for states from which the final state is unreachable. */
   readonly isOnTheWay?: (state: Value) => boolean;
-  /** After so many steps the search is given up, and nothing is said against the history. */
+  /** The search gives up after this many steps, without reporting a violation. */
   readonly stepsMax?: number;
 }
 
-/** Undefined when there is an order; else the longest one found, for people to read. `undecided`: the search was given up. */
+/**
+ * Undefined if the history is linearizable, else the longest valid order. `undecided` at the limit.
+ */
 export function findViolation(
   history: readonly Operation[],
   first: Value,
@@ -38,11 +45,11 @@ export function findViolation(
   return new Search(history, bounds).from(first);
 }
 
-/** Operations by their places in the list, as bits. */
-type Places = bigint;
+/** A bit set of operation indexes. */
+type OperationSet = bigint;
 
 interface Reached {
-  readonly done: Places;
+  readonly done: OperationSet;
   readonly state: Value;
   readonly order: readonly string[];
 }
@@ -50,20 +57,20 @@ interface Reached {
 class Search {
   private readonly operations: readonly Operation[];
   private readonly bounds: SearchBounds;
-  /** Those that have happened. */
-  private readonly certain: Places;
-  /** By the certain ones that were done and the state then: sets of others that were done, after which there is no order. */
-  private readonly tried = new Map<string, Places[]>();
+  /** The operations that certainly took effect. */
+  private readonly certain: OperationSet;
+  /** Dead ends: sets of uncertain operations, keyed by the certain ones done and the state. */
+  private readonly tried = new Map<string, OperationSet[]>();
   private steps = 0;
   private longest: readonly string[] = [];
 
   constructor(history: readonly Operation[], bounds: SearchBounds) {
-    // Whichever ended first mostly happened first.
+    // The operation that ended first usually took effect first.
     const known = history.filter(({ mayVanish }) => !mayVanish);
-    const doubtful = history.filter(({ mayVanish }) => mayVanish);
+    const uncertain = history.filter(({ mayVanish }) => mayVanish);
     this.operations = [
       ...known.sort((a, b) => a.endMs - b.endMs),
-      ...doubtful.sort((a, b) => a.startMs - b.startMs),
+      ...uncertain.sort((a, b) => a.startMs - b.startMs),
     ];
     this.certain = (1n << BigInt(known.length)) - 1n;
     this.bounds = bounds;
@@ -71,7 +78,7 @@ class Search {
 
   from(first: Value): readonly string[] | 'undecided' | undefined {
     const begin = this.withReads({ done: 0n, state: first, order: [] });
-    if (this.isWhole(begin) || this.goesOn(begin)) return undefined;
+    if (this.isComplete(begin) || this.search(begin)) return undefined;
     return this.isOver ? 'undecided' : this.longest;
   }
 
@@ -79,12 +86,12 @@ class Search {
     return this.steps >= (this.bounds.stepsMax ?? Number.POSITIVE_INFINITY);
   }
 
-  private isWhole({ done }: Reached): boolean {
+  private isComplete({ done }: Reached): boolean {
     return (done & this.certain) === this.certain;
   }
 
-  /** All that may come next is noted before any of it is followed, or each would be tried after the others first. */
-  private goesOn(from: Reached): boolean {
+  /** Marks all successors before it descends, or each would first be tried after the others. */
+  private search(from: Reached): boolean {
     if (this.isOver) return false;
     this.steps += 1;
     const next: Reached[] = [];
@@ -98,14 +105,16 @@ class Search {
       if (this.bounds.isOnTheWay?.(outcome.next) === false) continue;
       const order = [...from.order, told];
       const reached = this.withReads({ done: from.done | bit, state: outcome.next, order });
-      if (this.isWhole(reached)) return true;
+      if (this.isComplete(reached)) return true;
       if (!this.wasTried(reached)) next.push(reached);
     }
-    return next.some((one) => this.goesOn(one));
+    return next.some((one) => this.search(one));
   }
 
-  /** What may come next: nothing before an operation that had ended when it began. */
-  private next(done: Places): { readonly operation: Operation; readonly bit: Places }[] {
+  /** The candidates: no operation may precede one that ended before it began. */
+  private next(
+    done: OperationSet,
+  ): { readonly operation: Operation; readonly bit: OperationSet }[] {
     const open = this.operations.flatMap((operation, at) => {
       const bit = 1n << BigInt(at);
       return (done & bit) === 0n ? [{ operation, bit }] : [];

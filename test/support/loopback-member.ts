@@ -20,7 +20,7 @@ export class LoopbackMember {
     this.portBase = portBase;
   }
 
-  /** An empty one, in a folder beside this one's. */
+  /** An empty member, in a folder next to this one's. */
   async sibling(name: string): Promise<LoopbackMember> {
     const data = join(this.folder.root, '..', name);
     return new LoopbackMember({ data, portBase: await freePortBase() });

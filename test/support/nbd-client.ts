@@ -1,4 +1,4 @@
-/** An NBD client for tests that need no system package. It follows the protocol's specification and shares no code with the gateway. */
+/** An NBD client written from the specification, which shares no code with the gateway. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
@@ -16,7 +16,7 @@ function u32(...values: number[]): Buffer {
   return bytes;
 }
 
-/** Sends one request at a time. Calls reject when the server refuses them or the connection ends. */
+/** Sends one request at a time. A call rejects on an error reply or a closed connection. */
 export class NbdClient {
   sizeBytes = 0;
   private readonly socket: Socket;

@@ -1,4 +1,4 @@
-/** For `node --import`: appends the URL of every module that the process loads to the file `NOTED_MODULES`. */
+/** For `node --import`: appends the URL of each loaded module to the file `NOTED_MODULES`. */
 import { appendFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 

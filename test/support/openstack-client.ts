@@ -1,4 +1,4 @@
-/** The real `openstack` client, started once for many commands, which remembers what was asked of it. */
+/** One long-lived `openstack` client process, which records the commands that it has run. */
 
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ export interface Somebody {
   readonly project: string;
 }
 
-/** Who calls where, as OpenStack's Python programs read it. */
+/** The credentials and endpoint as `OS_*` variables. */
 export function environmentOf(cloud: TestCloud, as: Somebody = cloud.info.admin) {
   return {
     PATH: '/usr/bin:/bin',
@@ -38,19 +38,19 @@ export function environmentOf(cloud: TestCloud, as: Somebody = cloud.info.admin)
 }
 
 export interface ClientOptions {
-  /** Of the volume API. */
+  /** The microversion of the volume API. */
   readonly version: string;
-  /** Whoever is not the administrator. */
+  /** The default is the administrator. */
   readonly as?: Somebody;
-  /** Where calls are remembered; one list for several clients. */
+  /** Records the commands. Several clients may share one list. */
   readonly calls?: string[][];
-  /** Where commands write files that they are told no place for. */
+  /** The working directory. */
   readonly folder?: string;
-  /** Other words of its command line, such as versions of other APIs. */
+  /** Additional arguments, such as the versions of other APIs. */
   readonly more?: readonly string[];
 }
 
-/** A line in, a line out. */
+/** Exchanges one line per request and response. */
 class Session {
   private readonly child: ChildProcessByStdio<Writable, Readable, null>;
   private readonly answers: AsyncIterator<string>;
@@ -65,10 +65,10 @@ class Session {
     this.answers = createInterface({ input: this.child.stdout })[Symbol.asyncIterator]();
   }
 
-  async ask(asked: object): Promise<unknown> {
-    this.child.stdin.write(`${JSON.stringify(asked)}\n`);
+  async ask(message: object): Promise<unknown> {
+    this.child.stdin.write(`${JSON.stringify(message)}\n`);
     const { value, done } = await this.answers.next();
-    if (done === true) throw new Error(`the client ended at ${JSON.stringify(asked)}`);
+    if (done === true) throw new Error(`the client ended at ${JSON.stringify(message)}`);
     return JSON.parse(value);
   }
 
@@ -77,7 +77,7 @@ class Session {
   }
 }
 
-/** What the installed client has in these groups; no cloud is asked. */
+/** The installed client's commands in these groups. It needs no cloud. */
 export async function installedCommands(groups: readonly string[]): Promise<Commands> {
   const nowhere = { OS_AUTH_TYPE: 'none', OS_ENDPOINT: 'http://127.0.0.1:1' };
   const session = new Session({ PATH: '/usr/bin:/bin', ...nowhere }, []);
@@ -87,25 +87,27 @@ export async function installedCommands(groups: readonly string[]): Promise<Comm
   return Object.assign({}, ...commands);
 }
 
-/** Words with spaces in them stand between double quotes; JSON without spaces stays as it is. */
+/** Splits at spaces outside double quotes. JSON without spaces is left unchanged. */
 export const wordsOf = (command: string): string[] =>
   (command.match(/"[^"]*"|\S+/g) ?? []).map((word) =>
     word.startsWith('{') ? word : word.replaceAll('"', ''),
   );
 
-/** Commands that nobody called, and options of the others that nobody gave. */
+/** The commands and options that no call has used. */
 export function untried(commands: Commands, calls: readonly (readonly string[])[]): string[] {
   const ofVerb = Map.groupBy(calls, (words) => commandIn(commands, words));
   return Object.entries(commands).flatMap(([name, options]) => {
-    const given = new Set(ofVerb.get(name)?.flat());
-    if (given.size === 0) return [name];
+    const used = new Set(ofVerb.get(name)?.flat());
+    if (used.size === 0) return [name];
     return options
-      .filter((spellings) => !spellings.some((spelling) => given.has(spelling)))
+      .filter((spellings) => !spellings.some((spelling) => used.has(spelling)))
       .map((spellings) => `${name} ${spellings.join('|')}`);
   });
 }
 
-/** The longest that these words begin with, as the client itself finds it: `server migrate confirm` is not `server migrate`. */
+/**
+ * The longest matching command, as in the client: `server migrate confirm` before `server migrate`.
+ */
 function commandIn(commands: Commands, words: readonly string[]): string | undefined {
   for (let length = Math.min(words.length, 8); length > 0; length--) {
     const name = words.slice(0, length).join(' ');
@@ -128,14 +130,14 @@ export class OpenStackClient {
     this.session = new Session(environmentOf(cloud, options.as), words, options.folder);
   }
 
-  /** Words with spaces in them stand between double quotes. One command at a time. */
+  /** Quote arguments that contain spaces with double quotes. Runs one command at a time. */
   async run(command: string): Promise<Printed> {
     const words = wordsOf(command);
     this.calls.push(words);
     return (await this.session.ask(words)) as Printed;
   }
 
-  /** What it prints; fails unless the client is content. */
+  /** Returns the output. Fails unless the command succeeds. */
   async ok(command: string): Promise<string> {
     const { code, stdout, stderr } = await this.run(command);
     if (code !== 0 || stderr !== '') throw new Error(`${command}: ${code} ${stdout} ${stderr}`);
@@ -147,23 +149,23 @@ export class OpenStackClient {
     return JSON.parse(await this.ok(`${command} -f json`));
   }
 
-  /** Why not. */
+  /** Returns the error message of a command that must fail. */
   async refused(command: string): Promise<string> {
     const { code, stdout, stderr } = await this.run(command);
     if (code === 0) throw new Error(`${command} was not refused: ${stdout}`);
     return stderr;
   }
 
-  /** Looks until the answer has these fields, and returns it. */
+  /** Polls until the result has these fields, and returns it. */
   // biome-ignore lint/suspicious/noExplicitAny: as above
-  async until(command: string, wanted: Readonly<Record<string, unknown>>): Promise<any> {
+  async until(command: string, expected: Readonly<Record<string, unknown>>): Promise<any> {
     return await until(
       () => this.json(command),
-      (seen) => Object.entries(wanted).every(([name, value]) => seen[name] === value),
+      (seen) => Object.entries(expected).every(([name, value]) => seen[name] === value),
     );
   }
 
-  /** Looks until the list is empty. */
+  /** Polls until the list is empty. */
   async emptied(command: string): Promise<void> {
     await until(
       () => this.json(command),
@@ -171,7 +173,7 @@ export class OpenStackClient {
     );
   }
 
-  /** Looks until there is no such thing any more. */
+  /** Polls until the resource is deleted. */
   async gone(command: string): Promise<void> {
     await until(
       () => this.run(command),
@@ -179,7 +181,7 @@ export class OpenStackClient {
     );
   }
 
-  /** Commands of a group that nobody called, and options of the others that nobody gave. */
+  /** The commands and options of a group that no call has used. */
   async uncalled(group: string): Promise<string[]> {
     return untried((await this.session.ask({ group })) as Commands, this.calls);
   }

@@ -25,9 +25,9 @@ export async function startPebble(program = 'pebble') {
   };
   const port = await freePortBase();
   const parts = { clock: systemClock, random: systemRandom };
-  const authority = await createAuthority({ cluster: 'pebble', ...parts });
+  const pebbleCa = await createAuthority({ cluster: 'pebble', ...parts });
   const { key, certificate: cert } = await issueCertificate({
-    authority,
+    authority: pebbleCa,
     name: 'x',
     hosts: ['127.0.0.1'],
     ...parts,
@@ -55,7 +55,7 @@ export async function startPebble(program = 'pebble') {
   await once(child, 'spawn');
   await until(
     async () => output,
-    (said) => said.includes('Listening on'),
+    (output) => output.includes('Listening on'),
   );
 
   const relay = createServer({ key, cert }, async (incoming, response) => {
@@ -65,7 +65,7 @@ export async function startPebble(program = 'pebble') {
     const fault = Object.entries(ca.faults).find(([prefix]) => path.startsWith(prefix));
     if (fault !== undefined) return void fault[1](response);
     request(
-      { host: '127.0.0.1', port, method, path, headers, ca: authority.certificate },
+      { host: '127.0.0.1', port, method, path, headers, ca: pebbleCa.certificate },
       (answer) => {
         if (path === '/order-plz' && answer.statusCode === 201)
           ca.orders.push(JSON.parse(Buffer.from(JSON.parse(body).payload, 'base64url').toString()));
@@ -84,7 +84,7 @@ export async function startPebble(program = 'pebble') {
   };
   const settings = {
     acmeDirectory: `https://127.0.0.1:${port + 4}/dir`,
-    acmeTrustFile: file('trusted.pem', authority.certificate),
+    acmeTrustFile: file('trusted.pem', pebbleCa.certificate),
     acmeNames: 'localhost',
     acmePort: port + 2,
     acmeContact: 'operator@example.org',
@@ -96,11 +96,11 @@ export async function startPebble(program = 'pebble') {
     /** Path prefix → what the relay does instead of asking the CA. */
     faults: {} as Record<string, (response: ServerResponse) => unknown>,
     paths: [] as string[],
-    /** Those that the CA accepted. */
+    /** The orders that the CA accepted. */
     orders: [] as { readonly replaces?: string }[],
-    /** Of the clients' clock. */
+    /** The offset of the clients' clock. */
     aheadMs: 0,
-    /** What a start of the cloud in this folder creates. */
+    /** An ACME client like the one that a cloud in this folder creates. */
     client: (folder: string, changes: Partial<ApiSettings> = {}, responseMsMax = 120_000) =>
       new AcmeCertificate({
         folder: dataFolder(join(scratch, folder)),

@@ -1,4 +1,4 @@
-/** Installs the third-party programs that release tests run and that Debian lacks, or has only in old versions. */
+/** Installs third-party programs for release tests, where Debian has no recent version. */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -66,7 +66,7 @@ export interface OpenTofu {
   readonly env: Record<string, string>;
 }
 
-/** OpenTofu with one Terraform provider. Its CLI configuration and provider mirror are written into `folder`. */
+/** Installs OpenTofu with one provider. Its configuration and mirror go into `folder`. */
 export async function installOpenTofu(
   provider: keyof typeof providerSources,
   folder: string,
@@ -125,7 +125,7 @@ async function buildProvider(provider: keyof typeof providerSources, version: st
   return { version, binary };
 }
 
-/** Unpacks a Debian package into `folder`. Installing a server's package would start it as a system service. */
+/** Unpacks a Debian package into `folder`. Installing it would start a system service. */
 export async function unpackDebianPackage(name: string, folder: string): Promise<void> {
   const script = 'apt-get download "$0" && dpkg-deb --extract "$0"_*.deb .';
   await runOk('sh', ['-c', script, name], { cwd: folder, env: proxyVariables });

@@ -1,4 +1,4 @@
-/** The OpenStack APIs of a test's cloud as its administrator, by plain HTTP; it outlives restarts of the cloud. */
+/** An administrator's HTTP client for a test cloud's OpenStack APIs. It survives restarts. */
 
 import { request } from '#common/testing/http';
 import { until } from '#common/testing/until';
@@ -14,7 +14,7 @@ export class ProjectClient {
     this.cloud = cloud;
   }
 
-  /** `path` begins with the service: `/compute/v2.1/servers`. Fails on connections that break and on answers from 400. */
+  /** `path` includes the service, as in `/compute/v2.1/servers`. Throws for any error. */
   async call<T = Json>(
     method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE',
     path: string,
@@ -55,12 +55,12 @@ export class ProjectClient {
     return id;
   }
 
-  /** Like `call`, but undefined where the cloud is away or refuses. */
+  /** Like `call`, but undefined if the cloud is unreachable or returns an error. */
   async attempt<T = Json>(...args: Parameters<ProjectClient['call']>): Promise<T | undefined> {
     try {
       return await this.call<T>(...args);
     } catch (error) {
-      // What came of it is looked at when the storm is over.
+      // The caller verifies the final state afterwards.
       if (error instanceof Error) return undefined;
       throw error;
     }
@@ -68,14 +68,14 @@ export class ProjectClient {
 
   private async login(base: string): Promise<string> {
     const { username: name, password, project, domain } = this.cloud.info.admin;
-    const place = { domain: { name: domain } };
+    const scope = { domain: { name: domain } };
     const answer = await request(`${base}/v3/auth/tokens`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({
         auth: {
-          identity: { methods: ['password'], password: { user: { name, password, ...place } } },
-          scope: { project: { name: project, ...place } },
+          identity: { methods: ['password'], password: { user: { name, password, ...scope } } },
+          scope: { project: { name: project, ...scope } },
         },
       }),
     });

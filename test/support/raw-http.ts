@@ -1,12 +1,12 @@
-/** HTTP as bytes on a socket, for what no client library would send. */
+/** Sends raw HTTP bytes, for requests that no client library would produce. */
 import { connect } from 'node:net';
 
 export interface RawOptions {
-  /** Closes the sending side after the last piece, as a client that breaks off does. */
+  /** Closes the sending side after the last chunk, like an aborting client. */
   readonly halfClose?: boolean;
 }
 
-/** Sends the pieces and returns, as Latin-1, all that came back until the server closed. */
+/** Sends the chunks, and returns as Latin-1 all bytes received until the server closes. */
 export function raw(
   port: number,
   pieces: readonly (string | Buffer)[],
@@ -27,7 +27,7 @@ export function raw(
   });
 }
 
-/** The status of the (first) answer; 0 when the connection ended without one. */
+/** The status of the first response, or 0 if there was none. */
 export function statusOf(answer: string): number {
   return Number(/^HTTP\/1\.1 (\d{3})/.exec(answer)?.[1] ?? 0);
 }

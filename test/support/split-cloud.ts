@@ -1,4 +1,4 @@
-/** A cloud whose roles are processes of their own: storage processes that can be killed and frozen one by one. */
+/** A cloud with one process per role, so that storage processes can be killed or frozen. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -67,7 +67,7 @@ export class SplitCloud {
     return this.processes.get(name)?.pid ?? -1;
   }
 
-  /** Starts a process and waits until it says that it is ready. */
+  /** Starts a process and waits for its ready message. */
   async startProcess(name: string, roles: readonly string[]): Promise<void> {
     const args = ['run', ...roles, '--config', join(this.folder, `${name}.yaml`)];
     const child = spawn(launcher, args, {
@@ -76,15 +76,15 @@ export class SplitCloud {
       detached: true,
     });
     this.processes.set(name, child);
-    let said = '';
+    let output = '';
     await new Promise<void>((resolve, reject) => {
       const take = (chunk: Buffer) => {
-        said += chunk.toString();
-        if (/ready/i.test(said)) resolve();
+        output += chunk.toString();
+        if (/ready/i.test(output)) resolve();
       };
       child.stdout?.on('data', take);
       child.stderr?.on('data', take);
-      child.once('exit', (code) => reject(new Error(`${name} exited ${code}: ${said}`)));
+      child.once('exit', (code) => reject(new Error(`${name} exited ${code}: ${output}`)));
     });
   }
 
@@ -92,13 +92,13 @@ export class SplitCloud {
     this.processes.get(name)?.kill(signal);
   }
 
-  /** What a power cut does to a process; resolves when it is gone. */
+  /** Kills a process as a power loss would, and waits for its exit. */
   async killNine(name: string): Promise<void> {
     const child = this.processes.get(name);
     if (child === undefined) throw new Error(`there is no process ${name}`);
-    const gone = once(child, 'exit');
+    const exited = once(child, 'exit');
     child.kill('SIGKILL');
-    await gone;
+    await exited;
   }
 
   async session(): Promise<{ url: string; token: string }> {

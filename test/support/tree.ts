@@ -58,7 +58,7 @@ function folders(random: Random): string[] {
   );
 }
 
-/** Mostly small, some at the edges where storage changes its ways, a few empty. */
+/** Mostly small, some at the thresholds between storage layouts, and a few empty. */
 function sizeOf(random: Random): number {
   const kind = random.below(100);
   if (kind < 5) return 0;
@@ -69,14 +69,14 @@ function sizeOf(random: Random): number {
 
 /** `path → MD5` of every file below `folder`. */
 export function digestTree(folder: string): Map<string, string> {
-  const found = new Map<string, string>();
+  const digests = new Map<string, string>();
   for (const entry of fs.readdirSync(folder, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
     const path = join(entry.parentPath, entry.name);
-    found.set(
+    digests.set(
       relative(folder, path),
       createHash('md5').update(fs.readFileSync(path)).digest('hex'),
     );
   }
-  return found;
+  return digests;
 }

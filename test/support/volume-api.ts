@@ -1,4 +1,4 @@
-/** The volume API of a cloud as its administrator calls it. */
+/** An administrator's client for the volume API. */
 import { fetch } from '#common/testing/http';
 import type { TestCloud } from './cloud.ts';
 
@@ -39,7 +39,7 @@ export class VolumeApi {
     this.project = project;
   }
 
-  /** `path` is behind `/v3`. */
+  /** `path` is relative to `/v3`. */
   async call(method: string, path: string, body?: object): Promise<Answered> {
     const origin = new URL(this.cloud.info.endpoints.volume).origin;
     const response = await fetch(`${origin}/volume/v3${path}`, {
@@ -55,7 +55,7 @@ export class VolumeApi {
     return { status: response.status, body: text === '' ? {} : JSON.parse(text) };
   }
 
-  /** The same for what must succeed. */
+  /** Like `call`, for a request that must succeed. */
   async ok(method: string, path: string, body?: object): Promise<Answered['body']> {
     const answer = await this.call(method, path, body);
     if (answer.status < 300) return answer.body;

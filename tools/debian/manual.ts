@@ -64,7 +64,7 @@ function commandLines(command: Command): string[] {
   ];
 }
 
-/** As roff takes it: a line of text may not begin with a dot or an apostrophe, and a quotation mark would end a word. */
+/** Escapes for roff: a leading dot or apostrophe is a request, and a quote ends an argument. */
 const escaped = (text: string): string =>
   text
     .replace(/\s+/g, ' ')

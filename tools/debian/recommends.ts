@@ -1,4 +1,4 @@
-/** Prints the field of Debian's control file that names the engines: what the running program would otherwise install. */
+/** Prints the `Recommends` of the Debian package: what Pileus would otherwise install itself. */
 import { packagesFor } from '../../common/system/packages.ts';
 
 const { images, servers, guest, networks, checksums } = packagesFor;

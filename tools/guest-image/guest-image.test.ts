@@ -86,7 +86,7 @@ describe('guest image', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it('boots, and says on the console what it found', { timeout: BOOT_MS }, async () => {
+  it('boots, and reports its configuration on the console', { timeout: BOOT_MS }, async () => {
     const line = await guest.saw(/pileus-guest ready .* in [\d.]+s\r\n/, BOOT_MS);
     expect(line).toContain('hostname=walker ');
     expect(line).toContain('instance=11111111-2222-4333-8444-555555555555 source=config-drive');
@@ -99,13 +99,13 @@ describe('guest image', () => {
     expect(await guest.shell('cat /root/ran')).toBe('ran as root');
   });
 
-  it('answers by HTTP', async () => {
+  it('serves HTTP', async () => {
     const answer = await fetch(`http://127.0.0.1:${webPort}/`);
     const page = await answer.text();
     expect(page).toContain('hostname=walker\ninstance=11111111-2222-4333-8444-555555555555\n');
   });
 
-  it('lets the key of the metadata in by ssh, and no password', { timeout: BOOT_MS }, async () => {
+  it("accepts the metadata's ssh key, and no password", { timeout: BOOT_MS }, async () => {
     const options = ['-p', `${sshPort}`, '-o', 'StrictHostKeyChecking=no', '-o', 'BatchMode=yes'];
     options.push('-o', `UserKnownHostsFile=${file('hosts')}`, '-o', 'LogLevel=ERROR');
     const key = ['-o', 'IdentitiesOnly=yes', '-i', file('key')];
@@ -121,7 +121,7 @@ describe('guest image', () => {
     await expect(without).rejects.toThrow(/Permission denied/);
   });
 
-  it('formats and mounts the blank disk as it was told, and fills its own with its file system', async () => {
+  it('formats and mounts the blank disk as configured, and grows its root file system', async () => {
     expect(await guest.shell('grep /mnt/vdb /proc/mounts')).toMatch(
       /^\/dev\/vdb \/mnt\/vdb ext4 rw/,
     );
@@ -130,7 +130,7 @@ describe('guest image', () => {
     await guest.shell('echo kept >/mnt/vdb/kept; echo kept >/root/kept');
   });
 
-  it('powers off, and after a boot everything is still there', {
+  it('powers off, and keeps its data across a reboot', {
     timeout: 2 * BOOT_MS,
   }, async () => {
     expect(await guest.poweroff()).toBe(0);
@@ -139,7 +139,7 @@ describe('guest image', () => {
     await guest.saw(/pileus-guest ready hostname=walker .*mounts=\/mnt\/vdb in/, BOOT_MS);
     await guest.login();
     expect(await guest.shell('cat /root/kept /mnt/vdb/kept')).toBe('kept\nkept');
-    // Once for an instance, however often it boots.
+    // User data runs once per instance, not once per boot.
     expect(await guest.shell('cat /root/ran')).toBe('ran as root');
     // The data disk doubled while the guest was off.
     const dataKiB = Number(await guest.shell("df -k /mnt/vdb | awk 'END { print $2 }'"));

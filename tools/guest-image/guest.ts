@@ -1,12 +1,11 @@
-/** A guest under emulation and its serial console, for tests and tours that drive one. */
+/** Drives an emulated guest through its serial console. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { pollUntil, systemClock } from '#common';
 
-/** Generous, because a loaded machine emulates slowly; nothing here asserts how long a boot takes. */
+/** Generous, because emulation is slow on a loaded machine. */
 export const BOOT_MS = 120_000;
 export const COMMAND_MS = 30_000;
 
-/** One guest: its process, and everything its serial console has printed. */
 export class Guest {
   #console = '';
   #readTo = 0;
@@ -42,16 +41,16 @@ export class Guest {
     return this.#process.exitCode === null && this.#process.signalCode === null;
   }
 
-  /** Waits for text anywhere on this boot's console: lines of the boot, the login prompt and user-data mix freely. */
+  /** Searches the whole console of this boot, because messages appear in any order. */
   async saw(pattern: RegExp, timeoutMs: number): Promise<string> {
     return (await this.#find(pattern, 0, timeoutMs))[0];
   }
 
-  /** Waits for text after everything answered before, and returns its match. */
+  /** Waits for text after the previous match, and returns the new match. */
   async #answer(pattern: RegExp): Promise<RegExpExecArray> {
-    const found = await this.#find(pattern, this.#readTo, COMMAND_MS);
-    this.#readTo += found.index + found[0].length;
-    return found;
+    const match = await this.#find(pattern, this.#readTo, COMMAND_MS);
+    this.#readTo += match.index + match[0].length;
+    return match;
   }
 
   async #find(pattern: RegExp, from: number, timeoutMs: number): Promise<RegExpExecArray> {
@@ -73,7 +72,7 @@ export class Guest {
 
   /** Runs a shell command on the serial console and returns what it printed. */
   async shell(command: string): Promise<string> {
-    // The marker is split in what is typed, so that the echo of the typed line is not taken for the answer.
+    // The markers are split, so that the echoed command does not match them.
     this.#process.stdin?.write(`echo BEG''IN; ${command}; echo "EN""D $?"\n`);
     const [, output, status] = await this.#answer(/BEGIN\r\n(.*?)END (\d+)\r\n/s);
     if (status !== '0') throw new Error(`${command}: status ${status}: ${output}`);

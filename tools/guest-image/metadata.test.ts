@@ -27,7 +27,7 @@ runcmd:
   - [ sh, -c, "echo 'a, b' >>/root/ran" ]
 `;
 
-/** The EC2 tree as a service that knows no OpenStack paths shows it. */
+/** The EC2 tree of a service without OpenStack paths. */
 const ec2 = new Map<string, string | Buffer>([
   ['/latest/meta-data/instance-id', 'i-00000001'],
   ['/latest/meta-data/hostname', 'from-ec2.example'],
@@ -63,10 +63,10 @@ const openstack = new Map<string, string | Buffer>([
   ],
 ]);
 
-/** What guests have answered, by the name of their deployment. */
+/** The guests' signals, by deployment name. */
 const answers = new Map<string, string>();
 
-/** Boots from base.qcow2 on a network where `pages` answer at the metadata address, and without a config drive. */
+/** Boots base.qcow2 without a config drive, with `pages` served at the metadata address. */
 async function bootWith(
   pages: Map<string, string | Buffer>,
   folder: string,
@@ -85,7 +85,7 @@ async function bootWith(
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('no port');
-  // QEMU runs a program for each connection to the forwarded address; this one joins it to the server.
+  // QEMU runs this program for each forwarded connection. It relays to the server.
   const joiner = join(folder, `join-${address.port}`);
   const script = `#!/bin/bash\nexec 3<>/dev/tcp/127.0.0.1/${address.port}\ncat <&3 &\ncat >&3\n`;
   writeFileSync(joiner, script);
@@ -101,7 +101,7 @@ async function bootWith(
   return [guest, server];
 }
 
-/** Where a lease takes more than four seconds, the metadata are found after the guest is ready. */
+/** If DHCP takes more than four seconds, the metadata is found after the guest is ready. */
 const found = /pileus-guest (ready|metadata found late) .*source=metadata.*\r\n/;
 
 describe('guest image and the metadata service', () => {
@@ -139,7 +139,7 @@ describe('guest image and the metadata service', () => {
     await guest.kill();
   });
 
-  it('prefers the OpenStack tree, carries out deployments, and says when user-data is of no kind it runs', {
+  it('prefers the OpenStack tree, runs deployments, and reports unsupported user-data', {
     timeout: 3 * BOOT_MS,
   }, async () => {
     const guest = await boot(new Map([...ec2, ...openstack]));

@@ -1,6 +1,7 @@
 /**
- * Joins the sources into few files of JavaScript: to find, compile and keep a thousand and a half costs time at each start, and memory. The launcher asks for it (`node tools/program/join.ts FOLDER`) and runs what is named in FOLDER/current until a source changes.
- * `join.ts FOLDER SOURCE` does it for another program than `cli/main.ts`, such as one that a test starts dozens of times.
+ * Bundles the sources, because loading about 1,500 files costs time and memory at each start. The
+ * launcher runs `node tools/program/join.ts FOLDER`, and uses the bundle named in FOLDER/current
+ * until a source changes. `join.ts FOLDER SOURCE` bundles another entry point than `cli/main.ts`.
  */
 import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -8,13 +9,13 @@ import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
 
 const root = join(import.meta.dirname, '../..');
-/** The program may be seen through a link: the launcher says why. */
+/** The program's path may be a symbolic link; see the launcher. */
 const real = fs.realpathSync(root);
 
 const [target, main = 'cli/main.ts'] = process.argv.slice(2);
 if (target === undefined) throw new Error('usage: join.ts OUTPUT_FOLDER');
 
-/** What a thread or a process is started with. */
+/** The entry points of threads and processes. */
 const entries = [
   main,
   'bench/load-worker.ts',
@@ -34,15 +35,15 @@ const entries = [
 const thread = /new URL\('(\.[^']+)\.ts', import\.meta\.url\)/g;
 
 /** `import.meta` keeps each source's original location; worker threads start from the bundle. */
-const places = (folder: string): Plugin => ({
+const sourceLocations = (folder: string): Plugin => ({
   name: 'places',
-  setup(made) {
-    made.onLoad({ filter: /\.ts$/ }, ({ path }) => {
-      const place = join(root, relative(real, path));
+  setup(builder) {
+    builder.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+      const location = join(root, relative(real, path));
       const contents = fs
         .readFileSync(path, 'utf8')
         .replaceAll(thread, (_, name: string) => {
-          const entry = relative(root, join(dirname(place), `${name}.ts`));
+          const entry = relative(root, join(dirname(location), `${name}.ts`));
           if (!entries.includes(entry))
             throw new Error(
               `${entry} is not an entry point: add it to the list in tools/program/join.ts`,
@@ -50,36 +51,39 @@ const places = (folder: string): Plugin => ({
           const joined = join(folder, entry.replace(/\.ts$/, '.js'));
           return `new URL(${JSON.stringify(pathToFileURL(joined))})`;
         })
-        .replaceAll('import.meta.dirname', JSON.stringify(dirname(place)))
-        .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(place)));
+        .replaceAll('import.meta.dirname', JSON.stringify(dirname(location)))
+        .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(location)));
       return { contents, loader: 'ts' };
     });
   },
 });
 
 /**
- * Packages that every start reads, up to hundreds of files each, and that are nothing but code: they are joined with what they import.
- * The others stay as they come: they may load binaries or files of their own, start threads, or lose their exports.
+ * Pure JavaScript packages with many files that every start loads. They are bundled with their
+ * imports. Others stay external, because they may load binaries or their own files, start threads,
+ * or lose exports.
  */
 const joinedPackages = new Set([
   ...['ajv', 'fast-xml-parser', 'fastify', 'kysely', 'prom-client', 'typebox', 'undici', 'yaml'],
 ]);
-/** What those import and is of the other kind. */
-const apart = new Set(['pino']);
+/** Dependencies of those packages that must stay external. */
+const externalPackages = new Set(['pino']);
 
 const nameOf = (specifier: string): string =>
   specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
 
 const packages: Plugin = {
   name: 'packages',
-  setup(made) {
-    made.onResolve({ filter: /^[^./#]/ }, ({ path, importer, kind }) => {
+  setup(builder) {
+    builder.onResolve({ filter: /^[^./#]/ }, ({ path, importer, kind }) => {
       if (kind === 'entry-point') return undefined;
-      // What is asked for later comes as it is: joined, one written for `require` would have a default export alone.
+      // Dynamic imports stay external: a bundled CommonJS package would have only a default export.
       if (kind === 'dynamic-import') return { path, external: true };
-      // Packages are in the program's folder, or beside it.
+      // Packages are in the program's folder, or next to it.
       const isOurs = !/^(\.\.|node_modules)\//.test(relative(real, importer));
-      const isJoined = isOurs ? joinedPackages.has(nameOf(path)) : !apart.has(nameOf(path));
+      const isJoined = isOurs
+        ? joinedPackages.has(nameOf(path))
+        : !externalPackages.has(nameOf(path));
       return isJoined ? undefined : { path, external: true };
     });
   },
@@ -92,11 +96,11 @@ async function joinInto(target: string): Promise<void> {
   fs.mkdirSync(folder, { recursive: true });
   fs.writeFileSync(join(folder, 'package.json'), '{ "type": "module" }\n');
   // Packages are in the program's folder, or beside it where npm installed it.
-  for (const [place, packages] of [
+  for (const [location, packages] of [
     [folder, join(root, 'node_modules')],
     [target, join(root, '../node_modules')],
   ] as const) {
-    const link = join(place, 'node_modules');
+    const link = join(location, 'node_modules');
     fs.rmSync(link, { force: true });
     if (fs.existsSync(packages)) fs.symlinkSync(packages, link);
   }
@@ -110,11 +114,11 @@ async function joinInto(target: string): Promise<void> {
     format: 'esm',
     platform: 'node',
     target: 'node24',
-    // For packages that were written for it.
+    // CommonJS packages need `require`.
     banner: {
       js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);",
     },
-    plugins: [places(folder), packages],
+    plugins: [sourceLocations(folder), packages],
     logLevel: 'warning',
   });
   for (const { path, text } of outputFiles) {
@@ -130,14 +134,17 @@ async function joinInto(target: string): Promise<void> {
   removeUnused(target, [name, previous]);
 }
 
-/** V8 keeps every file's text, at two bytes a character if one character needs them. esbuild leaves some in comments and regular expressions. */
+/**
+ * V8 keeps source text at two bytes per character unless all of it fits in one. esbuild leaves such
+ * characters in comments and regular expressions.
+ */
 const asAscii = (text: string): string =>
   text.replace(
     /[\u0080-\uffff]/g,
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 
-/** A process goes on loading from the files it was started from. */
+/** Keeps bundles that a running process may still load files from. */
 function removeUnused(target: string, kept: readonly string[]): void {
   const running = fs
     .readdirSync('/proc')
@@ -146,7 +153,7 @@ function removeUnused(target: string, kept: readonly string[]): void {
       try {
         return fs.readFileSync(`/proc/${pid}/cmdline`, 'latin1');
       } catch {
-        // It has ended since.
+        // The process has exited.
         return '';
       }
     });

@@ -37,8 +37,8 @@ export class BenchCloud {
   /** `devices` applies to the first start only. */
   async up(devices: readonly string[] = []): Promise<CloudInfo> {
     const options = ['--json', '--only', 'storage', '--port-base', `${this.#portBase}`];
-    const places = devices.flatMap((folder) => ['--device', folder]);
-    return JSON.parse(await this.command('up', ...options, ...places));
+    const deviceOptions = devices.flatMap((folder) => ['--device', folder]);
+    return JSON.parse(await this.command('up', ...options, ...deviceOptions));
   }
 
   async down(): Promise<void> {

@@ -1,4 +1,7 @@
-/** A child process of `built-store.ts` that does one task. Each store gets a process, and so a LevelDB compaction thread, of its own. */
+/**
+ * A child process of `built-store.ts` that does one task. Each store gets a process, and so a
+ * LevelDB compaction thread, of its own.
+ */
 import {
   type Bucket,
   type BucketQuery,
@@ -15,11 +18,11 @@ export interface BuilderMessage {
   readonly objects?: number;
 }
 
-const tell = (message: BuilderMessage) => new Promise((sent) => process.send?.(message, sent));
+const send = (message: BuilderMessage) => new Promise((sent) => process.send?.(message, sent));
 
 process.once('disconnect', () => process.exit(1));
 process.once('message', async (task: BuilderTask) => {
-  if ('read' in task) await tell({ buckets: await readBuckets(task.read) });
-  else await fillStore(task.fill, (objects) => void tell({ objects }));
+  if ('read' in task) await send({ buckets: await readBuckets(task.read) });
+  else await fillStore(task.fill, (objects) => void send({ objects }));
   process.exit(0);
 });

@@ -3,7 +3,8 @@
  *
  * 1. The cloud starts, creates the buckets, shards them where it would have by itself, and stops.
  * 2. Child processes write the objects into the stores of its devices (`fill-store.ts`).
- * 3. The file systems are synced, and `store.json` is written. A folder without that file is an interrupted build, and is built again.
+ * 3. The file systems are synced, and `store.json` is written. A folder without that file is an
+ *    interrupted build, and is built again.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -84,10 +85,10 @@ export class BuiltStore {
   }
 
   isBuilt(): boolean {
-    const found = this.#manifest();
-    if (found === undefined) return false;
-    if (found.version === version && isDeepStrictEqual(found.spec, this.spec)) return true;
-    const message = `${this.folder} was built by another release, or with other buckets or devices: ${JSON.stringify(found.spec)}. Repeat those options, or choose another folder with --keep`;
+    const manifest = this.#manifest();
+    if (manifest === undefined) return false;
+    if (manifest.version === version && isDeepStrictEqual(manifest.spec, this.spec)) return true;
+    const message = `${this.folder} was built by another release, or with other buckets or devices: ${JSON.stringify(manifest.spec)}. Repeat those options, or choose another folder with --keep`;
     throw new Failure('conflict', 'bench-other-store', message);
   }
 

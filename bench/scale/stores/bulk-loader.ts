@@ -1,6 +1,7 @@
 /**
- * Appends new rows and blob files to a store that was closed cleanly, through the store's own log, committer and encoders.
- * It leaves out what makes ordinary writes safe and slow: lookups, syncs and the thread pool. So every key must be new, and the caller syncs the file system.
+ * Appends new rows and blob files to a store that was closed cleanly, through the store's own log,
+ * committer and encoders. It leaves out what makes ordinary writes safe and slow: lookups, syncs
+ * and the thread pool. So every key must be new, and the caller syncs the file system.
  */
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -56,13 +57,13 @@ export async function openLoader(options: LoaderOptions): Promise<BulkLoader> {
   const format = new DeviceFormat(systemDisk, folder, identity);
   if (options.hasEpochs && !format.allows({ timeUs: 0, coordinator: 0, epoch: 1 }))
     await format.upgrade();
-  const place = levelIndex(systemDisk, join(folder, 'index'), {
+  const location = levelIndex(systemDisk, join(folder, 'index'), {
     cacheBytes: 1024 * 1024,
     writeBufferBytes: options.indexWriteBufferBytes,
     // The call that meets the damage fails too.
     onDamage: ignore,
   });
-  const opened = await openIndex(place, {
+  const opened = await openIndex(location, {
     logger: silentLogger,
     anew: false,
     batchEntries: 1024,
@@ -137,8 +138,8 @@ export class BulkLoader {
       bodyLength,
     };
     const done = this.#parts.committer.append(fields, ({ length, headBytes, metaCrc, bodyCrc }) =>
-      effectOf(aggregate, (batch, place) => {
-        const { file, offset } = place;
+      effectOf(aggregate, (batch, location) => {
+        const { file, offset } = location;
         const row = {
           version,
           deleted,
@@ -155,7 +156,7 @@ export class BulkLoader {
           offset,
         };
         batch.set(name, encodeRowState(name, row));
-        ledger.addLive(place, length);
+        ledger.addLive(location, length);
         count(ledger.aggregateOf(aggregate, index), sort, row, 1);
         if (!deleted) ledger.counters.rows += 1;
       }),
@@ -191,12 +192,12 @@ export class BulkLoader {
       bodyLength: 0,
     };
     const done = this.#parts.committer.append(fields, ({ length: recordLength, headBytes }) =>
-      effectOf(undefined, (batch, place) => {
+      effectOf(undefined, (batch, location) => {
         const [name, bodyAt] = [blobKeyText(key), headBytes + meta.length];
-        const { file, offset } = place;
+        const { file, offset } = location;
         const blob = { length, lost: false, slot, recordLength, bodyAt, table, file, offset };
         batch.set(name, encodeBlobState(name, blob));
-        ledger.addLive(place, recordLength);
+        ledger.addLive(location, recordLength);
         ledger.counters.blobs += 1;
         ledger.counters.blobFileBytes += fileBytesOf(blob);
       }),
@@ -227,7 +228,7 @@ export class BulkLoader {
 /** Nothing is cached or pending, so there is nothing to publish or discard. */
 function effectOf(
   aggregate: string | undefined,
-  stage: (batch: Map<string, string | undefined>, place: LogPosition) => void,
+  stage: (batch: Map<string, string | undefined>, location: LogPosition) => void,
 ): Effect {
   return { aggregate, stage, publish: ignore, discard: ignore };
 }

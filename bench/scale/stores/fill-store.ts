@@ -1,8 +1,9 @@
 /**
  * Writes a dataset's rows and blobs into one store of a stopped cloud.
  *
- * Random keys would make LevelDB rewrite its tables many times, and one sorted run would leave levels that do not overlap, in which a lookup is
- * unusually cheap. So the keys are written in three sorted passes of about 90, 9 and 1 %. Each covers the whole key range, as the levels of an
+ * Random keys would make LevelDB rewrite its tables many times, and one sorted run would leave
+ * levels that do not overlap, in which a lookup is unusually cheap. So the keys are written in
+ * three sorted passes of about 90, 9 and 1 %. Each covers the whole key range, as the levels of an
  * index do after random writes.
  */
 import { hash } from 'node:crypto';

@@ -1,9 +1,12 @@
 /**
- * Disk reads per request, counted below the file system: each device is a loop device, whose statistics the kernel keeps.
+ * Disk reads per request, counted below the file system: each device is a loop device, whose
+ * statistics the kernel keeps.
  *
  * Before every request the contents of all logs and indexes are evicted. There are two states:
- * - `steady`: the server has served requests all over the store, and the file systems have cached their inodes and directories.
- * - `boot`: the file systems were mounted again and the server has just started. It is the first request of its kind.
+ * - `steady`: the server has served requests all over the store, and the file systems have cached
+ *   their inodes and directories.
+ * - `boot`: the file systems were mounted again and the server has just started. It is the first
+ *   request of its kind.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -73,7 +73,7 @@ function peak(of: Omit<Judged, 'met' | 'unit'>, field: keyof Peaks, part?: Part)
     unit,
     combine: (samples) => Math.max(...samples),
     samplesOf: ({ peaks }) =>
-      [...peaks].flatMap(([one, found]) => ((part ?? one) === one ? found[field] / divisor : [])),
+      [...peaks].flatMap(([one, peak]) => ((part ?? one) === one ? peak[field] / divisor : [])),
   };
 }
 
@@ -123,8 +123,9 @@ export function compareStores(smaller: Measurements, larger: Measurements): Comp
 }
 
 /**
- * Extends the line through both measurements to the replicas of the large server. A falling line counts as flat.
- * What does not depend on the objects is taken to depend on the devices, which overstates it.
+ * Extends the line through both measurements to the replicas of the large server. A falling line
+ * counts as flat. What does not depend on the objects is taken to depend on the devices, which
+ * overstates it.
  */
 export function calculateLargeServer(
   rows: readonly ComparedRow[],

@@ -21,7 +21,7 @@ Parts, for --only:
 Peak memory and open descriptors cover the parts that run. With three replicas, a million objects take
 2.7 GB and 315,000 inodes. The exit status is 1 if a limit is missed.`;
 
-export function scaleCommand(print: (text: string) => void, say: (line: string) => void): Command {
+export function scaleCommand(print: (text: string) => void, log: (line: string) => void): Command {
   return new Command('scale')
     .description('build a small and a large store, and compare their costs with a cold page cache')
     .option('--small <n>', 'objects in the small store', objects, 1_000_000)
@@ -55,7 +55,7 @@ export function scaleCommand(print: (text: string) => void, say: (line: string) 
         if (options.json) fs.writeFileSync(options.json, `${JSON.stringify(result, null, 2)}\n`);
       };
       try {
-        await interruptibly((signal) => benchScale(options, { signal, say }, keep));
+        await interruptibly((signal) => benchScale(options, { signal, say: log }, keep));
       } finally {
         if (last !== undefined) print(renderResult(last));
       }

@@ -8,14 +8,15 @@ import { type DataFolder, dataFolder, findOccupant } from '#membership/folder/da
 import { readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, print } from '../options.ts';
 
-const place = 'a file, or s3://BUCKET/NAME (endpoint and keys come from the AWS_* variables)';
+const locationHelp =
+  'a file, or s3://BUCKET/NAME (endpoint and keys come from the AWS_* variables)';
 
 export function backupCommand(): Command {
   return new Command('backup')
     .description(
       'back up the control plane (users, volumes, servers, keys), encrypted with a passphrase, while the cloud runs',
     )
-    .argument('<place>', place)
+    .argument('<place>', locationHelp)
     .addOption(dataOption())
     .action(async (address: string, options: DataOptions) => {
       const folder = folderOf(options);
@@ -55,7 +56,7 @@ export function backupCommand(): Command {
 export function restoreCommand(): Command {
   return new Command('restore')
     .description('restore a backup into the folder of a stopped cloud, or into a new one')
-    .argument('<place>', place)
+    .argument('<place>', locationHelp)
     .addOption(dataOption())
     .action(async (address: string, options: DataOptions) => {
       const folder = folderOf(options);

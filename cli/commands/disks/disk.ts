@@ -72,8 +72,8 @@ function replaceCommand(): Command {
     .option('--allow-shared', 'even if the data folder or another device is on that file system')
     .action(async (device: string, path: string | undefined, options: Options) => {
       const { force, allowShared, json, wait } = options;
-      const wish = { device, path: path && resolve(path), force, allowShared };
-      const replaced = await call(folderOf(options), 'disk-replace', wish);
+      const request = { device, path: path && resolve(path), force, allowShared };
+      const replaced = await call(folderOf(options), 'disk-replace', request);
       const { folder, oldFolder } = replaced;
       const text = [
         `${device} now uses ${folder}.`,
@@ -121,8 +121,8 @@ function acceptLossCommand(): Command {
         throw new Failure('conflict', 'not-confirmed', message);
       }
       const line = progressLine();
-      const wish = { devices, confirmed: true };
-      const accepted = await call(folder, 'disk-accept-loss', wish, {
+      const request = { devices, confirmed: true };
+      const accepted = await call(folder, 'disk-accept-loss', request, {
         onProgress: line.show,
       }).finally(line.end);
       const text = `Accepted. ${accepted.devices.join(', ')} are in service with the surviving data.`;

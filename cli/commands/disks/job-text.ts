@@ -13,22 +13,22 @@ export function renderJobs(
 ): string[] {
   if (jobs.length === 0) return [];
   const isCluster = new Set(jobs.map(({ node }) => node)).size > 1;
-  const placeOf = ({ subject, node }: NodeJob) =>
+  const locationOf = ({ subject, node }: NodeJob) =>
     [subject, isCluster ? node : undefined].filter(Boolean).join(' on ');
   const groups = [...Map.groupBy(jobs, ({ name }) => name)].sort(([one], [other]) =>
     one.localeCompare(other),
   );
   const rows = groups.flatMap(([name, parts]) => {
-    const row = (place: string, of: readonly NodeJob[]) => [
+    const row = (location: string, of: readonly NodeJob[]) => [
       name,
-      place || '-',
+      location || '-',
       ...cellsOf(of, nowMs),
     ];
     const active = parts.filter(({ state }) => state !== 'idle');
-    if (showsAll) return parts.map((part) => row(placeOf(part), [part]));
+    if (showsAll) return parts.map((part) => row(locationOf(part), [part]));
     if (active.length === 0) return [row('', parts)];
     if (active.length > partsMax) return [row(`${active.length} in progress`, active)];
-    return active.map((part) => row(placeOf(part), [part]));
+    return active.map((part) => row(locationOf(part), [part]));
   });
   return ['', renderTable(['job', 'where', 'progress', 'expected end', 'state'], rows)];
 }

@@ -26,8 +26,8 @@ export function failoverCommand(): Command {
     'status',
     'show the controller, the database replicas, and whether failover is armed',
   ).action(async (options: Options) => {
-    const found = await call(folderOf(options), 'failover-status');
-    print(options.json === true ? found : renderStatus(found));
+    const status = await call(folderOf(options), 'failover-status');
+    print(options.json === true ? status : renderStatus(status));
   });
   const switchover = command('switchover', 'move the control plane to another member, without loss')
     .option('--to <member>', 'the new controller (default: any member that is ready)')

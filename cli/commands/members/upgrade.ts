@@ -65,9 +65,9 @@ async function roll(source: { package?: string; revision?: string }, options: Op
     return print(options.json ? { state: 'aborted' } : 'No further member will be restarted.');
   }
   const line = progressLine();
-  const wanted = { ...source, timeoutS: options.timeout, allowDowntime: options.allowDowntime };
+  const request = { ...source, timeoutS: options.timeout, allowDowntime: options.allowDowntime };
   try {
-    await call(folder, 'upgrade-start', wanted, { onProgress: line.show });
+    await call(folder, 'upgrade-start', request, { onProgress: line.show });
     const { state, done, release, text } = await follow(options, line);
     const { machines } = await call(folder, 'status');
     const skipped = machines.flatMap(({ name }) => (done.includes(name) ? [] : name));

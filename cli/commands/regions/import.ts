@@ -28,7 +28,7 @@ interface StartOptions extends Options {
   readonly again?: boolean;
 }
 
-type Place = Pick<ImportStatus, 'account' | 'container'>;
+type ContainerPath = Pick<ImportStatus, 'account' | 'container'>;
 
 const pollMs = 1_000;
 const projectAbout = "the project's name or ID, or its account (AUTH_…)";
@@ -132,8 +132,8 @@ const accountOf = async (project: string, options: Options): Promise<string> =>
     : await call(folderOf(options), 'user-account', { project });
 
 /** Includes the imports of Swift segment containers, which its large objects depend on. */
-async function withSegments(place: Place, options: Options): Promise<ImportStatus[]> {
-  const main = await call(folderOf(options), 'import-show', place);
+async function withSegments(path: ContainerPath, options: Options): Promise<ImportStatus[]> {
+  const main = await call(folderOf(options), 'import-show', path);
   const names = [`${main.bucket}_segments`, `${main.bucket}+segments`];
   const segments = (await call(folderOf(options), 'import-list', {})).filter(
     ({ account, source, bucket }) =>
@@ -144,21 +144,21 @@ async function withSegments(place: Place, options: Options): Promise<ImportStatu
 
 /** An import that has ended is shown without a change. */
 async function change(
-  place: Place,
+  path: ContainerPath,
   options: Options,
-  apply: (one: Place) => Promise<ImportStatus>,
+  apply: (one: ContainerPath) => Promise<ImportStatus>,
 ): Promise<void> {
   const all: ImportStatus[] = [];
-  for (const status of await withSegments(place, options)) {
+  for (const status of await withSegments(path, options)) {
     const { account, container, state } = status;
     all.push(state === 'active' ? await apply({ account, container }) : status);
   }
   await report(all, options);
 }
 
-async function report(given: readonly ImportStatus[], options: Options): Promise<void> {
+async function report(statuses: readonly ImportStatus[], options: Options): Promise<void> {
   const all: ImportStatus[] = [];
-  for (const status of given) all.push(options.wait ? await follow(status, options) : status);
+  for (const status of statuses) all.push(options.wait ? await follow(status, options) : status);
   print(options.json ? all : all.map(renderImport).join('\n') || 'No imports.');
   if (options.wait && all.some(({ state }) => state !== 'completed')) process.exitCode = 1;
 }

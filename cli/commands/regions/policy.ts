@@ -25,8 +25,8 @@ interface Options extends DataOptions {
 const command = (name: string, about: string): Command =>
   new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
 
-const ofContainer = (given: Command): Command =>
-  given
+const ofContainer = (parent: Command): Command =>
+  parent
     .argument('<account>', 'the account, as AUTH_… in Swift URLs')
     .argument('<container>', 'the container, or bucket');
 
@@ -129,8 +129,8 @@ function renderCopies({
   leaving,
 }: BucketCopies): string {
   const where = home === null ? 'only in this region' : `home ${home}, in ${regions.join(', ')}`;
-  const going = leaving.length === 0 ? '' : `; leaving ${leaving.join(', ')}`;
-  return `${account}/${container}: policy ${policy}, ${where}${going}`;
+  const leavingNote = leaving.length === 0 ? '' : `; leaving ${leaving.join(', ')}`;
+  return `${account}/${container}: policy ${policy}, ${where}${leavingNote}`;
 }
 
 function renderConflicts({ conflicts, more }: ConflictPage): string {

@@ -16,7 +16,7 @@ import {
 } from '../options.ts';
 import { renderRingPlan, renderRingProgress } from './ring-text.ts';
 
-interface WishOptions extends DataOptions {
+interface ChangeOptions extends DataOptions {
   readonly weight: Readonly<Record<string, number>>;
   readonly drain: readonly string[];
   readonly remove: readonly string[];
@@ -29,16 +29,16 @@ interface WishOptions extends DataOptions {
 type Answers = DataOptions & { readonly json?: boolean };
 
 export function ringChangeCommands(): Command[] {
-  const plan = wishes(
+  const plan = withChangeOptions(
     new Command('plan'),
     'show how much data a ring change would move, its duration and its risk',
-  ).action(async (options: WishOptions) =>
-    show(options, await call(folderOf(options), 'ring-plan', wishOf(options))),
+  ).action(async (options: ChangeOptions) =>
+    show(options, await call(folderOf(options), 'ring-plan', requestOf(options))),
   );
-  const apply = wishes(new Command('apply'), 'change the ring and rebalance online')
+  const apply = withChangeOptions(new Command('apply'), 'change the ring and rebalance online')
     .option('--wait', 'wait until the change has finished')
-    .action(async (options: WishOptions) => {
-      show(options, await call(folderOf(options), 'ring-apply', wishOf(options)));
+    .action(async (options: ChangeOptions) => {
+      show(options, await call(folderOf(options), 'ring-apply', requestOf(options)));
       if (options.wait === true) await untilDone(options);
     });
   const addDevice = new Command('add-device')
@@ -67,14 +67,14 @@ export function ringChangeCommands(): Command[] {
     plan,
     apply,
     addDevice,
-    told('status', 'show the progress of a ring change'),
-    told('pause', 'pause a change after its current wave'),
-    told('resume', 'resume a paused change'),
-    told('undo', 'roll back a ring change, and move the data back'),
+    controlCommand('status', 'show the progress of a ring change'),
+    controlCommand('pause', 'pause a change after its current wave'),
+    controlCommand('resume', 'resume a paused change'),
+    controlCommand('undo', 'roll back a ring change, and move the data back'),
   ];
 }
 
-function told(name: 'status' | 'pause' | 'resume' | 'undo', about: string): Command {
+function controlCommand(name: 'status' | 'pause' | 'resume' | 'undo', about: string): Command {
   return new Command(name)
     .description(about)
     .addOption(dataOption())
@@ -85,7 +85,7 @@ function told(name: 'status' | 'pause' | 'resume' | 'undo', about: string): Comm
     });
 }
 
-function wishes(command: Command, about: string): Command {
+function withChangeOptions(command: Command, about: string): Command {
   return command
     .description(about)
     .option('--weight <device=n>', "a device's relative weight (repeatable)", takeWeight, {})
@@ -106,7 +106,7 @@ function wishes(command: Command, about: string): Command {
     .addOption(jsonOption());
 }
 
-function wishOf({ weight, drain, remove, replicas, rate }: WishOptions) {
+function requestOf({ weight, drain, remove, replicas, rate }: ChangeOptions) {
   const drained = Object.fromEntries(drain.map((device) => [device, 0]));
   return {
     weights: { ...weight, ...drained },
@@ -116,11 +116,11 @@ function wishOf({ weight, drain, remove, replicas, rate }: WishOptions) {
   };
 }
 
-function show(options: WishOptions, plan: RingPlan): void {
+function show(options: ChangeOptions, plan: RingPlan): void {
   print(options.json === true ? plan : renderRingPlan(plan));
 }
 
-async function untilDone(options: WishOptions): Promise<void> {
+async function untilDone(options: ChangeOptions): Promise<void> {
   const final = await waitFor(500, async () => {
     const status = await call(folderOf(options), 'ring-status');
     return status.state !== 'running' && status;

@@ -67,8 +67,8 @@ function snapshotCommand(): Command {
   return shown('snapshot', 'create a snapshot of a volume, attached or not')
     .option('--name <name>', 'name of the snapshot')
     .action(async (volume: string, { data, json, ...rest }: Shown & { name?: string }) => {
-      const made = await call(folderOf({ data }), 'volume-snapshot', { volume, ...rest });
-      printSnapshots([made], json, made);
+      const created = await call(folderOf({ data }), 'volume-snapshot', { volume, ...rest });
+      printSnapshots([created], json, created);
     });
 }
 
@@ -120,8 +120,8 @@ function cloneCommand(): Command {
         name: string,
         { data, json, ...rest }: Shown & { snapshot?: string; size?: number },
       ) => {
-        const made = await call(folderOf({ data }), 'volume-clone', { volume, name, ...rest });
-        printVolume(made, json);
+        const created = await call(folderOf({ data }), 'volume-clone', { volume, name, ...rest });
+        printVolume(created, json);
       },
     );
 }
@@ -131,8 +131,8 @@ function branchCommand(): Command {
     .argument('<name>', 'name of the new volume')
     .requiredOption('--at <time>', 'a date, or -90s, -10m, -2h, -1d', instantArgument)
     .action(async (volume: string, name: string, { data, json, at }: Shown & { at: number }) => {
-      const made = await call(folderOf({ data }), 'volume-clone', { volume, name, atMs: at });
-      printVolume(made, json);
+      const created = await call(folderOf({ data }), 'volume-clone', { volume, name, atMs: at });
+      printVolume(created, json);
     });
 }
 
@@ -226,8 +226,8 @@ function attachCommand(): Command {
         volume: string,
         { data, json, ...rest }: Shown & { id?: string; readOnly?: boolean },
       ) => {
-        const made = await call(folderOf({ data }), 'volume-attach', { volume, ...rest });
-        printAttachments([made], json, made);
+        const created = await call(folderOf({ data }), 'volume-attach', { volume, ...rest });
+        printAttachments([created], json, created);
       },
     );
 }
@@ -322,9 +322,9 @@ function backupCommand(): Command {
             ...(full === true ? { full } : {}),
           };
           const onProgress = line.show;
-          const made = await call(folderOf({ data }), 'volume-backup', args, { onProgress });
+          const created = await call(folderOf({ data }), 'volume-backup', args, { onProgress });
           line.end();
-          printBackup(made, json);
+          printBackup(created, json);
         } finally {
           line.end();
         }
@@ -332,14 +332,15 @@ function backupCommand(): Command {
     );
 }
 
-function printBackup(made: BackupRecord, json: boolean | undefined): void {
+function printBackup(created: BackupRecord, json: boolean | undefined): void {
   if (json === true) {
-    print(made);
+    print(created);
     return;
   }
-  const kind = made.chain.length === 0 ? 'full' : `incremental, number ${made.chain.length + 1}`;
-  print(`${made.volume}/${made.id}  ${kind}`);
-  print(`changed ${renderBytes(made.changedBytes)}, sent ${renderBytes(made.shippedBytes)}`);
+  const kind =
+    created.chain.length === 0 ? 'full' : `incremental, number ${created.chain.length + 1}`;
+  print(`${created.volume}/${created.id}  ${kind}`);
+  print(`changed ${renderBytes(created.changedBytes)}, sent ${renderBytes(created.shippedBytes)}`);
 }
 
 function restoreCommand(): Command {
@@ -357,9 +358,9 @@ function restoreCommand(): Command {
       try {
         const args = { backup, name, ...targetOf(options, command) };
         const onProgress = line.show;
-        const made = await call(folderOf({ data }), 'volume-restore', args, { onProgress });
+        const created = await call(folderOf({ data }), 'volume-restore', args, { onProgress });
         line.end();
-        printVolume(made, json);
+        printVolume(created, json);
       } finally {
         line.end();
       }

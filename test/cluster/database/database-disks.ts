@@ -60,11 +60,11 @@ export function makeProgramsDisk(folder: string, busybox: string, file: string):
 }
 
 function librariesOf(programs: readonly string[]): string[] {
-  const said = programs.flatMap((program) => {
+  const lddOutput = programs.flatMap((program) => {
     const needs = execFileSync('ldd', [program], { encoding: 'utf8' });
     return [...needs.matchAll(/(\/\S+) \(0x/g)].map(([, path = '']) => path);
   });
-  return [...new Set(said)];
+  return [...new Set(lddOutput)];
 }
 
 export function makeDatabaseDisk(folder: string, file: string): void {

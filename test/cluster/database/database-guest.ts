@@ -11,7 +11,7 @@ import { makeDatabaseDisk, makeProgramsDisk } from './database-disks.ts';
 const silentMsMax = 300_000;
 
 /** The guest image's options for a busy host; see its `extlinux.conf`. */
-const kernelWords = 'console=ttyS0 panic=-1 tsc=unstable no_timer_check';
+const kernelArguments = 'console=ttyS0 panic=-1 tsc=unstable no_timer_check';
 
 const builder = join(import.meta.dirname, '../../../tools/guest-image/build.sh');
 
@@ -41,7 +41,7 @@ export class DatabaseGuest {
     this.uri = uri;
     this.guest = new Guest([
       ...['-kernel', files.path('vmlinuz'), '-initrd', files.path('initrd.gz')],
-      ...['-append', kernelWords, '-nic', 'none'],
+      ...['-append', kernelArguments, '-nic', 'none'],
       ...['-device', 'virtio-rng-pci'],
       ...[
         '-drive',
@@ -59,21 +59,21 @@ export class DatabaseGuest {
 
   /** The last number that the guest reported as committed. */
   get committed(): number {
-    const said = this.guest.console;
-    const end = said.lastIndexOf('\r\n');
-    const from = said.lastIndexOf('committed ', end);
-    return from < 0 ? 0 : Number.parseInt(said.slice(from + 'committed '.length, end), 10);
+    const output = this.guest.console;
+    const end = output.lastIndexOf('\r\n');
+    const from = output.lastIndexOf('committed ', end);
+    return from < 0 ? 0 : Number.parseInt(output.slice(from + 'committed '.length, end), 10);
   }
 
   async commitsMore(count: number): Promise<void> {
-    const wanted = this.committed + count;
+    const target = this.committed + count;
     let last = this.signOfLife;
-    for (let sinceMs = performance.now(); this.committed < wanted; ) {
+    for (let sinceMs = performance.now(); this.committed < target; ) {
       await sleep(20);
       if (this.signOfLife !== last) sinceMs = performance.now();
       last = this.signOfLife;
       if (performance.now() - sinceMs > silentMsMax || !this.guest.isRunning)
-        throw new Error(`${wanted} was never committed: ${this.guest.console.slice(-4000)}`);
+        throw new Error(`${target} was never committed: ${this.guest.console.slice(-4000)}`);
     }
   }
 

@@ -28,15 +28,15 @@ export interface Output {
 
 /** Output goes to a file, because a started server would keep a pipe open. */
 export function runPostgres(folder: string, program: string, ...args: string[]): Output {
-  const said = join(folder, `${program}.said`);
-  const out = fs.openSync(said, 'w');
+  const outputFile = join(folder, `${program}.said`);
+  const out = fs.openSync(outputFile, 'w');
   const { status } = spawnSync(programPath(program), args, {
     cwd: folder,
     stdio: ['ignore', out, out],
     ...postgresUser(),
   });
   fs.closeSync(out);
-  return { status, output: fs.readFileSync(said, 'utf8') };
+  return { status, output: fs.readFileSync(outputFile, 'utf8') };
 }
 
 export function runPostgresOk(folder: string, program: string, ...args: string[]): string {

@@ -67,10 +67,10 @@ export async function openMember(cloud: TestCloud) {
         path: `/${'**a'.repeat(70)}z${at}`,
       }));
       const path = `/v3/users/${token.user.id}/application_credentials`;
-      const made = await send(
+      const created = await send(
         json(path, { application_credential: { name: 'rules', access_rules } }),
       );
-      const { id, secret } = JSON.parse(String(made.bytes)).application_credential;
+      const { id, secret } = JSON.parse(String(created.bytes)).application_credential;
       const identity = {
         methods: ['application_credential'],
         application_credential: { id, secret },

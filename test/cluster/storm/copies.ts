@@ -20,7 +20,7 @@ import { untilWhole } from './storm.ts';
 import type { StormMachines } from './storm-machines.ts';
 
 /** Each device's version of each record. */
-type Found = Map<string, { readonly hash: number; readonly by: Map<number, string> }>;
+type Records = Map<string, { readonly hash: number; readonly by: Map<number, string> }>;
 
 export interface Copies {
   readonly records: number;
@@ -42,7 +42,7 @@ export async function compareCopies(machines: StormMachines): Promise<Copies> {
 async function readCopies(machines: StormMachines): Promise<Copies> {
   const map = loadMap(dataOf(machines.folder, machines.front));
   if (map === undefined) throw new Error('the front has no map');
-  const found: Found = new Map();
+  const records: Records = new Map();
   for (const { host, port, devices } of map.nodes) {
     const client = connectNode({
       address: { host, port },
@@ -56,12 +56,12 @@ async function readCopies(machines: StormMachines): Promise<Copies> {
       log: silentLogger,
     });
     for (const id of devices) {
-      await readRows(client.device(id), id, found);
-      await readBlobs(client.device(id), id, found);
+      await readRows(client.device(id), id, records);
+      await readBlobs(client.device(id), id, records);
     }
     await client.close();
   }
-  return { records: found.size, wrong: differencesOf(viewOf(map), found) };
+  return { records: records.size, wrong: differencesOf(viewOf(map), records) };
 }
 
 function identityOf({ folder }: StormMachines) {
@@ -73,10 +73,10 @@ function identityOf({ folder }: StormMachines) {
   };
 }
 
-function differencesOf(view: RingView, found: Found): string[] {
+function differencesOf(view: RingView, records: Records): string[] {
   const wrong: string[] = [];
   const bits = Math.log2(view.partitionCount);
-  for (const [record, { hash, by }] of found) {
+  for (const [record, { hash, by }] of records) {
     const owners = view.primaries(hash >>> (32 - bits)).map(({ id }) => id);
     const holders = [...by.keys()].sort((a, b) => a - b);
     if (holders.join() !== owners.toSorted((a, b) => a - b).join())
@@ -87,13 +87,18 @@ function differencesOf(view: RingView, found: Found): string[] {
   return wrong;
 }
 
-function note(found: Found, record: string, hash: number, copy: readonly [number, string]): void {
-  const known = found.get(record) ?? { hash, by: new Map() };
-  found.set(record, known);
+function note(
+  records: Records,
+  record: string,
+  hash: number,
+  copy: readonly [number, string],
+): void {
+  const known = records.get(record) ?? { hash, by: new Map() };
+  records.set(record, known);
   known.by.set(...copy);
 }
 
-async function readRows(device: DeviceService, id: number, found: Found): Promise<void> {
+async function readRows(device: DeviceService, id: number, records: Records): Promise<void> {
   for (let after: SurveyedPartition | undefined, more = true; more; ) {
     const { partitions } = await device.survey({
       what: 'partitions',
@@ -102,7 +107,7 @@ async function readRows(device: DeviceService, id: number, found: Found): Promis
       limit: surveyEntriesMax,
       ...(after === undefined ? {} : { after }),
     });
-    for (const partition of partitions) await readPartition(device, id, partition, found);
+    for (const partition of partitions) await readPartition(device, id, partition, records);
     after = partitions.at(-1);
     more = partitions.length === surveyEntriesMax;
   }
@@ -112,7 +117,7 @@ async function readPartition(
   device: DeviceService,
   id: number,
   { table, partition, hash }: SurveyedPartition,
-  found: Found,
+  records: Records,
 ): Promise<void> {
   const of = { table, partition, hash };
   for (let after: string | undefined, more = true; more; ) {
@@ -125,7 +130,7 @@ async function readPartition(
     for (const { sort } of versions) {
       const key: RowKey = { ...of, sort };
       const digest = await orBad(() => digestOfRow(device, key));
-      note(found, `row ${table} ${partition} ${sort}`, hash, [id, digest]);
+      note(records, `row ${table} ${partition} ${sort}`, hash, [id, digest]);
     }
     after = versions.at(-1)?.sort;
     more = versions.length === surveyEntriesMax;
@@ -149,7 +154,7 @@ async function orBad<T>(read: () => Promise<T>): Promise<T | 'bad'> {
   }
 }
 
-async function readBlobs(device: DeviceService, id: number, found: Found): Promise<void> {
+async function readBlobs(device: DeviceService, id: number, records: Records): Promise<void> {
   for (let after: { id: string; hash: number } | undefined, more = true; more; ) {
     const blobs = await device.listBlobs({
       limit: surveyEntriesMax,
@@ -157,7 +162,7 @@ async function readBlobs(device: DeviceService, id: number, found: Found): Promi
     });
     for (const blob of blobs) {
       const digest = await orBad(() => digestOfBlob(device, blob));
-      if (digest !== undefined) note(found, `blob ${blob.id}`, blob.hash, [id, digest]);
+      if (digest !== undefined) note(records, `blob ${blob.id}`, blob.hash, [id, digest]);
     }
     after = blobs.at(-1);
     more = blobs.length === surveyEntriesMax;

@@ -13,7 +13,7 @@ interface Tally {
 export class Figures {
   private readonly byRequest = new Map<string, Tally>();
   private readonly byFault = new Map<string, Tally>();
-  private readonly mended = new Map<string, number[]>();
+  private readonly recoveries = new Map<string, number[]>();
   fault = 'none';
 
   add(request: string, fault: string, status: number, tookMs: number): void {
@@ -26,7 +26,7 @@ export class Figures {
   }
 
   addMended(fault: string, seconds: number): void {
-    this.mended.set(fault, [...(this.mended.get(fault) ?? []), seconds]);
+    this.recoveries.set(fault, [...(this.recoveries.get(fault) ?? []), seconds]);
   }
 
   tell(): string {
@@ -45,7 +45,7 @@ export class Figures {
       '',
       '| fault | times | all devices well after, s: median | longest |',
       '|---|---|---|---|',
-      ...[...this.mended].sort(([a], [b]) => (a < b ? -1 : 1)).map(mendedLine),
+      ...[...this.recoveries].sort(([a], [b]) => (a < b ? -1 : 1)).map(recoveryLine),
     ].join('\n');
   }
 }
@@ -64,7 +64,7 @@ function line(name: string, { asked, failed, tookMs }: Tally): string {
   return `| ${name} | ${asked} | ${answered.toFixed(2)} % | ${percentile(0.5)} | ${percentile(0.99)} |`;
 }
 
-function mendedLine([fault, seconds]: [string, number[]]): string {
+function recoveryLine([fault, seconds]: [string, number[]]): string {
   const sorted = seconds.toSorted((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)] ?? 0;
   return `| ${fault} | ${sorted.length} | ${median.toFixed(1)} | ${(sorted.at(-1) ?? 0).toFixed(1)} |`;

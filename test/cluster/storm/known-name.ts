@@ -2,13 +2,13 @@
 
 /** The write number of a name that was never written. */
 export const absent = 0;
-const gone = -1;
+const deleted = -1;
 const rememberedMax = 40;
 
 export class KnownName {
   readonly name: string;
   /** The body length of each write. Negative for a deletion. */
-  readonly lengths = new Map<number, number>([[absent, gone]]);
+  readonly lengths = new Map<number, number>([[absent, deleted]]);
   readonly etags = new Map<number, string>();
   settled = absent;
   /** Writes in doubt, oldest first. Each may apply until a newer one is acknowledged or read. */
@@ -25,11 +25,11 @@ export class KnownName {
 
   /** True only if the object certainly exists. */
   get isThere(): boolean {
-    return this.lengths.get(this.settled) !== gone;
+    return this.lengths.get(this.settled) !== deleted;
   }
 
   beginDeletion(write: number): void {
-    this.begin(write, gone);
+    this.begin(write, deleted);
   }
 
   begin(write: number, length: number): void {
@@ -57,10 +57,10 @@ export class KnownName {
     return write === this.settled;
   }
 
-  /** The same for nothing at all. */
+  /** Like `admits`, for a read that finds no object. */
   admitsAbsence(): boolean {
     if (!this.isThere) return true;
-    const deletion = this.possible.findLast((write) => this.lengths.get(write) === gone);
+    const deletion = this.possible.findLast((write) => this.lengths.get(write) === deleted);
     return deletion !== undefined && this.admits(deletion);
   }
 

@@ -1,21 +1,21 @@
-/** Bodies that say of themselves what they are: any stretch of one tells whose name and which write it is of, and at what place. */
+/** Self-describing bodies: any range identifies its object, its write and its offset. */
 
 const labelBytes = 64;
 const blockBytes = 4096;
-/** A stretch of this length holds a whole label. */
+/** Any range of this length contains a complete label. */
 export const stretchBytesMin = 2 * labelBytes;
 
 export function bodyOf(name: string, write: number, length: number): Buffer {
   return stretchOf(name, write, 0, length);
 }
 
-/** Which write these bytes, found at `offset`, are of; undefined when they are of none, or of several. */
-export function writeOf(name: string, found: Buffer, offset: number): number | undefined {
+/** The write that these bytes at `offset` belong to. Undefined for none or several. */
+export function writeOf(name: string, bytes: Buffer, offset: number): number | undefined {
   const first = (labelBytes - (offset % labelBytes)) % labelBytes;
-  const label = found.toString('latin1', first, first + labelBytes);
+  const label = bytes.toString('latin1', first, first + labelBytes);
   const write = Number(/^\S+ (\d+) \d+ *\n$/.exec(label)?.[1]);
   if (!Number.isInteger(write)) return undefined;
-  return stretchOf(name, write, offset, found.length).equals(found) ? write : undefined;
+  return stretchOf(name, write, offset, bytes.length).equals(bytes) ? write : undefined;
 }
 
 function stretchOf(name: string, write: number, offset: number, length: number): Buffer {

@@ -1,4 +1,4 @@
-/** The names of one client as a listing shows them, with their lengths. */
+/** Lists the names and lengths of one client's objects. */
 import type { StormClient } from './storm-client.ts';
 
 export interface Listed {

@@ -1,6 +1,6 @@
 /**
- * The ring changes while everything else happens: a machine joins and is filled, another device is drained and filled again, the new one is removed, its
- * machine goes, and all begins anew. The controller may be killed at any moment of it.
+ * A cycle of ring changes during a storm: add a machine, drain and refill another device, and
+ * remove the new machine. The controller may be killed at any point.
  */
 
 import * as fs from 'node:fs';
@@ -18,8 +18,8 @@ import { addMachine } from './second-api-node.ts';
 import type { StormMachines } from './storm-machines.ts';
 
 const weight = 100;
-const askAgainMs = 250;
-/** A change waits for whoever is away, and nobody is for that long. */
+const retryMs = 250;
+/** A change waits for unreachable machines, and no fault lasts this long. */
 const changeMsMax = 900_000;
 
 const spareName = 'spare';
@@ -28,7 +28,7 @@ interface Invitation {
   readonly token: string;
 }
 
-interface Wish {
+interface ChangeRequest {
   readonly weights: Readonly<Record<string, number>>;
   readonly remove: readonly string[];
 }
@@ -36,26 +36,26 @@ interface Wish {
 export class RingChanges {
   done = 0;
   private readonly machines: StormMachines;
-  private readonly say: (line: string) => void;
+  private readonly log: (line: string) => void;
   private readonly spare: Machine;
   private readonly givenUp = new AbortController();
   private readonly steps: AsyncGenerator<void>;
 
-  constructor(machines: StormMachines, random: Random, say: (line: string) => void) {
+  constructor(machines: StormMachines, random: Random, log: (line: string) => void) {
     this.machines = machines;
-    this.say = say;
+    this.log = log;
     const { folder } = machines;
     const config = join(folder, spareName, 'node.yaml');
     this.spare = addMachine(folder, { name: spareName, place: 200, roles: ['storage'], config });
     this.steps = this.changes(random);
   }
 
-  /** Ends between two changes, and goes on there the next time. */
+  /** Stops between two changes, and resumes there on the next call. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) await this.steps.next();
   }
 
-  /** `run` fails for that reason, in the midst of its change. */
+  /** Makes `run` fail with this reason, even during a change. */
   giveUp(reason: unknown): void {
     this.givenUp.abort(reason);
   }
@@ -76,11 +76,11 @@ export class RingChanges {
   private async join(zone: number): Promise<string> {
     const { folder } = this.machines;
     const data = dataOf(folder, this.spare).root;
-    const device = await this.insist(async () => {
+    const device = await this.retrying(async () => {
       const listed = await this.spareNode();
       if (listed !== undefined) return listed.devices[0];
       fs.rmSync(data, { recursive: true, force: true });
-      const { token } = (await this.ask('node-add', { name: spareName, zone })) as Invitation;
+      const { token } = (await this.request('node-add', { name: spareName, zone })) as Invitation;
       const how = { data, host: this.spare.address, port: 8090, devices: [] };
       await joinCluster(token, how);
       throw new Error('it must be listed now');
@@ -90,47 +90,47 @@ export class RingChanges {
   }
 
   private async leave(): Promise<void> {
-    await this.insist(async () => {
+    await this.retrying(async () => {
       if ((await this.spareNode()) !== undefined)
-        await this.ask('node-remove', { name: spareName });
+        await this.request('node-remove', { name: spareName });
     });
     await stopMachine(this.machines.folder, this.spare);
   }
 
   private async spareNode(): Promise<NodeLine | undefined> {
-    const nodes = (await this.ask('node-list')) as readonly NodeLine[];
+    const nodes = (await this.request('node-list')) as readonly NodeLine[];
     return nodes.find(({ name }) => name === spareName);
   }
 
-  private async change(wish: Wish, what: string): Promise<void> {
+  private async change(change: ChangeRequest, what: string): Promise<void> {
     const beganMs = performance.now();
-    await this.insist(async () => {
-      const { state, waits_for: waitsFor } = (await this.ask('ring-status')) as RingProgress;
+    await this.retrying(async () => {
+      const { state, waits_for: waitsFor } = (await this.request('ring-status')) as RingProgress;
       if (state !== 'running') {
-        if (this.isRingAs(wish)) return;
-        await this.ask('ring-apply', { ...wish });
+        if (this.isRingAs(change)) return;
+        await this.request('ring-apply', { ...change });
       }
       throw new Error(`the ring is being changed: ${what}; waits for ${waitsFor}`);
     });
     this.done += 1;
-    this.say(`ring: ${what}, after ${((performance.now() - beganMs) / 1000).toFixed(1)} s`);
+    this.log(`ring: ${what}, after ${((performance.now() - beganMs) / 1000).toFixed(1)} s`);
   }
 
-  private isRingAs({ weights, remove }: Wish): boolean {
+  private isRingAs({ weights, remove }: ChangeRequest): boolean {
     const devices = loadMap(dataOf(this.machines.folder, this.machines.front))?.ring.devices ?? [];
     const weightOf = (name: string) => devices.find((one) => one?.device === name)?.weight;
     return (
-      Object.entries(weights).every(([name, wanted]) => weightOf(name) === wanted) &&
+      Object.entries(weights).every(([name, expected]) => weightOf(name) === expected) &&
       remove.every((name) => weightOf(name) === undefined)
     );
   }
 
-  private ask(what: CallName, args = {}): Promise<unknown> {
+  private request(what: CallName, args = {}): Promise<unknown> {
     return call(dataOf(this.machines.folder, this.machines.front), what, args);
   }
 
-  /** The controller may be away, or busy with a change that it had begun. */
-  private async insist<T>(work: () => Promise<T>): Promise<T> {
+  /** Retries, because the controller may be down or busy with an earlier change. */
+  private async retrying<T>(work: () => Promise<T>): Promise<T> {
     const giveUpAt = performance.now() + changeMsMax;
     for (;;) {
       this.givenUp.signal.throwIfAborted();
@@ -139,7 +139,7 @@ export class RingChanges {
       } catch (error) {
         if (performance.now() > giveUpAt) throw error;
       }
-      await sleep(askAgainMs);
+      await sleep(retryMs);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** A second API node of a cluster of made-up machines: a machine of its own, which shares the database and the secrets of the first and follows its ring. */
+/** Adds a second API node to a simulated cluster, with the first one's database and secrets. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
@@ -20,9 +20,9 @@ export async function makeSecondApiNode(folder: string): Promise<Machine> {
   writePrivate(machine.config, stringify({ ...document, ...own }));
   const secrets = join(folder, 'secrets');
   const read = (file: string) => fs.readFileSync(join(secrets, file), 'utf8');
-  const authority = { certificate: read('authority.pem'), key: read('authority.key') };
+  const ca = { certificate: read('authority.pem'), key: read('authority.key') };
   const issued = await issueCertificate({
-    authority,
+    authority: ca,
     name,
     hosts: [machine.address],
     clock: systemClock,
@@ -37,13 +37,13 @@ export async function makeSecondApiNode(folder: string): Promise<Machine> {
 
 export interface NewMachine {
   readonly name: string;
-  /** The last number of its address. */
+  /** The last octet of its address. */
   readonly place: number;
   readonly roles: string[];
   readonly config?: string;
 }
 
-/** One machine more, which goes with the others when the cluster is taken down. */
+/** Adds a machine, which is removed with the rest of the cluster. */
 export function addMachine(folder: string, { name, place, roles, config }: NewMachine): Machine {
   const cluster = readCluster(folder);
   const machine = {

@@ -1,6 +1,6 @@
 /**
- * Numbers that several clients count on by conditional writes over either API node. Each was acknowledged to one of them at most, and nobody reads less than
- * what was acknowledged before he asked.
+ * A counter that several clients increment by conditional writes through both API nodes. Each value
+ * is acknowledged at most once, and no read returns less than an acknowledged value.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '#common';
@@ -13,7 +13,7 @@ const path = '/s3/counter';
 export class SharedCounter {
   readonly wrong: string[] = [];
   private readonly client: StormClient;
-  /** By number: who was told that it is his. */
+  /** The client to which each value was acknowledged. */
   private readonly owners = new Map<number, number>();
   private highest = 0;
   private unsure = 0;
@@ -49,7 +49,7 @@ export class SharedCounter {
     const headers = { 'if-match': read.etag };
     const put = { method: 'PUT', path, headers, body: String(next) };
     const { status } = await this.client.ask('s3', 'put if match', put);
-    // 409: others were quicker again and again, and it may have been the one before theirs.
+    // 409 means repeated contention, and the write may still have taken effect.
     if (status === unanswered || status >= 500 || status === 409) this.unsure += 1;
     else if (status === 200) this.take(next, client);
     else if (status !== 412) this.wrong.push(`counting to ${next} was answered ${status}`);
@@ -75,7 +75,7 @@ export class SharedCounter {
     return { number, etag: String(headers.etag) };
   }
 
-  /** After healing: whatever was counted was told to somebody, or to nobody because there was no answer. */
+  /** After recovery, each increment must be acknowledged or have an unknown outcome. */
   async check(): Promise<readonly string[]> {
     const read = await this.read();
     if (read === undefined) return [...this.wrong, 'the counter cannot be read in the end'];

@@ -1,6 +1,6 @@
 /**
- * Clients with names of their own that write, overwrite, read, list and delete over Swift and S3, and know for every name what may be found. What is wrong
- * is told with the history of its name.
+ * Swift and S3 clients with disjoint names and a model of each name's valid contents. A violation
+ * is reported with the name's history.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '#common';
@@ -32,7 +32,7 @@ export class StormLoad {
   private readonly lanes: readonly Lane[];
   private lastWrite = 0;
   private readonly startedMs = performance.now();
-  /** How often each, of a hundred. */
+  /** Shares in percent. */
   private readonly mixture: readonly (readonly [share: number, work: Work])[] = [
     [30, (lane, known) => this.put(lane, known)],
     [25, (lane, known) => this.get(lane, known)],
@@ -83,7 +83,7 @@ export class StormLoad {
     }
   }
 
-  private async ask(
+  private async request(
     { dialect }: Lane,
     known: KnownName,
     what: string,
@@ -120,7 +120,11 @@ export class StormLoad {
 
   private async put(lane: Lane, known: KnownName): Promise<void> {
     const { write, body } = this.begin(lane, known);
-    this.settle(known, write, await this.ask(lane, known, 'put', { method: 'PUT', body, write }));
+    this.settle(
+      known,
+      write,
+      await this.request(lane, known, 'put', { method: 'PUT', body, write }),
+    );
   }
 
   private async putIfAbsent(lane: Lane, known: KnownName): Promise<void> {
@@ -128,13 +132,13 @@ export class StormLoad {
     const { write, body } = this.begin(lane, known);
     const headers = { 'if-none-match': '*' };
     const call = { method: 'PUT', headers, body, write };
-    const answer = await this.ask(lane, known, 'put if absent', call);
+    const answer = await this.request(lane, known, 'put if absent', call);
     if (answer.status === 412) {
       known.withdraw(write);
       if (isCertain && !isThere) this.blame(known, 'refused, and nothing was there');
       return;
     }
-    // It could not be decided: as if nobody had answered.
+    // The outcome is unknown, as for an unanswered request.
     if (answer.status === 409) return;
     if (answer.status === 201 || answer.status === 200) {
       if (isCertain && isThere) this.blame(known, 'written, although something was there');
@@ -155,20 +159,20 @@ export class StormLoad {
     this.lastWrite += 1;
     known.beginDeletion(this.lastWrite);
     const write = this.lastWrite;
-    const answer = await this.ask(lane, known, 'delete', { method: 'DELETE', write });
-    // Swift says what it found; that may have been out of date.
+    const answer = await this.request(lane, known, 'delete', { method: 'DELETE', write });
+    // Swift's 404 may come from a stale replica.
     if (answer.status !== 404) this.settle(known, write, answer);
     else if (!mayBeThere) known.acknowledge(write);
   }
 
   private async get(lane: Lane, known: KnownName): Promise<void> {
-    const found = await this.read(lane, known);
-    if (found !== undefined) this.judge(lane, known, found);
+    const observed = await this.read(lane, known);
+    if (observed !== undefined) this.judge(lane, known, observed);
   }
 
-  /** The write that was found; undefined when there was no answer. */
+  /** Returns the write that was read, or undefined without a response. */
   private async read(lane: Lane, known: KnownName): Promise<number | undefined> {
-    const { status, body } = await this.ask(lane, known, 'get', { method: 'GET' });
+    const { status, body } = await this.request(lane, known, 'get', { method: 'GET' });
     if (status === 404) return absent;
     if (status !== 200) return this.refused(known, status);
     const write = writeOf(known.name, body, 0);
@@ -183,10 +187,10 @@ export class StormLoad {
     const from = lane.random.below(length - stretchBytesMin + 1);
     const until = from + stretchBytesMin + lane.random.below(length - from - stretchBytesMin + 1);
     const headers = { range: `bytes=${from}-${until - 1}` };
-    const answer = await this.ask(lane, known, 'get range', { method: 'GET', headers });
+    const answer = await this.request(lane, known, 'get range', { method: 'GET', headers });
     const { status, body } = answer;
     if (status === 404) return this.judge(lane, known, absent);
-    // What is there may be shorter, when it is not what was read last.
+    // The object may be shorter than the version that was read last.
     if (status === 416 && (lane.dialect === 'swift' || !known.isCertain)) return;
     if (status !== 206) return void this.refused(known, status);
     if (body.length < stretchBytesMin) return;
@@ -201,7 +205,7 @@ export class StormLoad {
     if (etag === undefined) return;
     const headers = { 'if-none-match': etag };
     const call = { method: 'GET', headers };
-    const { status, body } = await this.ask(lane, known, 'get if changed', call);
+    const { status, body } = await this.request(lane, known, 'get if changed', call);
     if (status === 304 || lane.dialect === 'swift') return;
     if (isCertain && status < 500 && status !== unanswered)
       this.blame(known, `nothing has changed, and the answer is ${status} ${body.length} B`);
@@ -212,13 +216,13 @@ export class StormLoad {
     return undefined;
   }
 
-  /** Swift's writes may have gone to stand-ins that a reader does not reach: while something is hurt, older bytes are allowed there. */
-  private judge(lane: Lane, known: KnownName, found: number): void {
-    if (lane.dialect === 'swift' ? known.lengths.has(found) : admitted(known, found)) return;
-    this.blame(known, `found write ${found}`);
+  /** During a fault Swift may return older bytes, because its writes may be on handoffs. */
+  private judge(lane: Lane, known: KnownName, observed: number): void {
+    if (lane.dialect === 'swift' ? known.lengths.has(observed) : admitted(known, observed)) return;
+    this.blame(known, `found write ${observed}`);
   }
 
-  /** `isExact`: unless something is under way that nobody answered. */
+  /** `isExact` requires an exact listing, except for names with unanswered writes. */
   private async list(lane: Lane, isExact = lane.dialect === 's3'): Promise<void> {
     const listed = await listNames(this.client, lane);
     if (listed === undefined) {
@@ -235,15 +239,15 @@ export class StormLoad {
     for (const name of listed.keys()) this.wrong.push(`${name}: listed, and never written`);
   }
 
-  /** After healing: everything is what was acknowledged last, over either dialect, and so are the listings. */
+  /** After recovery, reads and listings of both protocols must show the last acknowledged write. */
   async check(): Promise<readonly string[]> {
     this.isEnding = true;
     for (const lane of this.lanes) {
       for (const known of lane.names.values()) {
-        const found = await this.read(lane, known);
-        if (found === undefined) this.blame(known, 'cannot be read in the end');
-        else if (!admitted(known, found)) this.blame(known, `in the end write ${found}`);
-        // What was seen now is what must be listed.
+        const observed = await this.read(lane, known);
+        if (observed === undefined) this.blame(known, 'cannot be read in the end');
+        else if (!admitted(known, observed)) this.blame(known, `in the end write ${observed}`);
+        // The listing must match what was just read.
         known.possible = [];
       }
       await this.list(lane, true);
@@ -257,5 +261,5 @@ export class StormLoad {
   }
 }
 
-const admitted = (known: KnownName, found: number): boolean =>
-  found === absent ? known.admitsAbsence() : known.admits(found);
+const admitted = (known: KnownName, observed: number): boolean =>
+  observed === absent ? known.admitsAbsence() : known.admits(observed);

@@ -1,4 +1,4 @@
-/** The machines of `pileus cluster up`, each device with a disk of its own, and what can be done to them. */
+/** Controls the machines of `pileus cluster up`, with a separate disk for each device. */
 
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -22,7 +22,7 @@ export interface StormMachine extends Machine {
   readonly disk: Disk;
 }
 
-/** On a busy host. */
+/** Enough for a busy host. */
 const startMsMax = 580_000;
 
 export class StormMachines {
@@ -60,20 +60,21 @@ export class StormMachines {
   }
 
   infos(): Promise<CloudInfo[]> {
-    const ask = (front: Machine) => call(dataOf(this.folder, front), 'info') as Promise<CloudInfo>;
-    return Promise.all(this.fronts.map(ask));
+    const infoOf = (front: Machine) =>
+      call(dataOf(this.folder, front), 'info') as Promise<CloudInfo>;
+    return Promise.all(this.fronts.map(infoOf));
   }
 
   async status(): Promise<CloudStatus> {
     return (await call(dataOf(this.folder, this.front), 'status')) as CloudStatus;
   }
 
-  /** Throws the last words of a machine whose process has ended by itself. */
+  /** Throws the last output of a machine whose process exited unexpectedly. */
   checkRunning(): void {
     for (const machine of [...this.storage, ...this.fronts]) {
       if (findRunning(dataOf(this.folder, machine)) !== undefined) continue;
-      const said = fs.readFileSync(join(this.folder, `${machine.name}.log`), 'utf8');
-      throw new Error(`${machine.name} has died:\n${said.slice(-4000)}`);
+      const output = fs.readFileSync(join(this.folder, `${machine.name}.log`), 'utf8');
+      throw new Error(`${machine.name} has died:\n${output.slice(-4000)}`);
     }
   }
 
@@ -83,7 +84,7 @@ export class StormMachines {
     process.kill(pid, signal);
   }
 
-  /** What a power cut does to the process. */
+  /** Kills the process, as a power loss would. */
   async kill(machine: Machine): Promise<void> {
     this.signal(machine, 'SIGKILL');
     await until(() => findRunning(dataOf(this.folder, machine)) === undefined);
@@ -93,7 +94,7 @@ export class StormMachines {
     return startMachine(this.folder, machine, { program: [launcher], env });
   }
 
-  /** While its machine is down. */
+  /** The machine must be down. */
   async replaceDisk({ disk }: StormMachine): Promise<void> {
     await unmountDisk(disk);
     makeDisk(disk, this.diskMib);
@@ -107,7 +108,7 @@ export class StormMachines {
   }
 }
 
-/** Runs a program on a machine, as somebody does who is logged in there. */
+/** Runs a program in the machine's namespaces. */
 export function runOn(machine: Machine, program: string, ...args: string[]): void {
   const all = ['netns', 'exec', machine.namespace, program, ...args];
   const { status, stderr } = spawnSync('ip', all, { encoding: 'utf8' });

@@ -1,6 +1,6 @@
 /**
- * One fault after the other from a seed, each kind in its turn. The next strikes when every device is well again; when it takes away what a device has, or a
- * copy of something, all copies have been compared before.
+ * Injects each kind of fault in turn, from a seed. The next fault waits until all devices are
+ * healthy, and one that destroys replicas also waits for a complete repair round.
  */
 
 import { loadavg } from 'node:os';
@@ -18,17 +18,17 @@ export interface StormOptions {
   readonly figures: Figures;
   readonly kept: KeptObjects;
   readonly random: Random;
-  /** Of `faults`. */
+  /** Keys of `faults`. */
   readonly kinds: readonly string[];
-  /** From the beginning of one fault to that of the next. */
+  /** The interval between the starts of two faults. */
   readonly everyMs: number;
   readonly forMs: number;
-  /** Something was lost or wrong: what follows would only hide how. */
+  /** True after a violation. Further faults would only hide its cause. */
   readonly isOver: () => boolean;
   readonly say: (line: string) => void;
 }
 
-/** On an idle host everything is well within seconds; how long it took is said of each fault. */
+/** Recovery takes seconds on an idle host. The report shows the time for each fault. */
 const wholeMsMax = 600_000;
 
 export async function storm(options: StormOptions): Promise<void> {
@@ -55,16 +55,16 @@ export async function storm(options: StormOptions): Promise<void> {
   }
 }
 
-function* kindsInTurn(wanted: readonly string[], random: Random): Generator<string> {
-  const unknown = wanted.find((kind) => faults[kind] === undefined);
+function* kindsInTurn(selected: readonly string[], random: Random): Generator<string> {
+  const unknown = selected.find((kind) => faults[kind] === undefined);
   if (unknown !== undefined) throw new Error(`no fault "${unknown}" among: ${Object.keys(faults)}`);
   for (;;) {
-    const kinds = wanted.map((kind) => ({ kind, at: random.unit() }));
+    const kinds = selected.map((kind) => ({ kind, at: random.unit() }));
     for (const { kind } of kinds.sort((a, b) => a.at - b.at)) yield kind;
   }
 }
 
-/** Every device is well, nothing bad waits for a good copy, and all copies were compared since. */
+/** Waits for healthy devices, no unrepaired corruption, and a complete repair round. */
 export function untilWhole(machines: StormMachines): Promise<void> {
   const beganMs = performance.now();
   return untilHealthy(machines, ({ copies }) => {
@@ -76,7 +76,7 @@ export function untilWhole(machines: StormMachines): Promise<void> {
 
 async function untilHealthy(
   machines: StormMachines,
-  whatLacks: (status: CloudStatus) => readonly string[],
+  findObstacles: (status: CloudStatus) => readonly string[],
 ): Promise<void> {
   const problems = async () => {
     machines.checkRunning();
@@ -84,7 +84,7 @@ async function untilHealthy(
       const status = await machines.status();
       const bad = status.devices.filter(({ quarantined }) => quarantined > 0);
       const badOnes = bad.map(({ name }) => `${name} has bad records`);
-      return [...status.problems, ...badOnes, ...whatLacks(status)];
+      return [...status.problems, ...badOnes, ...findObstacles(status)];
     } catch (error) {
       return [messageOf(error)];
     }

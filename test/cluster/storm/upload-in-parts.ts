@@ -1,11 +1,11 @@
-/** One object out of several parts: S3's multipart uploads, Swift's static large objects. */
+/** S3 multipart uploads and Swift static large objects. */
 import type { Random } from '#common';
 import type { S3Answer } from '../../support/s3-client.ts';
 import type { KnownName } from './known-name.ts';
 import { bodyOf } from './labelled-body.ts';
 import type { Dialect, StormClient } from './storm-client.ts';
 
-/** The least that S3 takes as a part that is not the last. */
+/** S3's minimum size for every part but the last. */
 const partBytesMin = 5 * 1024 * 1024;
 
 export interface Upload {
@@ -16,7 +16,7 @@ export interface Upload {
   readonly write: number;
 }
 
-/** Undefined when it did not come to the request that makes the object. */
+/** Undefined if the upload failed before its final request. */
 export function putInParts(upload: Upload): Promise<S3Answer | undefined> {
   return upload.dialect === 's3' ? putMultipart(upload) : putStaticLarge(upload);
 }
@@ -34,7 +34,7 @@ async function putMultipart({
   });
   const id = /<UploadId>([^<]+)</.exec(begun.body.toString())?.[1];
   if (id === undefined) return undefined;
-  // Most of one part, since two take 5 MiB.
+  // Most uploads have one part, because two need 5 MiB.
   const lengths = random.below(6) === 0 ? [partBytesMin, 100_000] : [100_000];
   const body = bodyOf(
     known.name,
@@ -59,7 +59,7 @@ async function putMultipart({
     path: `${path}?uploadId=${id}`,
     body: `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`,
   });
-  // The answer may begin before it is known how it ends.
+  // S3 may report an error in the body of a 200 response.
   return answer.body.includes('<Error>') ? { ...answer, status: 500 } : answer;
 }
 

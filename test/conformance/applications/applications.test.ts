@@ -1,4 +1,4 @@
-/** Current versions of real applications against a cloud. S3 clients are configured by `docs/user/s3-clients.md`, as printed. */
+/** Current versions of real applications, configured as in `docs/user/s3-clients.md`. */
 // @needs root networks images curl restic s3cmd skopeo umoci
 
 import * as fs from 'node:fs';

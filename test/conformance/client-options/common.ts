@@ -1,4 +1,4 @@
-/** `openstack …` about no service alone: quotas, limits, zones, extensions, versions, and whole projects. */
+/** Cross-service commands: quotas, limits, zones, extensions, versions and whole projects. */
 import { done, has, lists, listsBy, type Step, says } from './steps.ts';
 
 export const common: readonly Step[] = [
@@ -59,7 +59,7 @@ export const common: readonly Step[] = [
   says('project purge --dry-run --auth-project', /Deleting project/),
   ...done('project purge --keep-project --project friends --project-domain Default'),
   lists('project list --tags none'),
-  // Last of all: the client goes on with the token that is gone.
+  // This comes last, because the client keeps using the revoked token.
   says('token issue -f value -c id', /^(\S+)$/, 'token'),
   ...done('token revoke $token'),
 ];

@@ -1,4 +1,4 @@
-/** What servers are made by and run on: flavors, keys, groups, hosts and their aggregates. */
+/** Commands for flavors, key pairs, server groups, hosts and aggregates. */
 import { done, gone, has, lists, listsBy, older, type Step, says } from './steps.ts';
 
 export const flavors: readonly Step[] = [
@@ -41,15 +41,15 @@ export const keys: readonly Step[] = [
     name: 'k3',
   }),
   lists('keypair list', 'k1', 'k2'),
-  // What the client calls a limit is the length of the pages that it asks for.
+  // The client uses `--limit` as its page size.
   lists('keypair list --limit 1', 'k1', 'k2'),
   lists('keypair list --marker k1', 'k2'),
   lists('keypair list --user keeper --user-domain Default', 'k3'),
-  // It asks the identity service in a way that is answered with everybody.
+  // The client's query to the identity service matches all users.
   lists('keypair list --project friends --project-domain Default', 'k1', 'k2', 'k3'),
   says('keypair show k1 --public-key', /^ssh-ed25519 \S+ me@here$/),
   has('keypair show k3 --user keeper --user-domain Default', { name: 'k3' }),
-  // The library below this client does not say whose it is.
+  // The client's SDK does not send the user.
   says('keypair delete k3 --user keeper --user-domain Default', /k3 not found/),
   ...done('keypair delete k2 k1'),
 ];
@@ -61,7 +61,7 @@ export const groups: readonly Step[] = [
   }),
   has('server group create close --policy soft-affinity', { policy: 'soft-affinity' }),
   lists('server group list --all-projects --long', 'apart', 'close'),
-  // The library below this client does not let it.
+  // The client's SDK rejects these parameters.
   says('server group list --offset 1 --limit 1', /Invalid query params/),
   ...done('server group delete close apart'),
 ];

@@ -1,4 +1,4 @@
-/** Files that commands are given. */
+/** Input files for the commands. */
 
 import { spawnSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
@@ -28,7 +28,7 @@ const texts: Readonly<Record<string, string>> = {
   'stack.yaml': stack,
 };
 
-/** What is typed at the client’s terminal, see openstack-session.py. */
+/** The input at the client's prompts; see openstack-session.py. */
 const typed = 'typed-password';
 
 export function writeFiles(folder: string): void {
@@ -40,8 +40,8 @@ export function writeFiles(folder: string): void {
     privateKeyEncoding: { type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: typed },
   });
   fs.writeFileSync(join(folder, 'rsa.pem'), privateKey);
-  const made = spawnSync('ssh-keygen', [
+  const keygen = spawnSync('ssh-keygen', [
     ...['-q', '-t', 'ed25519', '-N', '', '-C', 'me@here', '-f', join(folder, 'key')],
   ]);
-  if (made.status !== 0) throw new Error(`ssh-keygen: ${made.stderr}`);
+  if (keygen.status !== 0) throw new Error(`ssh-keygen: ${keygen.stderr}`);
 }

@@ -1,4 +1,4 @@
-/** What every family of commands finds there. */
+/** Resources that all command groups use. */
 import { has, reaches, type Step, says } from './steps.ts';
 
 export const ground: readonly Step[] = [

@@ -132,7 +132,7 @@ export const people: readonly Step[] = [
   has('role assignment list --names --group g2 --group-domain d2 --inherited --domain d2', [
     { Role: 'r2', Group: 'g2@d2', Domain: 'd2', Inherited: true },
   ]),
-  // A role of a domain stands for those that it implies, and is none itself.
+  // A domain-specific role is replaced by the roles that it implies.
   has(
     'role assignment list --effective --names --user u1 --user-domain d2 --project p1 --project-domain d2',
     [{ Role: 'r2' }],

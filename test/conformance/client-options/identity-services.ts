@@ -1,4 +1,4 @@
-/** `openstack …` on services and their addresses, credentials, limits, trusts and federation. */
+/** `openstack …` on services, endpoints, credentials, limits, trusts and federation. */
 import { done, has, lists, listsBy, type Step, says } from './steps.ts';
 
 export const services: readonly Step[] = [
@@ -89,7 +89,7 @@ export const services: readonly Step[] = [
 ];
 
 export const credentials: readonly Step[] = [
-  // Nobody changes the password that the other steps log in by.
+  // The password that the other steps use must not change.
   says(
     'user password set --password x --original-password wrong',
     /401|[Ii]ncorrect|does not match/,
@@ -157,7 +157,7 @@ export const federation: readonly Step[] = [
     remote_ids: ['hello'],
     enabled: false,
   }),
-  // The library below this client does not let it.
+  // The client's SDK rejects this parameter.
   says('identity provider list --id idp', /unexpected keyword argument/),
   listsBy('ID', 'identity provider list --enabled', 'idp'),
   ...done(
@@ -170,7 +170,7 @@ export const federation: readonly Step[] = [
   has('mapping show m', { id: 'm' }),
   listsBy('ID', 'mapping list', 'm'),
   has('federation protocol create saml2 --identity-provider idp --mapping m', { mapping: 'm' }),
-  // It is done, and the client ends with something that it meant to print.
+  // The change succeeds, but the client then fails with its output as the error.
   says('federation protocol set saml2 --identity-provider idp --mapping m', /^<zip object/),
   has('federation protocol show saml2 --identity-provider idp', { id: 'saml2' }),
   listsBy('id', 'federation protocol list --identity-provider idp', 'saml2'),

@@ -34,7 +34,7 @@ export const images: readonly Step[] = [
   ),
   has('volume create source --size 1', { name: 'source' }),
   reaches('volume show source', { status: 'available' }),
-  // The client warns that it keeps --force to itself.
+  // The client warns that it ignores --force.
   says(
     'image create i6 --volume source --force --disk-format raw --container-format bare -f value',
     /^bare\nraw\n/,

@@ -158,7 +158,7 @@ export const networks: readonly Step[] = [
   says('subnet create s7 --network n9 --network-segment x --subnet-range 10.61.0.0/24', /egment/),
   lists('subnet list --long --ip-version 6 --dhcp --network n9', 's6'),
   lists('subnet list --no-dhcp --network n9', 's1'),
-  // The library below this client does not let it.
+  // The client's SDK rejects this parameter.
   says('subnet list --service-type network:floatingip', /Invalid query params/),
   lists('subnet list --project admin --project-domain Default --network n3 --name s4', 's4'),
   lists('subnet list --gateway 10.60.0.254', 's4'),

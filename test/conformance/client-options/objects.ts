@@ -15,13 +15,13 @@ export const objects: readonly Step[] = [
   has('object create c1 $files/text --name p/o2', [{ object: 'p/o2' }]),
   has('object create c1 $files/text --name p/o3', [{ object: 'p/o3' }]),
   lists('object list c1 --prefix p/ --marker p/o2', 'p/o3'),
-  // The client has no name for what stands before a delimiter.
+  // The client prints an empty name for a common prefix.
   lists('object list c1 --delimiter /', '', 'o1'),
   lists('object list c1 --end-marker p --limit 5', 'o1'),
   has('object list c1 --all --long --prefix o', [{ Name: 'o1', Bytes: 6 }]),
   ...done('object set c1 o1 --property e=f --property g=h'),
   has('object show c1 o1', { properties: { E: 'f', G: 'h' }, 'content-length': '6' }),
-  // Whatever is written to an object's metadata stands for all that it had.
+  // A metadata update replaces all of an object's metadata.
   ...done('object unset c1 o1 --property g'),
   has('object show c1 o1', { etag: 'b1946ac92492d2347c6235b4d2611184' }),
   ...done('object save c1 o1 --file $files/saved'),

@@ -1,4 +1,4 @@
-/** `openstack port …`, `router …`, `floating ip …`, `security group …` and what hangs on them. */
+/** `openstack port …`, `router …`, `floating ip …`, `security group …` and subcommands. */
 import { done, has, lists, listsBy, type Step, says } from './steps.ts';
 
 export const ports: readonly Step[] = [
@@ -46,7 +46,7 @@ export const ports: readonly Step[] = [
   says('port create p5 --network m1 --device-profile card -f value -c device_profile', /./),
   lists('port list --device-owner test:me --host $host --network m1', 'p1'),
   lists('port list --device-id dev1 --mac-address fa:16:3e:00:00:01 --name p1 --long', 'p1'),
-  // The library below this client does not let it.
+  // The client's SDK rejects this parameter.
   says('port list --security-group sg0', /Invalid query params/),
   lists('port list --project admin --project-domain Default --name p1', 'p1'),
   lists('port list --fixed-ip subnet=m1,ip-address=10.70.0.9', 'p1'),
@@ -182,7 +182,7 @@ export const floating: readonly Step[] = [
     'floating ip unset $fip --all-tag',
   ),
   has('floating ip show $fip', { description: 'e', qos_policy_id: null, tags: [], port_id: '$f1' }),
-  // No address leads to a port that has one of its own.
+  // Port forwarding cannot target a port that has its own floating IP.
   ...done('floating ip unset $fip --port'),
   has(
     'floating ip port forwarding create $bare --internal-ip-address 10.70.0.20 --port f1 --internal-protocol-port 22 --external-protocol-port 2222 --protocol tcp --description d',
@@ -250,7 +250,7 @@ export const groups: readonly Step[] = [
     ether_type: 'IPv6',
   }),
   says('security group rule list sg3 --protocol tcp --long -f value -c ID', /^$rule\n.*deprecated/),
-  // The client keeps the type of addresses to itself.
+  // The client does not send the ethertype.
   says('security group rule list sg3 --ingress --ethertype IPv4 -f value -c ID', /$rule/),
   listsBy('ID', 'security group rule list sg3 --egress --protocol icmp', '$icmp'),
   ...done('security group delete sg1 sg3 sg0'),
@@ -311,7 +311,7 @@ export const rules: readonly Step[] = [
   ...done('network trunk delete u'),
   has('network trunk create v --parent-port t1 --enable', { admin_state_up: true }),
   ...done('network trunk delete v', 'port delete t1 t2'),
-  // Neither belongs to a project, whatever the client thinks.
+  // Neither resource belongs to a project, although the client has that option.
   says(
     'network flavor profile create --project admin --project-domain Default --driver ovn',
     /Unrec/,

@@ -1,8 +1,8 @@
-/** Options of the `openstack` client, or all of a verb, that the walk does not give, and why not. */
+/** The untested options and commands of the `openstack` client, with reasons. */
 
 export interface Reason {
   readonly which: RegExp;
-  /** The same for people. */
+  /** A readable description of the match. */
   readonly what: string;
   readonly why: string;
 }

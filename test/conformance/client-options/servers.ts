@@ -1,11 +1,11 @@
-/** `openstack server …` and what is told of servers. */
+/** `openstack server …` and related commands. */
 import { done, gone, has, lists, listsBy, older, reaches, type Step, says } from './steps.ts';
 
 const at = (status: string) => ({ status, 'OS-EXT-STS:task_state': null });
 const fast = '--image blank --flavor small';
 
-/** One server with all that a command can give it, and others for what excludes that. */
-const made: readonly Step[] = [
+/** One server with all compatible options, and further servers for the rest. */
+const creations: readonly Step[] = [
   says('keypair create k1 --public-key $files/key.pub -f value -c name', /k1/),
   says('compute service list --service nova-compute -f value -c Host', /^(\S+)/, 'host'),
   has('security group create guards', { name: 'guards' }),
@@ -161,7 +161,7 @@ const moved: readonly Step[] = [
   says('server resize uno --flavor more --wait', /^Complete$/),
   says('server resize uno --confirm', /deprecated/),
   reaches('server show uno', at('ACTIVE')),
-  // Of versions that had them; the client warns, and goes on without.
+  // Options of older microversions. The client warns and ignores them.
   says(
     'server migrate uno --live-migration --disk-overcommit --wait',
     /^Complete\n.*only supported/,
@@ -190,4 +190,4 @@ const moved: readonly Step[] = [
   ...done('volume delete data', 'port delete leg2'),
 ];
 
-export const servers: readonly Step[] = [...made, ...listed, ...changed, ...parts, ...moved];
+export const servers: readonly Step[] = [...creations, ...listed, ...changed, ...parts, ...moved];

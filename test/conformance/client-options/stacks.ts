@@ -3,7 +3,7 @@ import { done, gone, has, lists, listsBy, reaches, type Step, says } from './ste
 
 const create = 'stack create -t $files/stack.yaml';
 
-/** Asked until something is held up there. */
+/** Polls until a hook is pending. */
 const hooked = (command: string): Step => ({ command, says: { has: [{}] }, waits: true });
 
 export const stacks: readonly Step[] = [
@@ -36,7 +36,7 @@ export const stacks: readonly Step[] = [
     tags: ['a', 'b'],
     disable_rollback: false,
   }),
-  // Held up before the resource is made, until somebody lets it go on.
+  // The hook pauses the resource's creation until it is cleared.
   says(`${create} --pre-create one --poll 1 s2`, /CREATE_IN_PROGRESS/),
   hooked('stack hook poll s2 --nested-depth 1'),
   ...done('stack hook clear s2 --pre-create one'),
@@ -111,7 +111,7 @@ export const stacks: readonly Step[] = [
   has('software deployment show $deployment --long', { action: 'CREATE' }),
   says('software deployment output show $deployment --all --long', /^/),
   ...done('software deployment delete $deployment', 'software config delete $config $other'),
-  // The client stumbles over a setting of its own before it asks anybody.
+  // The client fails on one of its own settings before it sends a request.
   says(
     'software deployment create sd --signal-transport TEMP_URL_SIGNAL --container c --server x',
     /os_no_client_auth/,

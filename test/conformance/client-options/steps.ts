@@ -1,4 +1,4 @@
-/** A command of the `openstack` client with what comes of it: data, so that what was tried can be told without a cloud. */
+/** `openstack` commands with expected results, as data, so that coverage needs no cloud. */
 
 export type Json =
   | null
@@ -8,7 +8,7 @@ export type Json =
   | readonly Json[]
   | { readonly [name: string]: Json };
 
-/** What the client prints: nothing at all; text like this; an answer that has these fields; or a list with just these in its column. */
+/** The expected output: none, matching text, an object with these fields, or a column's values. */
 export type Says =
   | RegExp
   | { readonly has: Json }
@@ -17,15 +17,15 @@ export type Says =
 export interface Step {
   readonly command: string;
   readonly says: Says;
-  /** What later steps call the answer's id, or what the text's first group found: `$name`. */
+  /** Saves the result's ID, or the pattern's first group, as `$name` for later steps. */
   readonly as?: string;
-  /** Asked again until it is so. */
+  /** Repeats the command until the output matches. */
   readonly waits?: true;
-  /** Asked by version 2.12 of the compute API, which has what later ones dropped. */
+  /** Uses compute microversion 2.12, which has features that later ones dropped. */
   readonly older?: true;
 }
 
-/** The client is content, and says nothing. */
+/** Commands that must succeed without output. */
 export const done = (...commands: readonly string[]): Step[] =>
   commands.map((command) => ({ command, says: /^$/ }));
 
@@ -42,7 +42,7 @@ export const lists = (command: string, ...names: readonly string[]): Step => ({
   says: { lists: names, column: 'Name' },
 });
 
-/** The same for lists whose rows have no names. */
+/** Like `lists`, for rows without a name column. */
 export const listsBy = (column: string, command: string, ...values: readonly string[]): Step => ({
   command,
   says: { lists: values, column },
@@ -69,11 +69,11 @@ export interface Printed {
   readonly stderr: string;
 }
 
-/** The words that go to the client. */
+/** The command line for the client. */
 export const asked = ({ command, says }: Step): string =>
   says instanceof RegExp ? command : `${command} -f json`;
 
-/** Why the answer is not what the step says; nothing when it is. */
+/** Describes how the output differs from the expectation. Empty if it matches. */
 export function mismatch({ says }: Step, { code, stdout, stderr }: Printed): string {
   const printed = `${stdout}${stderr}`.trim();
   if (/unrecognized|Traceback|HTTP 500|usage:/.test(printed)) return printed;
@@ -81,33 +81,37 @@ export function mismatch({ says }: Step, { code, stdout, stderr }: Printed): str
   if (code !== 0 || stderr !== '') return `${code}: ${printed}`;
   const answer = answerIn(stdout);
   if ('has' in says) return differs(answer, says.has, '');
-  const found = (answer as readonly { [name: string]: string }[]).map((row) => row[says.column]);
-  return differs([...found].map(String).sort(), [...says.lists].sort(), says.column);
+  const values = (answer as readonly { [name: string]: string }[]).map((row) => row[says.column]);
+  return differs([...values].map(String).sort(), [...says.lists].sort(), says.column);
 }
 
-function differs(seen: Json | undefined, wanted: Json, at: string): string {
-  if (Array.isArray(wanted)) {
-    if (!Array.isArray(seen) || seen.length !== wanted.length)
-      return `${at}: ${JSON.stringify(seen)} is not ${JSON.stringify(wanted)}`;
-    return first(wanted.map((value, index) => differs(seen[index], value, `${at}[${index}]`)));
+function differs(seen: Json | undefined, expected: Json, at: string): string {
+  if (Array.isArray(expected)) {
+    if (!Array.isArray(seen) || seen.length !== expected.length)
+      return `${at}: ${JSON.stringify(seen)} is not ${JSON.stringify(expected)}`;
+    return first(expected.map((value, index) => differs(seen[index], value, `${at}[${index}]`)));
   }
-  if (wanted !== null && typeof wanted === 'object') {
+  if (expected !== null && typeof expected === 'object') {
     if (seen === null || typeof seen !== 'object' || Array.isArray(seen))
-      return `${at}: ${JSON.stringify(seen)} is not ${JSON.stringify(wanted)}`;
+      return `${at}: ${JSON.stringify(seen)} is not ${JSON.stringify(expected)}`;
     const fields = seen as { readonly [name: string]: Json };
     return first(
-      Object.entries(wanted).map(([name, value]) => differs(fields[name], value, `${at}.${name}`)),
+      Object.entries(expected).map(([name, value]) =>
+        differs(fields[name], value, `${at}.${name}`),
+      ),
     );
   }
-  return seen === wanted ? '' : `${at}: ${JSON.stringify(seen)} is not ${JSON.stringify(wanted)}`;
+  return seen === expected
+    ? ''
+    : `${at}: ${JSON.stringify(seen)} is not ${JSON.stringify(expected)}`;
 }
 
-/** Some commands say first that they are done. */
+/** Some commands print a message before the JSON. */
 const answerIn = (stdout: string): Json => JSON.parse(stdout.slice(stdout.search(/[[{]/)));
 
-const first = (found: readonly string[]): string => found.find((text) => text !== '') ?? '';
+const first = (values: readonly string[]): string => values.find((text) => text !== '') ?? '';
 
-/** The step with what earlier answers said in place of their names. */
+/** Substitutes the saved values for each `$name`. */
 export function filled(step: Step, named: ReadonlyMap<string, string>): Step {
   const fill = (text: string) =>
     text.replace(/\\?\$(\w+)/g, (all, name: string) => named.get(name) ?? all);
@@ -122,7 +126,7 @@ export function filled(step: Step, named: ReadonlyMap<string, string>): Step {
   };
 }
 
-/** What later steps know by the name of this one: the id that was answered, or the first group of the text. */
+/** The value to save for later steps: the result's ID, or the pattern's first group. */
 export function foundIn({ says }: Step, { code, stdout }: Printed): string {
   if (says instanceof RegExp) return says.exec(stdout.trim())?.[1] ?? '';
   if (code !== 0) return '';

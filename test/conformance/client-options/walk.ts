@@ -1,4 +1,4 @@
-/** All that is walked, in this order on one cloud; and what is not, with the reason. */
+/** The order of all steps, and their coverage of the client's options. */
 import { installedCommands, untried, wordsOf } from '../../support/openstack-client.ts';
 import { steps as networkVerbs } from '../network-verbs.ts';
 import { common } from './common.ts';
@@ -41,7 +41,7 @@ export const walk: Readonly<Record<string, readonly Step[]>> = {
   'quotas, limits and projects': common,
 };
 
-/** Of volumes and secrets openstack-volume.test.ts tries every option, and fails when one is left. */
+/** openstack-volume.test.ts covers every option for volumes and secrets. */
 export const groupsWalked = [
   ...['common', 'compute.v2', 'identity.v3', 'image.v2', 'network.v2', 'neutronclient.v2'],
   ...['object_store.v1', 'orchestration.v1', 'placement.v1'],
@@ -52,12 +52,12 @@ export interface Coverage {
   readonly left: readonly { readonly what: string; readonly why: string | undefined }[];
 }
 
-/** What the installed client has, beside what the walk gives it. */
+/** Compares the installed client's options with those that the steps use. */
 export async function coverage(): Promise<Coverage> {
   const commands = await installedCommands(groupsWalked);
   const calls = [
     ...Object.values(walk).flatMap((steps) => steps.map(({ command }) => wordsOf(command))),
-    // Each verb of networks, what is refused too.
+    // All network commands, including those that are refused.
     ...networkVerbs.map(([command]) => wordsOf(command)),
   ];
   const left = untried(commands, calls).map((what) => ({

@@ -1,4 +1,4 @@
-/** Real traffic on a cluster, for a little longer than the overview's graphs reach back. */
+/** Generates cluster traffic for slightly longer than the overview's graphs cover. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';

@@ -1,4 +1,4 @@
-/** Every page, light and dark, wide and narrow: nothing breaks the rules of accessibility, and nothing is wider than the window. */
+/** Checks accessibility and overflow of every page, light and dark, wide and narrow. */
 import { expect } from 'vitest';
 import { pages } from './pages.ts';
 import type { Person } from './person.ts';

@@ -1,4 +1,4 @@
-/** A person before the dashboard: clicks and fields are counted, and everything can be done by keys alone. */
+/** Drives the dashboard by mouse or keyboard, and counts clicks and fields. */
 
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -15,7 +15,7 @@ export interface Effort {
   readonly fields: number;
 }
 
-/** Runs in the page: the number of Tab presses from the focus to the target, negative for Shift+Tab. */
+/** Runs in the page. Counts Tab presses from the focus to the target, negative for Shift+Tab. */
 const stepsTo = new Function(
   'target',
   `
@@ -30,13 +30,13 @@ const stepsTo = new Function(
 
 export class Person {
   readonly page: Page;
-  /** What a page must never do: errors in its console, and requests to elsewhere. */
+  /** Console errors and requests to other origins. */
   readonly faults: string[] = [];
   private readonly browser: Browser;
   private readonly cloud: Pick<TestCloud, 'info'>;
   private effort = { clicks: 0, fields: 0 };
   private byKeys = false;
-  /** Requests that the page waits for. */
+  /** Pending requests. */
   private readonly awaited = new Set<Request>();
 
   private constructor(browser: Browser, page: Page, cloud: Pick<TestCloud, 'info'>) {
@@ -46,7 +46,7 @@ export class Person {
     page.setDefaultTimeout(120_000);
     page.on('pageerror', ({ message }) => this.faults.push(message));
     page.on('console', (message) => {
-      // Addresses of this machine come and go with other tests' networks; the page asks again.
+      // Other tests change this machine's addresses, and the page then retries.
       if (message.type() === 'error' && !message.text().includes('ERR_NETWORK_CHANGED'))
         this.faults.push(`${message.text()} ${message.location().url}`);
     });
@@ -65,10 +65,10 @@ export class Person {
     const browser = await chromium.launch({
       executablePath: '/usr/bin/chromium',
       args: ['--no-sandbox', '--disable-gpu', '--font-render-hinting=none', '--disable-lcd-text'],
-      // Without it the browser reads no folder that has a name beyond ASCII in it.
+      // Without this the browser cannot read a folder with non-ASCII names.
       env: { ...process.env, LC_ALL: 'C.UTF-8' },
     });
-    // Each frame of an animation is drawn by the processor here.
+    // Animations are rendered on the CPU here.
     const context = await browser.newContext({ reducedMotion: 'reduce' });
     return new Person(browser, await context.newPage(), cloud);
   }
@@ -106,7 +106,7 @@ export class Person {
       .filter({ has: this.page.getByRole('rowheader', { name, exact: true }) });
   }
 
-  /** Fills in the uppermost dialog and submits it. Waits until it closes, or else for the error `refusal`. */
+  /** Fills in and submits the top dialog. Waits until it closes or shows the error `refusal`. */
   async submit(
     fields: Readonly<Record<string, string>> = {},
     refusal?: string | RegExp,
@@ -165,7 +165,7 @@ export class Person {
     return this.page.getByRole('link', { name, exact: true });
   }
 
-  /** Another page of the program, as by a link to it. */
+  /** Navigates within the application, without a reload. */
   async show(path: string): Promise<void> {
     await this.page.evaluate(
       `history.pushState(null, '', '/${path}'); dispatchEvent(new PopStateEvent('popstate'))`,
@@ -173,13 +173,13 @@ export class Person {
     await this.settled();
   }
 
-  /** Nothing more is on its way to the page. */
+  /** Waits until no request is pending. */
   async settled(): Promise<void> {
     for (let quiet = 0; quiet < 3; quiet = this.awaited.size === 0 ? quiet + 1 : 0)
       await this.page.evaluate('new Promise((resolve) => setTimeout(resolve, 50))');
   }
 
-  /** What it takes from Home until `work` is done. */
+  /** Counts the clicks and fields that `work` takes, starting from Home. */
   async effortOf(
     work: () => Promise<void>,
     { byKeys }: { readonly byKeys: boolean },
@@ -191,7 +191,7 @@ export class Person {
     return this.effort;
   }
 
-  /** By keys: as far as Tab leads, then Enter. */
+  /** By keyboard, this tabs to the target and presses Enter. */
   async click(target: Locator): Promise<void> {
     this.effort.clicks++;
     if (!this.byKeys) return target.click();
@@ -207,7 +207,7 @@ export class Person {
     await this.page.keyboard.type(text);
   }
 
-  /** One of several, of which one is chosen already: by keys, Tab leads to that one and arrows to the others. */
+  /** Selects a radio button. By keyboard, Tab reaches the checked one and arrows the others. */
   async choose(option: Locator): Promise<void> {
     this.effort.clicks++;
     if (!this.byKeys) return option.check();
@@ -218,10 +218,10 @@ export class Person {
 
   private async reach(target: Locator): Promise<void> {
     await target.waitFor();
-    // What still waits for something else cannot be reached.
+    // A disabled control cannot get the focus.
     await until(async () => expect(await target.isEnabled()).toBe(true));
     const focused = target.and(this.page.locator(':focus'));
-    // Most of the way at once: looking after each step takes longer than the step.
+    // Presses most keys in a batch, because checking after each one is slow.
     const steps = await target.evaluate(stepsTo);
     for (let step = 0; step < Math.abs(steps); step++)
       await this.page.keyboard.press(steps < 0 ? 'Shift+Tab' : 'Tab');
@@ -231,7 +231,7 @@ export class Person {
     }
   }
 
-  /** Rules of accessibility that the page breaks. */
+  /** The accessibility rules that the page violates. */
   async broken(rules?: readonly string[]): Promise<string[]> {
     await this.page.evaluate('for (const one of document.getAnimations()) one.finish()');
     if (!(await this.page.evaluate("'axe' in globalThis"))) await this.page.evaluate(axe);

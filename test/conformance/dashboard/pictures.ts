@@ -1,6 +1,7 @@
 /**
- * `npm run pictures` renews the pictures of the README and the manual, on three simulated machines. It needs root.
- * `npm run pictures -- FOLDER [VIEW…]` draws every page in the views of `sheets.ts`, for review.
+ * `npm run pictures` renews the pictures of the README and the manual, on three simulated machines.
+ * It needs root. `npm run pictures -- FOLDER [VIEW…]` draws every page in the views of `sheets.ts`,
+ * for review.
  */
 import { join } from 'node:path';
 import { root, TestCloud } from '../../support/cloud.ts';

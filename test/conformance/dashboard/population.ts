@@ -1,4 +1,4 @@
-/** A cloud with one thing of each kind, and answers that make more of them: 2,000, with names as nobody would wish them. */
+/** Creates one resource of each kind, and inflates list responses to 2,000 with awkward names. */
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ lines:
   - { name: Addresses, kind: floating-ip, price: 0.005, per: hour }
 `;
 
-/** Addresses of pages that only this cloud has. */
+/** Returns the paths of the created resources' pages. */
 export async function fill(cloud: TestCloud, client: ProjectClient): Promise<readonly string[]> {
   const post = <T>(path: string, body: Readonly<Record<string, unknown>>) =>
     client.call<T>('POST', path, body);
@@ -55,7 +55,7 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
   }));
   // The second one is too large for every host, so it fails.
   await client.call('PUT', `/compute/v2.1/os-quota-sets/${project}`, { quota_set: { ram: -1 } });
-  const made: string[] = [];
+  const paths: string[] = [];
   for (const flavor of flavors) {
     const { flavor: size } = await post<{ flavor: One }>('/compute/v2.1/flavors', { flavor });
     const server = {
@@ -64,7 +64,7 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
       flavorRef: size.id,
       networks: [{ uuid: network.id }],
     };
-    made.push((await post<{ server: One }>('/compute/v2.1/servers', { server })).server.id);
+    paths.push((await post<{ server: One }>('/compute/v2.1/servers', { server })).server.id);
   }
   const volumes = `/volume/v3/${project}`;
   const { volume } = await post<{ volume: One }>(`${volumes}/volumes`, {
@@ -90,7 +90,7 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
     payload_content_type: 'text/plain',
   });
   return [
-    ...made.map((id) => `servers/${id}`),
+    ...paths.map((id) => `servers/${id}`),
     `stacks/words/${stack.id}`,
     `volumes/${volume.id}`,
     `networks/${network.id}`,
@@ -101,7 +101,7 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
 
 const long = (text: string): string => text.repeat(Math.ceil(200 / text.length)).slice(0, 200);
 
-/** 200 letters in four scripts, and one that would be a page if anybody let it. */
+/** 200 characters in four scripts, and a name with HTML markup. */
 const names: readonly string[] = [
   long('Žluťoučký kůň pěl ďábelské ódy '),
   long('Съешьещёэтихмягкихфранцузскихбулок'),
@@ -117,9 +117,9 @@ const isObject = (value: unknown): value is Json =>
 
 const nameKeys = ['name', 'stack_name', 'display_name', 'description'];
 
-/** Renames a thing, and what wraps it. */
-function renamed(thing: Json, name: (old: string) => string): Json {
-  const entries = Object.entries(thing).map(([key, value]) => [
+/** Renames a resource, also inside a wrapper object. */
+function renamed(resource: Json, name: (old: string) => string): Json {
+  const entries = Object.entries(resource).map(([key, value]) => [
     key,
     nameKeys.includes(key) && typeof value === 'string' && value !== ''
       ? name(value)
@@ -130,32 +130,32 @@ function renamed(thing: Json, name: (old: string) => string): Json {
   return Object.fromEntries(entries);
 }
 
-/** Another one of its kind; ids keep their form. */
-function another(thing: Json, at: number): Json {
-  const of = renamed(thing, (name) => `${name} ${at}`);
+/** A copy of the resource with new IDs of the same form. */
+function another(resource: Json, at: number): Json {
+  const of = renamed(resource, (name) => `${name} ${at}`);
   const { id } = of;
   return typeof id === 'string' ? { ...of, id: `${id.slice(0, -5)}${10_000 + at}` } : of;
 }
 
-const isThing = (value: unknown): value is Json =>
+const isResource = (value: unknown): value is Json =>
   isObject(value) && ['id', 'name', 'keypair', 'secret_ref'].some((key) => key in value);
 
-export type Change = (things: readonly Json[], limit: number) => readonly Json[];
+export type Change = (resources: readonly Json[], limit: number) => readonly Json[];
 
-export const many: Change = (things, limit) =>
+export const many: Change = (resources, limit) =>
   Array.from({ length: Math.min(limit, 2_000) }, (_, at) => {
-    const thing = things[at % things.length] ?? {};
-    return at < things.length ? thing : another(thing, at);
+    const resource = resources[at % resources.length] ?? {};
+    return at < resources.length ? resource : another(resource, at);
   });
 
-export const named: Change = (things) =>
-  Array.from({ length: Math.max(names.length, things.length) }, (_, at) => {
-    const thing = things[at % things.length] ?? {};
+export const named: Change = (resources) =>
+  Array.from({ length: Math.max(names.length, resources.length) }, (_, at) => {
+    const resource = resources[at % resources.length] ?? {};
     const name = () => names[at % names.length] ?? '';
-    return renamed(at < things.length ? thing : another(thing, at), name);
+    return renamed(at < resources.length ? resource : another(resource, at), name);
   });
 
-/** Hands each list of things that the cloud answers to `change`, once: the next page of it is empty. */
+/** Passes each list response through `change`, and makes its next page empty. */
 export const changedBy =
   (change: Change) =>
   async (route: Route): Promise<void> => {
@@ -170,7 +170,7 @@ export const changedBy =
     if (!response.ok() || !/^\s*[[{]/.test(text)) return route.fulfill({ response, body: text });
     const limit = Number(query.get('limit') ?? Number.POSITIVE_INFINITY);
     const changed = (value: unknown) =>
-      Array.isArray(value) && value.length > 0 && value.every(isThing)
+      Array.isArray(value) && value.length > 0 && value.every(isResource)
         ? isNext
           ? []
           : change(value, limit)

@@ -1,4 +1,4 @@
-/** Logging in by a real provider of OpenID Connect, with the pages that it shows to people. */
+/** Single sign-on through a real OpenID Connect provider and its login pages. */
 import { writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -16,7 +16,7 @@ interface World {
   readonly client: Pick<ProjectClient, 'call'>;
 }
 
-/** Who is logged out comes in by another way, as a member of a project that the mapping gives them. */
+/** Logs in through the provider, as a member of the project that the mapping assigns. */
 export async function signOn({ person, cloud, client }: World): Promise<void> {
   const { page } = person;
   const provider = await startProvider(new URL('sign-on/back', cloud.info.endpoints.dashboard));
@@ -31,7 +31,7 @@ export async function signOn({ person, cloud, client }: World): Promise<void> {
     await person.button('Enter').click();
     await person.link('Home').waitFor();
     expect(await page.getByLabel('Project', { exact: true }).textContent()).toBe('navy');
-    // Whoever changes their mind over there is told so here.
+    // A login that is canceled at the provider is reported in the dashboard.
     await person.logOut();
     await page.context().clearCookies();
     await person.link('Log in with Acme & <b>Sons</b>').click();
@@ -44,7 +44,7 @@ export async function signOn({ person, cloud, client }: World): Promise<void> {
   }
 }
 
-/** The pages of its own would fetch a font from elsewhere. */
+/** The provider's default pages would fetch an external font. */
 const logInPage = `<!doctype html><title>Acme</title><form method="post">
   <label>Name over there <input name="name"></label>
   <button>Enter</button> <button formaction="?refuse">Refuse</button></form>`;
@@ -64,7 +64,7 @@ async function startProvider(back: URL) {
       accountId: id,
       claims: () => ({ sub: id, name: `${id} <i>Hopper</i>`, email: `${id}@example.org` }),
     }),
-    // Nobody is asked whether the dashboard may know their name.
+    // Skips the consent page.
     loadExistingGrant: async ({ oidc }) => {
       const accountId = oidc.session?.accountId ?? '';
       const grant = new provider.Grant({ clientId: client.client_id, accountId });

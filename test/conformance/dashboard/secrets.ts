@@ -1,4 +1,4 @@
-/** A secret is stored, found, shown to who asks, and deleted; what costs something says so before it is there. */
+/** Dashboard steps that store, reveal and delete a secret, and check price estimates. */
 import { expect } from 'vitest';
 import type { Person } from './person.ts';
 
@@ -32,7 +32,7 @@ export async function keepSecret(person: Person): Promise<void> {
   await page.getByText('No secrets yet').waitFor();
 }
 
-/** There is a server with the label `team: red`. */
+/** Requires a server with the label `team: red`. */
 export async function setPrices(person: Person): Promise<void> {
   const { page } = person;
   await person.link('Costs').click();
@@ -43,14 +43,14 @@ export async function setPrices(person: Person): Promise<void> {
   await person.button('Create budget').click();
   await person.submit({ Name: 'Tests', 'Monthly amount': '40' });
   await page.getByRole('row', { name: /^Tests .* of €40\.00/ }).waitFor();
-  for (const place of ['Costs', 'Usage']) {
-    await person.link(place).click();
+  for (const section of ['Costs', 'Usage']) {
+    await person.link(section).click();
     expect(await page.getByLabel('Label').inputValue()).toBe('team');
-    // What it has cost so far may be nothing yet.
+    // The cost so far may be zero.
     await page.getByRole('row', { name: /^red\b/ }).waitFor();
   }
   expect(await person.broken()).toEqual([]);
-  // `n` is for something new, wherever one is.
+  // The shortcut `n` creates a resource on any page.
   await person.link('Servers').click();
   await person.link('Create server').waitFor();
   await page.keyboard.press('n');

@@ -1,4 +1,7 @@
-/** Pictures of every page in every state, on sheets. What a cloud could not have within a minute, such as 2,000 disks or a service that fails, is made of its answers on their way. */
+/**
+ * Contact sheets of every page in every state. States that are slow to create, such as 2,000 disks
+ * or a failed service, are produced by intercepting responses.
+ */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BrowserContext, chromium, type Page, type Route } from 'playwright-core';
@@ -12,9 +15,9 @@ interface View {
   readonly width: 1280 | 390;
   readonly scheme: 'light' | 'dark';
   readonly language: 'en' | 'de' | 'ar';
-  /** What becomes of requests to the cloud. */
+  /** Intercepts requests to the cloud. */
   readonly answers?: (route: Route) => Promise<void>;
-  /** Whether the page is looked at while it still waits. */
+  /** Whether the picture is taken while the page is still loading. */
   readonly isWaiting?: boolean;
 }
 
@@ -35,7 +38,7 @@ const slowMs = 3_000;
 
 const slow = async (route: Route) => {
   await new Promise((resolve) => setTimeout(resolve, slowMs));
-  // Who has gone on to another page does not wait for it any more.
+  // This fails if the browser has already left the page.
   await route.continue().catch(() => undefined);
 };
 
@@ -66,7 +69,7 @@ interface Picture {
   readonly png: Buffer;
 }
 
-/** Resolves when the page has asked for nothing for a while, and waits for nothing. */
+/** Resolves when the page has had no pending request for a while. */
 async function quiet(page: Page, awaited: ReadonlySet<unknown>): Promise<void> {
   const isStill = async () => awaited.size === 0 && (await page.locator('.waiting').count()) === 0;
   for (let still = 0; still < 4; still = (await isStill()) ? still + 1 : 0)
@@ -88,7 +91,7 @@ async function picturesOf(page: Page, one: View, paths: readonly string[]): Prom
   if (one.answers !== undefined) await page.route('**/api/**', one.answers);
   const pictures: Picture[] = [];
   for (const path of paths) {
-    // From a page that has nothing in common with it, so that it begins anew.
+    // Starts from an unrelated page, so that no state carries over.
     if (one.answers === undefined) await show(page, path);
     else await page.goto(`${new URL(page.url()).origin}/${path}`);
     await page.locator('main').waitFor();
@@ -114,7 +117,7 @@ const show = (page: Page, path: string): Promise<unknown> =>
     `history.pushState(null, '', '/${path}'); dispatchEvent(new PopStateEvent('popstate'))`,
   );
 
-/** Side by side, as many as one can still read. */
+/** Arranges as many pictures side by side as stay readable. */
 async function saveSheets(
   context: BrowserContext,
   one: View,
@@ -145,9 +148,9 @@ async function saveSheets(
 export async function takePictures(
   cloud: TestCloud,
   folder: string,
-  wanted: readonly string[],
+  selected: readonly string[],
 ): Promise<void> {
-  const isWanted = ({ name }: View) => wanted.length === 0 || wanted.includes(name);
+  const isSelected = ({ name }: View) => selected.length === 0 || selected.includes(name);
 
   const args = [
     '--no-sandbox',
@@ -167,11 +170,11 @@ export async function takePictures(
     await page.locator('.bar').waitFor();
     mkdirSync(folder, { recursive: true });
     const take = async (some: readonly View[], paths: readonly string[]) => {
-      for (const one of some.filter(isWanted))
+      for (const one of some.filter(isSelected))
         await saveSheets(context, one, await picturesOf(page, one, paths), folder);
     };
     await take(emptyViews, pages);
-    if (!views.some(isWanted)) return;
+    if (!views.some(isSelected)) return;
     const own = await fill(cloud, new ProjectClient(cloud));
     await take(views, [...pages, ...own]);
   } finally {

@@ -1,4 +1,4 @@
-/** A template becomes a stack, is changed after its plan was read, and goes with all that it made. */
+/** Dashboard steps that create a stack, update it after a preview, and delete it. */
 import { expect } from 'vitest';
 import type { Person } from './person.ts';
 
@@ -22,7 +22,7 @@ export async function keepStack(person: Person): Promise<void> {
   await page.getByText('Create: subnet').waitFor();
   expect(await person.broken()).toEqual([]);
   await person.button('Create stack').click();
-  // What goes on is seen without a reload.
+  // Progress appears without a reload.
   const state = page.locator('.title').first().getByText('complete');
   await state.waitFor();
   await person.button(/^Subnet subnet/).click();

@@ -1,4 +1,4 @@
-/** What people want of a cloud, from Home on, with the clicks and fields that it may take. A pick from a list is a click; typing is none. */
+/** Common tasks with their maximum clicks and fields from Home. A selection counts as a click. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { expect } from 'vitest';
@@ -9,7 +9,7 @@ import type { Effort, Person } from './person.ts';
 export interface Task {
   readonly name: string;
   readonly effort: Effort;
-  /** `as` names what this run makes. */
+  /** `as` is the name for the resources of this run. */
   readonly run: (person: Person, as: string) => Promise<void>;
   /** Most tasks run by keyboard only, which counts the same clicks. File pickers need the mouse. */
   readonly only?: 'mouse' | 'keys';
@@ -17,7 +17,7 @@ export interface Task {
 
 const effort = (clicks: number, fields = 0): Effort => ({ clicks, fields });
 
-/** As `~/.ssh/id_ed25519.pub` has it: each part behind its length. */
+/** The format of `~/.ssh/id_ed25519.pub`: each field follows its length. */
 function publicKeyOf(name: string): string {
   const { x } = generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' });
   const parts = [Buffer.from('ssh-ed25519'), Buffer.from(String(x), 'base64url')];
@@ -27,7 +27,7 @@ function publicKeyOf(name: string): string {
 
 const row = ({ page }: Person, name: string | RegExp) => page.getByRole('row', { name });
 
-/** Each makes what the next ones need. */
+/** Each task creates what later ones need. */
 export const userTasks: readonly Task[] = [
   {
     name: 'create a network with a router',
@@ -129,7 +129,7 @@ export const userTasks: readonly Task[] = [
       await person.click(person.link(as).first());
       await person.click(person.button('Revert to snapshot'));
       await person.button('Undo').waitFor();
-      // What waits to be called off is done when the page is closed.
+      // Closing the page commits actions that are in their undo delay.
       await person.page.evaluate("dispatchEvent(new Event('pagehide'))");
       await person.button('Undo').waitFor({ state: 'detached' });
       await until(async () =>
@@ -258,7 +258,7 @@ export const operatorTasks: readonly Task[] = [
       await page.getByText('these servers migrated:').waitFor();
       await person.click(person.button('Apply'));
       await host.getByRole('cell', { name: '0', exact: true }).waitFor();
-      // The other host is the one that is open to what leaves next time.
+      // The drained host must accept servers again for the next drain.
       await host.getByRole('button', { name: 'Enable' }).click();
     },
   },
@@ -272,7 +272,7 @@ export const operatorTasks: readonly Task[] = [
       const { page } = person;
       await page.getByText('Data to move').waitFor();
       await person.click(person.button('Apply'));
-      // It goes on beside what others do; whoever looks at the disks next sees its end.
+      // The rebalance continues in the background of the next tasks.
       await page
         .getByText(/^(Rebalancing|Rebalance complete)/)
         .first()

@@ -1,10 +1,10 @@
-/** What the sweep meets that is let through on purpose, and why. `print.ts` names those that nothing needs any more. */
+/** The sweep's deliberate exceptions, with reasons. `print.ts` lists the unused ones. */
 import type { CallerName } from './callers.ts';
 
 export interface Allowance {
   readonly who?: readonly CallerName[];
   readonly what: RegExp;
-  /** Only this answer. */
+  /** Limits the exception to this response. */
   readonly says?: RegExp;
   readonly why: string;
 }
@@ -181,11 +181,11 @@ export const allowed: readonly Allowance[] = [
 export interface OpenLists {
   readonly why: string;
   readonly who?: readonly CallerName[];
-  /** Service → lists, by the ends of their paths. */
+  /** The path suffixes of the lists, by service. */
   readonly lists: Readonly<Record<string, string>>;
 }
 
-/** Lists that others may ask for; what of them is shown is looked at all the same. */
+/** Lists that other users may request. Their content is still checked. */
 const openLists: readonly OpenLists[] = [
   {
     why: 'they show what is its own to each project',
@@ -260,7 +260,7 @@ const listed = openLists.flatMap(({ lists, who }) =>
 );
 const whoMayList = new Map<string, readonly CallerName[] | undefined>(listed);
 
-/** Volume's lists stand at two paths, with and without the project. */
+/** The volume service has each list at two paths, with and without the project. */
 export function mayList(path: string, caller: CallerName): boolean {
   const plain = path.replace('/v3/:project_id/', '/v3/');
   return whoMayList.has(plain) && whoMayList.get(plain)?.includes(caller) !== false;

@@ -1,4 +1,4 @@
-/** What no schema says: bodies whose names choose what is done, and those that are read by hand. */
+/** Request bodies that have no schema: actions, and bodies that handlers parse themselves. */
 import { volumeActions } from '../../../cloud/volume/resources/volume-actions.ts';
 import { serverActions } from '../../../compute-hooks/resources/actions/index.ts';
 import { hollow } from '../../coverage/render.ts';
@@ -6,7 +6,7 @@ import type { Ids } from './world.ts';
 
 export interface Asked {
   readonly body?: unknown;
-  /** Where only some microversions know it. */
+  /** For a request that only some microversions accept. */
   readonly version?: string;
   readonly type?: string;
 }
@@ -156,7 +156,7 @@ const actions = {
   ],
 } satisfies Readonly<Record<string, (ids: Ids) => readonly Asked[]>>;
 
-const given: Readonly<Record<string, (ids: Ids) => readonly Asked[]>> = actions;
+const requestsByRoute: Readonly<Record<string, (ids: Ids) => readonly Asked[]>> = actions;
 
-/** Volume's routes stand at two paths, with and without the project. */
-export const givenAt = (name: string) => given[name.replace('/v3/:project_id/', '/v3/')];
+/** The volume service has each route at two paths, with and without the project. */
+export const givenAt = (name: string) => requestsByRoute[name.replace('/v3/:project_id/', '/v3/')];

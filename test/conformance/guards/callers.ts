@@ -1,4 +1,4 @@
-/** Everybody who must not: what they hold, and whose ids they ask with. */
+/** The sweep's unauthorized callers, with their credentials and the IDs that they use. */
 import { type Box, keyOf, type Signer } from './objects.ts';
 import { projectScope, type Team, type World } from './world.ts';
 
@@ -14,7 +14,7 @@ export type CallerName =
 export interface Caller {
   readonly name: CallerName;
   readonly token: string | undefined;
-  /** No route but public ones may answer it anything but 401. */
+  /** An unauthenticated caller, which must get 401 from every route that is not public. */
   readonly isNobody: boolean;
 }
 
@@ -41,7 +41,7 @@ export async function callersOf(world: World, team: Team, other: Team): Promise<
   ];
 }
 
-/** Good for one request, which the sweep does not make. */
+/** A credential restricted to one request, which the sweep does not send. */
 async function confined(world: World, team: Team): Promise<string> {
   const access_rules = [{ service: 'image', method: 'GET', path: '/v2/nothing' }];
   const { token } = await credential(world, team, { name: 'confined', access_rules });
@@ -59,15 +59,15 @@ async function credential(world: World, { userId, token: own }: Team, fields: ob
   const path = `/v3/users/${userId}/application_credentials`;
   const body = { application_credential: fields };
   const { json } = await world.make({ method: 'POST', path, token: own, body });
-  const made = json.application_credential as { readonly id: string; readonly secret: string };
+  const created = json.application_credential as { readonly id: string; readonly secret: string };
   const token = await world.proven({
     methods: ['application_credential'],
-    application_credential: { id: made.id, secret: made.secret },
+    application_credential: { id: created.id, secret: created.secret },
   });
-  return { token, id: made.id };
+  return { token, id: created.id };
 }
 
-/** The same with keys of S3's; who has no project has none, and a confined credential makes none. */
+/** The same callers with S3 keys. Those without a project or with access rules have none. */
 export async function signersOf(
   world: World,
   callers: readonly Caller[],
@@ -81,9 +81,9 @@ export async function signersOf(
   };
   const reader = named('reader');
   const { id: readerId } = await world.owner(reader.token ?? '');
-  const made = await credential(world, team, { name: 'for S3', unrestricted: true });
-  const late = await keyOf(world, team.userId, team.projectId, made.token);
-  const path = `/v3/users/${team.userId}/application_credentials/${made.id}`;
+  const created = await credential(world, team, { name: 'for S3', unrestricted: true });
+  const late = await keyOf(world, team.userId, team.projectId, created.token);
+  const path = `/v3/users/${team.userId}/application_credentials/${created.id}`;
   await world.make({ method: 'DELETE', path, token: team.token });
   return [
     { caller: named('nobody'), key: undefined },

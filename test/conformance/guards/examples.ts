@@ -1,10 +1,10 @@
-/** Bodies that a route's schema takes, made from the schema: what a refusal says of the caller must not be said of the body. */
+/** Generates valid bodies from a route's schema, so that a refusal can only be about the caller. */
 import type { TSchema } from 'typebox';
 import { compileSchema } from '../../../cloud/api/index.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** The id that a property of this name would take; undefined for one that takes none. */
+/** The ID for a property of this name, or undefined if it is not a reference. */
 export type Reference = (property: string) => string | undefined;
 
 const texts = [
@@ -25,7 +25,7 @@ const texts = [
   '1:0',
 ];
 
-/** One body with what must be there; and, where others' things are to be named, one more for each property that can name one. */
+/** A minimal body, and optionally one more for each property that can refer to a resource. */
 export function examplesOf(
   schema: TSchema,
   reference: Reference,
@@ -38,19 +38,19 @@ export function examplesOf(
     .filter((body, at) => at === 0 || check(body) === undefined);
 }
 
-interface Wish {
+interface ExampleSpec {
   readonly reference: Reference;
-  /** A property that is given though it need not be. */
+  /** An optional property to include. */
   readonly also: string | undefined;
 }
 
-function namesIn(schema: unknown, found = new Set<string>()): ReadonlySet<string> {
-  if (typeof schema !== 'object' || schema === null) return found;
+function namesIn(schema: unknown, names = new Set<string>()): ReadonlySet<string> {
+  if (typeof schema !== 'object' || schema === null) return names;
   for (const [key, inner] of Object.entries(schema)) {
-    if (key === 'properties') for (const name of Object.keys(inner)) found.add(name);
-    namesIn(inner, found);
+    if (key === 'properties') for (const name of Object.keys(inner)) names.add(name);
+    namesIn(inner, names);
   }
-  return found;
+  return names;
 }
 
 function fits(schema: Json, value: unknown): boolean {
@@ -61,55 +61,55 @@ function listOf(value: unknown): readonly Json[] | undefined {
   return Array.isArray(value) ? value : undefined;
 }
 
-function make(schema: Json, property: string, wish: Wish): unknown {
+function make(schema: Json, property: string, spec: ExampleSpec): unknown {
   if ('const' in schema) return schema.const;
   const [chosen] = Array.isArray(schema.enum) ? schema.enum : [];
   if (chosen !== undefined) return chosen;
   const choices = listOf(schema.anyOf) ?? listOf(schema.oneOf);
   if (choices !== undefined) {
-    const made = choices.map((choice) => make(choice, property, wish));
-    return made.find((value) => value !== null && fits(schema, value)) ?? made[0];
+    const example = choices.map((choice) => make(choice, property, spec));
+    return example.find((value) => value !== null && fits(schema, value)) ?? example[0];
   }
   const parts = listOf(schema.allOf);
   if (parts !== undefined)
-    return Object.assign({}, ...parts.map((part) => make(part, property, wish)));
+    return Object.assign({}, ...parts.map((part) => make(part, property, spec)));
   const type = Array.isArray(schema.type) ? schema.type[0] : schema.type;
   if (type === undefined) return {};
-  if (type === 'object') return makeObject(schema, wish);
+  if (type === 'object') return makeObject(schema, spec);
   if (type === 'array') {
     const items = (schema.items ?? {}) as Json;
     return Array.from({ length: Math.max(1, Number(schema.minItems ?? 0)) }, () =>
-      make(items, property, wish),
+      make(items, property, spec),
     );
   }
   if (type === 'integer' || type === 'number')
     return Number(schema.minimum ?? Number(schema.exclusiveMinimum ?? 0) + 1);
   if (type === 'boolean') return false;
   if (type === 'null') return null;
-  const wanted = wish.reference(property);
-  if (wanted !== undefined && fits(schema, wanted)) return wanted;
+  const referenceId = spec.reference(property);
+  if (referenceId !== undefined && fits(schema, referenceId)) return referenceId;
   return texts.find((text) => fits(schema, text)) ?? 'x';
 }
 
-function makeObject(schema: Json, wish: Wish): Json {
+function makeObject(schema: Json, spec: ExampleSpec): Json {
   const properties = (schema.properties ?? {}) as Readonly<Record<string, Json>>;
   const required = new Set(Array.isArray(schema.required) ? schema.required : []);
-  const made: Record<string, unknown> = {};
+  const example: Record<string, unknown> = {};
   for (const [name, inner] of Object.entries(properties)) {
     const holds =
-      wish.also !== undefined && namesIn({ properties: { [name]: inner } }).has(wish.also);
-    if (required.has(name) || holds) made[name] = make(inner, name, wish);
+      spec.also !== undefined && namesIn({ properties: { [name]: inner } }).has(spec.also);
+    if (required.has(name) || holds) example[name] = make(inner, name, spec);
   }
   for (const [name, inner] of Object.entries(properties)) {
-    if (Object.keys(made).length >= Number(schema.minProperties ?? 0)) break;
-    if (!(name in made)) made[name] = make(inner, name, wish);
+    if (Object.keys(example).length >= Number(schema.minProperties ?? 0)) break;
+    if (!(name in example)) example[name] = make(inner, name, spec);
   }
   const patterns = Object.entries(
     (schema.patternProperties ?? {}) as Readonly<Record<string, Json>>,
   );
   for (const [pattern, inner] of patterns) {
     const name = texts.find((text) => new RegExp(pattern).test(text));
-    if (name !== undefined) made[name] = make(inner, name, wish);
+    if (name !== undefined) example[name] = make(inner, name, spec);
   }
-  return made;
+  return example;
 }

@@ -1,4 +1,4 @@
-/** What a team makes of its own before others come: requests in order, and under which word their ids stand in paths. */
+/** The requests that create a team's resources, in order, with the path segment of each ID. */
 import { plantedSecret } from './stack.ts';
 import type { Ids, Json } from './world.ts';
 
@@ -10,25 +10,25 @@ export interface Making {
 }
 
 export interface Thing {
-  /** `:word` is the id of something made before. */
+  /** `:word` is the ID of an earlier resource. */
   readonly path: string;
-  /** What is around the fields; '' where nothing is. */
+  /** The key that wraps the fields, or '' for none. */
   readonly member: string;
   /** The segment before its id in paths. */
   readonly key: string;
   readonly fields: (making: Making) => Json;
-  /** Where to look until it is no longer being made. */
+  /** The path to poll until the creation has finished. */
   readonly settle?: (ids: Ids) => string;
 }
 
-/** Whether a route makes it; volume's routes stand at two paths, with and without the project. */
+/** Whether this route creates the fixture. Volume routes exist with and without the project. */
 export function makes(one: Thing, path: string): boolean {
   const plain = (text: string) =>
     text.replace(/^(\/volume\/v3)\/:\w+\//, '$1/').replaceAll(/:\w+/g, ':');
   return plain(one.path) === plain(path);
 }
 
-const thing = (
+const fixture = (
   path: string,
   member: string,
   fields: Thing['fields'] = ({ name }) => ({ name }),
@@ -45,15 +45,15 @@ const publicKey =
 const volumeNamed = ({ name }: Making): Json => ({ name, size: 1 });
 
 export const things: readonly Thing[] = [
-  thing(`${network}/networks`, 'network'),
-  thing(`${network}/subnets`, 'subnet', ({ name, ids }) => ({
+  fixture(`${network}/networks`, 'network'),
+  fixture(`${network}/subnets`, 'subnet', ({ name, ids }) => ({
     name,
     network_id: ids.networks,
     ip_version: 4,
     cidr: '10.1.0.0/24',
   })),
-  thing(`${network}/security-groups`, 'security_group'),
-  thing(`${network}/security-group-rules`, 'security_group_rule', ({ ids, name }) => ({
+  fixture(`${network}/security-groups`, 'security_group'),
+  fixture(`${network}/security-group-rules`, 'security_group_rule', ({ ids, name }) => ({
     security_group_id: ids['security-groups'],
     direction: 'ingress',
     protocol: 'tcp',
@@ -61,19 +61,19 @@ export const things: readonly Thing[] = [
     port_range_max: 22,
     description: name,
   })),
-  thing(`${network}/ports`, 'port', ({ name, ids }) => ({ name, network_id: ids.networks }), {
+  fixture(`${network}/ports`, 'port', ({ name, ids }) => ({ name, network_id: ids.networks }), {
     key: 'trunk-port',
   }),
-  thing(`${network}/trunks`, 'trunk', ({ name, ids }) => ({ name, port_id: ids['trunk-port'] })),
-  thing(`${network}/ports`, 'port', ({ name, ids }) => ({ name, network_id: ids.networks })),
-  thing(`${network}/routers`, 'router'),
-  thing(
+  fixture(`${network}/trunks`, 'trunk', ({ name, ids }) => ({ name, port_id: ids['trunk-port'] })),
+  fixture(`${network}/ports`, 'port', ({ name, ids }) => ({ name, network_id: ids.networks })),
+  fixture(`${network}/routers`, 'router'),
+  fixture(
     `${network}/routers`,
     'router',
     ({ name, ids }) => ({ name, external_gateway_info: { network_id: ids.external } }),
     { key: 'vpn-router' },
   ),
-  thing(
+  fixture(
     `${network}/ports`,
     'port',
     ({ name, ids }) => ({
@@ -84,38 +84,38 @@ export const things: readonly Thing[] = [
     }),
     { key: 'vpn-interface' },
   ),
-  thing(`${network}/fwaas/firewall_rules`, 'firewall_rule'),
-  thing(`${network}/fwaas/firewall_policies`, 'firewall_policy', ({ name, ids }) => ({
+  fixture(`${network}/fwaas/firewall_rules`, 'firewall_rule'),
+  fixture(`${network}/fwaas/firewall_policies`, 'firewall_policy', ({ name, ids }) => ({
     name,
     firewall_rules: [ids.firewall_rules],
   })),
-  thing(`${network}/fwaas/firewall_groups`, 'firewall_group', ({ name, ids }) => ({
+  fixture(`${network}/fwaas/firewall_groups`, 'firewall_group', ({ name, ids }) => ({
     name,
     ingress_firewall_policy_id: ids.firewall_policies,
   })),
-  thing(`${network}/taas/tap_services`, 'tap_service', ({ name, ids }) => ({
+  fixture(`${network}/taas/tap_services`, 'tap_service', ({ name, ids }) => ({
     name,
     port_id: ids['trunk-port'],
   })),
-  thing(`${network}/taas/tap_flows`, 'tap_flow', ({ name, ids }) => ({
+  fixture(`${network}/taas/tap_flows`, 'tap_flow', ({ name, ids }) => ({
     name,
     tap_service_id: ids.tap_services,
     source_port: ids.ports,
     direction: 'BOTH',
   })),
-  thing(`${network}/vpn/ikepolicies`, 'ikepolicy'),
-  thing(`${network}/vpn/ipsecpolicies`, 'ipsecpolicy'),
-  thing(`${network}/vpn/endpoint-groups`, 'endpoint_group', ({ name, ids }) => ({
+  fixture(`${network}/vpn/ikepolicies`, 'ikepolicy'),
+  fixture(`${network}/vpn/ipsecpolicies`, 'ipsecpolicy'),
+  fixture(`${network}/vpn/endpoint-groups`, 'endpoint_group', ({ name, ids }) => ({
     name,
     type: 'subnet',
     endpoints: [ids.subnets],
   })),
-  thing(`${network}/vpn/vpnservices`, 'vpnservice', ({ name, ids }) => ({
+  fixture(`${network}/vpn/vpnservices`, 'vpnservice', ({ name, ids }) => ({
     name,
     router_id: ids['vpn-router'],
     subnet_id: ids.subnets,
   })),
-  thing(`${network}/vpn/ipsec-site-connections`, 'ipsec_site_connection', ({ name, ids }) => ({
+  fixture(`${network}/vpn/ipsec-site-connections`, 'ipsec_site_connection', ({ name, ids }) => ({
     name,
     vpnservice_id: ids.vpnservices,
     ikepolicy_id: ids.ikepolicies,
@@ -126,58 +126,63 @@ export const things: readonly Thing[] = [
     initiator: 'response-only',
     psk: plantedSecret,
   })),
-  thing(`${network}/vpn/remote-users`, 'remote_user', ({ name, ids }) => ({
+  fixture(`${network}/vpn/remote-users`, 'remote_user', ({ name, ids }) => ({
     name,
     router_id: ids['vpn-router'],
   })),
-  thing(`${network}/subnetpools`, 'subnetpool', ({ name }) => ({
+  fixture(`${network}/subnetpools`, 'subnetpool', ({ name }) => ({
     name,
     prefixes: ['10.64.0.0/16'],
     default_prefixlen: 24,
   })),
-  thing(`${network}/address-scopes`, 'address_scope', ({ name }) => ({ name, ip_version: 4 })),
-  thing(`${network}/address-groups`, 'address_group', ({ name }) => ({
+  fixture(`${network}/address-scopes`, 'address_scope', ({ name }) => ({ name, ip_version: 4 })),
+  fixture(`${network}/address-groups`, 'address_group', ({ name }) => ({
     name,
     addresses: ['192.0.2.0/24'],
   })),
-  thing(`${network}/floatingips`, 'floatingip', ({ name, ids }) => ({
+  fixture(`${network}/floatingips`, 'floatingip', ({ name, ids }) => ({
     description: name,
     floating_network_id: ids.external,
   })),
-  thing(`${network}/rbac-policies`, 'rbac_policy', ({ ids }) => ({
+  fixture(`${network}/rbac-policies`, 'rbac_policy', ({ ids }) => ({
     object_type: 'network',
     object_id: ids.networks,
     action: 'access_as_shared',
     target_tenant: ids.nobody,
   })),
-  thing(`${volume}/volumes`, 'volume', volumeNamed, {
+  fixture(`${volume}/volumes`, 'volume', volumeNamed, {
     key: 'given-volume',
     settle: (ids) => `/volume/v3/${ids.projects}/volumes/${ids['given-volume']}`,
   }),
-  thing(`${volume}/volume-transfers`, 'transfer', ({ name, ids }) => ({
+  fixture(`${volume}/volume-transfers`, 'transfer', ({ name, ids }) => ({
     name,
     volume_id: ids['given-volume'],
   })),
-  thing(`${volume}/volumes`, 'volume', volumeNamed, {
+  fixture(`${volume}/volumes`, 'volume', volumeNamed, {
     settle: (ids) => `/volume/v3/${ids.projects}/volumes/${ids.volumes}`,
   }),
-  thing(`${volume}/snapshots`, 'snapshot', ({ name, ids }) => ({ name, volume_id: ids.volumes }), {
-    settle: (ids) => `/volume/v3/${ids.projects}/snapshots/${ids.snapshots}`,
-  }),
-  thing(`${volume}/backups`, 'backup', ({ name, ids }) => ({ name, volume_id: ids.volumes }), {
+  fixture(
+    `${volume}/snapshots`,
+    'snapshot',
+    ({ name, ids }) => ({ name, volume_id: ids.volumes }),
+    {
+      settle: (ids) => `/volume/v3/${ids.projects}/snapshots/${ids.snapshots}`,
+    },
+  ),
+  fixture(`${volume}/backups`, 'backup', ({ name, ids }) => ({ name, volume_id: ids.volumes }), {
     settle: (ids) => `/volume/v3/${ids.projects}/backups/${ids.backups}`,
   }),
-  thing('/image/v2/images', '', ({ name }) => ({
+  fixture('/image/v2/images', '', ({ name }) => ({
     name,
     container_format: 'bare',
     disk_format: 'raw',
   })),
-  thing(`${compute}/os-keypairs`, 'keypair', ({ name }) => ({ name, public_key: publicKey })),
-  thing(`${compute}/os-server-groups`, 'server_group', ({ name }) => ({
+  fixture(`${compute}/os-keypairs`, 'keypair', ({ name }) => ({ name, public_key: publicKey })),
+  fixture(`${compute}/os-server-groups`, 'server_group', ({ name }) => ({
     name,
     policy: 'affinity',
   })),
-  thing(
+  fixture(
     `${compute}/servers`,
     'server',
     ({ name, ids }) => ({
@@ -189,46 +194,46 @@ export const things: readonly Thing[] = [
     }),
     { settle: (ids) => `/compute/v2.1/servers/${ids.servers}` },
   ),
-  thing(`${secret}/secrets`, '', ({ name }) => ({
+  fixture(`${secret}/secrets`, '', ({ name }) => ({
     name,
     payload: `${name} ${plantedSecret}`,
     payload_content_type: 'text/plain',
   })),
-  thing(`${secret}/containers`, '', ({ name }) => ({ name, type: 'generic', secret_refs: [] })),
-  thing(`${secret}/orders`, '', ({ name }) => ({
+  fixture(`${secret}/containers`, '', ({ name }) => ({ name, type: 'generic', secret_refs: [] })),
+  fixture(`${secret}/orders`, '', ({ name }) => ({
     type: 'key',
     meta: { name, algorithm: 'aes', bit_length: 256, mode: 'cbc' },
   })),
-  thing('/metric/v1/metric', '', ({ name }) => ({ name, archive_policy_name: 'low' })),
-  thing(
+  fixture('/metric/v1/metric', '', ({ name }) => ({ name, archive_policy_name: 'low' })),
+  fixture(
     '/metric/v1/resource/generic',
     '',
     ({ name, projectId }) => ({ id: name, project_id: projectId }),
     { key: 'resources' },
   ),
-  thing(`${lbaas}/loadbalancers`, 'loadbalancer', ({ name, ids }) => ({
+  fixture(`${lbaas}/loadbalancers`, 'loadbalancer', ({ name, ids }) => ({
     name,
     vip_subnet_id: ids.subnets,
   })),
-  thing(`${lbaas}/listeners`, 'listener', ({ name, ids }) => ({
+  fixture(`${lbaas}/listeners`, 'listener', ({ name, ids }) => ({
     name,
     loadbalancer_id: ids.loadbalancers,
     protocol: 'HTTP',
     protocol_port: 80,
   })),
-  thing(`${lbaas}/pools`, 'pool', ({ name, ids }) => ({
+  fixture(`${lbaas}/pools`, 'pool', ({ name, ids }) => ({
     name,
     listener_id: ids.listeners,
     protocol: 'HTTP',
     lb_algorithm: 'ROUND_ROBIN',
   })),
-  thing(
+  fixture(
     `${lbaas}/pools/:pools/members`,
     'member',
     ({ name, ids }) => ({ name, subnet_id: ids.subnets, address: '10.1.0.200', protocol_port: 80 }),
     { key: ':member_id' },
   ),
-  thing(`${lbaas}/healthmonitors`, 'healthmonitor', ({ name, ids }) => ({
+  fixture(`${lbaas}/healthmonitors`, 'healthmonitor', ({ name, ids }) => ({
     name,
     pool_id: ids.pools,
     type: 'TCP',
@@ -236,33 +241,33 @@ export const things: readonly Thing[] = [
     timeout: 5,
     max_retries: 1,
   })),
-  thing(`${lbaas}/l7policies`, 'l7policy', ({ name, ids }) => ({
+  fixture(`${lbaas}/l7policies`, 'l7policy', ({ name, ids }) => ({
     name,
     listener_id: ids.listeners,
     action: 'REJECT',
   })),
-  thing(
+  fixture(
     `${lbaas}/l7policies/:l7policies/rules`,
     'rule',
     ({ name }) => ({ type: 'PATH', compare_type: 'CONTAINS', value: name }),
     { key: ':l7rule_id' },
   ),
-  thing('/alarming/v2/alarms', '', ({ name }) => ({
+  fixture('/alarming/v2/alarms', '', ({ name }) => ({
     name,
     type: 'event',
     event_rule: {},
     enabled: false,
     alarm_actions: [`https://hooks.invalid/${plantedSecret}`],
   })),
-  thing('/v3/credentials', 'credential', ({ name, userId, projectId }) => ({
+  fixture('/v3/credentials', 'credential', ({ name, userId, projectId }) => ({
     type: 'cert',
     blob: `${name} ${plantedSecret}`,
     user_id: userId,
     project_id: projectId,
   })),
-  thing('/v3/users/:users/credentials/OS-EC2', '', ({ projectId }) => ({ tenant_id: projectId })),
-  thing('/v3/users/:users/application_credentials', 'application_credential'),
-  thing('/v3/OS-TRUST/trusts', 'trust', ({ ids, userId, projectId }) => ({
+  fixture('/v3/users/:users/credentials/OS-EC2', '', ({ projectId }) => ({ tenant_id: projectId })),
+  fixture('/v3/users/:users/application_credentials', 'application_credential'),
+  fixture('/v3/OS-TRUST/trusts', 'trust', ({ ids, userId, projectId }) => ({
     trustor_user_id: userId,
     trustee_user_id: ids.trustee,
     project_id: projectId,

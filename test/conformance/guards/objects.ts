@@ -1,4 +1,4 @@
-/** The object store's requests: S3's operations and IAM's actions from their tables, and what Swift's operations answer to. */
+/** The sweep's S3, IAM and Swift requests. Those of S3 and IAM come from their route tables. */
 import aws4 from 'aws4';
 import { queryActions, s3Routes } from '../../../proxy/s3/index.ts';
 import { swiftOperations } from '../../../proxy/swift/index.ts';
@@ -11,7 +11,7 @@ export interface S3Key {
   readonly secret: string;
 }
 
-/** A bucket with an object in it, an upload under way, and a user of IAM's who may nothing. */
+/** A bucket with an object, a pending upload, and an IAM user without permissions. */
 export interface Box {
   readonly bucket: string;
   readonly uploadId: string;
@@ -72,12 +72,12 @@ export async function boxOf(client: Client, world: World, team: Team): Promise<B
   const upload = await send({ method: 'POST', path: `/${bucket}/${object}?uploads=` });
   const form = (fields: Readonly<Record<string, string>>) => send(formCall(fields));
   await form({ Action: 'CreateUser', UserName: 'powerless' });
-  const made = await form({ Action: 'CreateAccessKey', UserName: 'powerless' });
+  const created = await form({ Action: 'CreateAccessKey', UserName: 'powerless' });
   return {
     bucket,
     key,
     uploadId: text(upload, 'UploadId'),
-    powerless: { access: text(made, 'AccessKeyId'), secret: text(made, 'SecretAccessKey') },
+    powerless: { access: text(created, 'AccessKeyId'), secret: text(created, 'SecretAccessKey') },
   };
 }
 
@@ -93,7 +93,7 @@ export interface Signer {
   readonly key: S3Key | undefined;
 }
 
-/** Documents that are read before it is asked who sends them. */
+/** Bodies that are parsed before authorization. */
 const documents: Readonly<Record<string, string>> = {
   DeleteObjects: `<Delete><Object><Key>${object}</Key></Object></Delete>`,
   PutObjectRetention:
@@ -102,7 +102,7 @@ const documents: Readonly<Record<string, string>> = {
   PutObjectLegalHold: '<LegalHold><Status>ON</Status></LegalHold>',
 };
 
-/** What the box's owner finds in it. */
+/** The bucket's state as its owner sees it. */
 export async function found(client: Client, box: Box): Promise<string> {
   const paths = [`/${box.bucket}`, `/${box.bucket}/${object}`, `/${box.bucket}?acl=`];
   const answers = await Promise.all(
@@ -118,7 +118,7 @@ export function s3Probes(box: Box, own: Box, signers: readonly Signer[]): readon
     { method, on, query = '', header, operation }: (typeof s3Routes)[number],
   ) => {
     const path = { service: '/', bucket: `/${at.bucket}`, object: `/${at.bucket}/${object}` }[on];
-    const asked = query
+    const request = query
       .split('&')
       .filter((name) => name !== '')
       .map((name) => (name === 'uploadId' ? `partNumber=1&uploadId=${at.uploadId}` : name))
@@ -126,7 +126,7 @@ export function s3Probes(box: Box, own: Box, signers: readonly Signer[]): readon
     const body = documents[operation];
     return {
       method,
-      path: asked.length === 0 ? path : `${path}?${asked.join('&')}`,
+      path: request.length === 0 ? path : `${path}?${request.join('&')}`,
       headers: {
         ...(header === undefined ? {} : source),
         ...(operation === 'GetObjectAttributes' ? { 'x-amz-object-attributes': 'ETag' } : {}),
@@ -137,23 +137,23 @@ export function s3Probes(box: Box, own: Box, signers: readonly Signer[]): readon
   return s3Routes
     .filter(({ run, operation }) => run !== undefined && operation !== 'QueryApi')
     .flatMap((route) => {
-      const place = `S3 ${route.operation}`;
-      const looks = route.method === 'GET' || route.method === 'HEAD';
+      const label = `S3 ${route.operation}`;
+      const isRead = route.method === 'GET' || route.method === 'HEAD';
       const direct = signers.map(({ caller, key }) => {
-        const reads = looks && caller.name === 'reader';
+        const reads = isRead && caller.name === 'reader';
         const isOpen = reads || (route.on === 'service' && caller.name === 'other member');
-        const asked = signed(call(box, route), key);
-        return { place, caller, only401: false, isOpen, mayKnow: reads, call: asked };
+        const request = signed(call(box, route), key);
+        return { place: label, caller, only401: false, isOpen, mayKnow: reads, call: request };
       });
       const other = signers.find(({ caller }) => caller.name === 'other member');
       if (other === undefined || route.header === undefined) return direct;
       const { caller, key } = other;
       const copied = signed(call(own, route), key);
-      return [...direct, { place, caller, only401: false, isOpen: false, call: copied }];
+      return [...direct, { place: label, caller, only401: false, isOpen: false, call: copied }];
     });
 }
 
-/** Every parameter that any action takes: each takes its own. */
+/** The parameters of all actions. Each action ignores those of the others. */
 const parameters = {
   UserName: 'powerless',
   GroupName: 'group',
@@ -172,12 +172,12 @@ const parameters = {
     '{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"*"},"Action":"sts:AssumeRole"}}',
 };
 
-/** Probes run side by side: a policy that somebody may put on a user of their own is not the one that they try to read or delete. */
+/** Probes run concurrently, so a policy that one may create differs from those that others read. */
 function parametersOf(action: string): Readonly<Record<string, string>> {
   return action.startsWith('Put') ? { ...parameters, PolicyName: 'put' } : parameters;
 }
 
-/** A member of another team has users of its own, and no way to name another's but by roles and policies. */
+/** Another team has its own IAM users, and can refer to this team's only in roles and policies. */
 export function iamProbes(team: Team, box: Box, signers: readonly Signer[]): readonly Probe[] {
   const arns = {
     RoleArn: `arn:aws:iam::${team.projectId}:role/role`,
@@ -202,7 +202,7 @@ function reading({ name }: Caller, method: string) {
   return { isOpen: reads, mayKnow: reads };
 }
 
-/** What a stage of the pipeline makes of a request. */
+/** Queries that activate middleware. */
 const swiftQueries = ['', 'bulk-delete', 'extract-archive=tar', 'multipart-manifest=put'];
 
 export function swiftProbes(

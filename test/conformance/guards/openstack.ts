@@ -1,4 +1,4 @@
-/** Requests of the OpenStack services, made from their route tables: a route that is declared is asked for. */
+/** The sweep's OpenStack requests, generated from the route tables so that none is missed. */
 
 import { alarmApiRoutes } from '../../../cloud/alarm/service.ts';
 import type { Method, Route } from '../../../cloud/api/index.ts';
@@ -29,7 +29,7 @@ export interface Place {
   readonly method: Method;
   readonly path: string;
   readonly policy: string;
-  /** What may be sent there with those ids as references; `own` are the ids of whoever asks, for what else a body needs. */
+  /** Requests that refer to `ids`. `own` are the caller's IDs, for the rest of the body. */
   asked(ids: Ids, references: 'all' | 'needed', own?: Ids): readonly Asked[];
 }
 
@@ -59,11 +59,11 @@ export function placesOf(services: readonly string[]): readonly Place[] {
   return Object.entries(tables)
     .filter(([service]) => services.length === 0 || services.includes(service))
     .flatMap(([service, [prefix, routes]]) =>
-      routes.map((route) => placeOf(service, prefix, route)),
+      routes.map((route) => routeOf(service, prefix, route)),
     );
 }
 
-function placeOf(service: string, prefix: string, route: AnyRoute): Place {
+function routeOf(service: string, prefix: string, route: AnyRoute): Place {
   const { method, policy, schema, versions, streams, mediaTypes } = route;
   const path = prefix + route.path;
   const name = `${method} ${path}`;
@@ -72,9 +72,9 @@ function placeOf(service: string, prefix: string, route: AnyRoute): Place {
     version: versions?.until ?? 'latest',
     ...(type === undefined ? {} : { type }),
   };
-  const asked: Place['asked'] = (ids, references, own = ids) => {
-    const given = givenAt(name)?.(ids);
-    if (given !== undefined) return given;
+  const request: Place['asked'] = (ids, references, own = ids) => {
+    const explicit = givenAt(name)?.(ids);
+    if (explicit !== undefined) return explicit;
     if (streams) return [{ body: 'guards' }];
     if (schema === undefined) return [{}];
     const all = references === 'all';
@@ -93,12 +93,12 @@ function placeOf(service: string, prefix: string, route: AnyRoute): Place {
     path,
     policy,
     asked: (ids, references, own) =>
-      asked(ids, references, own).map((one) => ({ ...more, ...one })),
+      request(ids, references, own).map((one) => ({ ...more, ...one })),
   };
 }
 
-export function callOf({ method, path, service }: Place, ids: Ids, asked: Asked): Call {
-  const { body, version, type } = asked;
+export function callOf({ method, path, service }: Place, ids: Ids, request: Asked): Call {
+  const { body, version, type } = request;
   return {
     method,
     path: filled(path, ids).path,
@@ -110,7 +110,7 @@ export function callOf({ method, path, service }: Place, ids: Ids, asked: Asked)
   };
 }
 
-/** What a team sent itself to make such a thing, with these references. */
+/** The team's own creation request for this route, with these references. */
 function sampleAt(method: Method, path: string, ids: Ids): unknown {
   const sample = things.find((one) => makes(one, path));
   if (method !== 'POST' || sample === undefined) return undefined;
@@ -119,7 +119,7 @@ function sampleAt(method: Method, path: string, ids: Ids): unknown {
   return sample.member === '' ? fields : { [sample.member]: fields };
 }
 
-/** Neutron's bodies are declared as attributes, not as schemas: one with each reference that may be given. */
+/** Neutron declares attributes instead of schemas. Builds one body for each reference. */
 function bodiesOfNetwork({
   method,
   path,

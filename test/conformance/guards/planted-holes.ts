@@ -1,6 +1,7 @@
 /**
- * Takes guards out of a copy of the sources, one by one, and lets the sweep look for each hole: does it find what it is for? Prints by which
- * request. `node test/conformance/guards/planted-holes.ts [name…]`; exits 1 when one was not found.
+ * Mutation test of the sweep: removes each authorization check from a copy of the sources, and
+ * prints the request that detects it. `node test/conformance/guards/planted-holes.ts [name…]` exits
+ * with 1 if a hole is not detected.
  */
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -10,7 +11,7 @@ import { join } from 'node:path';
 interface Hole {
   readonly name: string;
   readonly file: string;
-  /** Which part of the sweep is to find it. */
+  /** The part of the sweep that must detect it. */
   readonly in: readonly string[];
   readonly from: string;
   readonly to: string;
@@ -123,7 +124,7 @@ const left = new Set(['.git', '.cache', '.runtime', 'data', 'node_modules', 'ben
 function copyInto(folder: string): void {
   for (const name of fs.readdirSync(root))
     if (!left.has(name))
-      // By their times the launcher sees that the packages are installed.
+      // The launcher uses these timestamps to see that the packages are installed.
       fs.cpSync(join(root, name), join(folder, name), {
         recursive: true,
         preserveTimestamps: true,
@@ -132,7 +133,7 @@ function copyInto(folder: string): void {
     fs.symlinkSync(join(root, name), join(folder, name));
 }
 
-/** What the sweep says of the copy while the hole is in it. */
+/** The sweep's findings for the copy with this hole. */
 function search(folder: string, { file, from, to, in: services }: Hole): string | undefined {
   const path = join(folder, file);
   const source = fs.readFileSync(path, 'utf8');
@@ -153,17 +154,17 @@ function search(folder: string, { file, from, to, in: services }: Hole): string 
   }
 }
 
-const wanted = process.argv.slice(2);
+const filters = process.argv.slice(2);
 const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-hole-'));
 try {
   copyInto(folder);
   for (const hole of holes) {
-    if (wanted.length > 0 && !wanted.some((word) => hole.name.includes(word))) continue;
-    const found = search(folder, hole);
+    if (filters.length > 0 && !filters.some((word) => hole.name.includes(word))) continue;
+    const findings = search(folder, hole);
     console.log(
-      `${found === undefined ? 'NOT FOUND' : 'found'} | ${hole.name} | ${found?.slice(2, 240) ?? ''}`,
+      `${findings === undefined ? 'NOT FOUND' : 'found'} | ${hole.name} | ${findings?.slice(2, 240) ?? ''}`,
     );
-    if (found === undefined) process.exitCode = 1;
+    if (findings === undefined) process.exitCode = 1;
   }
 } finally {
   fs.rmSync(folder, { recursive: true, force: true });

@@ -1,6 +1,7 @@
 /**
- * The sweep by itself, over a cloud of its own: prints a line for each thing that is wrong.
- * `node test/conformance/guards/print.ts [identity|image|network|key-manager|volume|compute|placement|orchestration|control|objects…]`
+ * Runs the authorization sweep on a new cloud, and prints each finding. `node
+ * test/conformance/guards/print.ts
+ * [identity|image|network|key-manager|volume|compute|placement|orchestration|control|objects…]`
  */
 import { TestCloud } from '../../support/cloud.ts';
 import { settings, sweep } from './run.ts';

@@ -1,7 +1,7 @@
-/** Which of a team's things a word in a path, or the name of a property, means. */
+/** Maps path segments and property names to the IDs of a team's resources. */
 import type { Ids } from './world.ts';
 
-/** Where services call a thing otherwise than the path of its own does. */
+/** Names that differ from the resource's own path segment. */
 const otherNames: Readonly<Record<string, string>> = {
   'tenant-networks': 'networks',
   'quota-sets': 'projects',
@@ -45,7 +45,7 @@ function find(word: string, ids: Ids): string | undefined {
   return ids[word] ?? ids[otherNames[word] ?? ''];
 }
 
-/** `/v2.0/routers/:id` with a router's id; `unknown` tells parameters that nothing is known for. */
+/** Substitutes the team's IDs for the parameters of a path such as `/v2.0/routers/:id`. */
 export function filled(path: string, ids: Ids): { readonly path: string; readonly known: boolean } {
   let known = true;
   const segments = path.split('/');

@@ -1,4 +1,4 @@
-/** The whole sweep over one cloud: what is wrong there, line by line. */
+/** Runs the authorization sweep on one cloud and collects the findings. */
 import type { CloudInfo } from '../../support/cloud.ts';
 import { callersOf, signersOf } from './callers.ts';
 import { boxOf, found, iamProbes, s3Probes, swiftProbes } from './objects.ts';
@@ -7,7 +7,7 @@ import { leaks } from './secrets.ts';
 import { ask, probesOf, seen } from './sweep.ts';
 import { openClient, secretWord, World } from './world.ts';
 
-/** Settings of a cloud in which everything can be had at once, nothing touches the machine, and nobody but callers changes a project's things. */
+/** Settings for instant creation, no effect on the machine, and no background changes. */
 export const settings = [
   'metering:\n  sweepSeconds: 0',
   'image:\n  guest: false',
@@ -18,11 +18,11 @@ export const settings = [
 export interface Result {
   readonly asked: number;
   readonly problems: readonly string[];
-  /** What is allowed and was not met. */
+  /** Exceptions that were not needed. */
   readonly unused: readonly string[];
 }
 
-/** `only` are services by the names of `placesOf`, or `objects`; all of them when there is none. */
+/** `only` has service names or `objects`. If it is empty, all services are checked. */
 export async function sweep(
   { info, data }: { readonly info: CloudInfo; readonly data: string },
   only: readonly string[] = [],
@@ -36,14 +36,14 @@ export async function sweep(
     const callers = await callersOf(world, team, other);
     const [box, own] = [await boxOf(client, world, team), await boxOf(client, world, other)];
     const signers = await signersOf(world, callers, team, { box, own });
-    const places = only.includes('objects') ? [] : placesOf(only);
-    const look = async () =>
-      new Map([...(await seen(client, places, team)), ['the bucket', await found(client, box)]]);
-    // Some things are made when they are first looked at.
-    await look();
-    const before = await look();
+    const routes = only.includes('objects') ? [] : placesOf(only);
+    const snapshot = async () =>
+      new Map([...(await seen(client, routes, team)), ['the bucket', await found(client, box)]]);
+    // Some resources are created by their first read.
+    await snapshot();
+    const before = await snapshot();
     const probes = [
-      ...probesOf(places, callers, { team, other }),
+      ...probesOf(routes, callers, { team, other }),
       ...(only.length > 0 && !only.includes('objects')
         ? []
         : [
@@ -54,11 +54,11 @@ export async function sweep(
     ];
     const words = Object.values(team.ids).filter((id) => id.includes(secretWord));
     const { findings, unused } = await ask(client, probes, new RegExp(words.join('|'), 'g'));
-    const after = await look();
+    const after = await snapshot();
     const changed = [...before].filter(([name, text]) => after.get(name) !== text);
     const reader = callers.find(({ name }) => name === 'reader')?.token ?? '';
     const { dashboard } = info.endpoints;
-    const leaked = await leaks({ world, team, reader, places, dashboard, data });
+    const leaked = await leaks({ world, team, reader, places: routes, dashboard, data });
     return {
       asked: probes.length,
       problems: [

@@ -1,4 +1,4 @@
-/** What may be seen: a team's secrets are in no answer to its reader, no audit record, no log and no message to a dashboard page. */
+/** Checks that a team's secrets are in no reader's response, audit record, log or live update. */
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ type Text = readonly [where: string, text: string];
 
 export async function leaks(search: Search): Promise<string[]> {
   const { world, team, data } = search;
-  const heard = await heardOfSignal(search);
+  const updates = await updatesOnSignal(search);
   const audit = await world.make({
     method: 'GET',
     path: '/control/v1/audit?service=orchestration&limit=20',
@@ -31,14 +31,16 @@ export async function leaks(search: Search): Promise<string[]> {
     .filter((one) => one.isFile());
   const texts: Text[] = [
     ...(await readBy(search)),
-    ...heard,
+    ...updates,
     ['the audit trail', audit.text],
     ...logs.map(
       ({ name }): Text => [`log/${name}`, fs.readFileSync(join(data, 'log', name), 'utf8')],
     ),
   ];
   const secrets = [plantedSecret, team.ids.signal?.replace(/.*\./, '') ?? ''];
-  const strangers = heard.filter(([who, text]) => who.includes('none') && /"(path|id)"/.test(text));
+  const strangers = updates.filter(
+    ([who, text]) => who.includes('none') && /"(path|id)"/.test(text),
+  );
   return [
     ...texts
       .filter(([, text]) => secrets.some((one) => text.includes(one)))
@@ -47,7 +49,7 @@ export async function leaks(search: Search): Promise<string[]> {
   ];
 }
 
-/** Every GET; those of orchestration for each nested stack too. */
+/** Sends every GET, and those of orchestration for each nested stack too. */
 async function readBy({ world, team, reader: token, places }: Search): Promise<Text[]> {
   const path = `/orchestration/v1/${team.projectId}/stacks?show_nested=true`;
   const stacks = (await world.make({ method: 'GET', path, token })).json.stacks as Json[];
@@ -57,21 +59,21 @@ async function readBy({ world, team, reader: token, places }: Search): Promise<T
     ':stack_id': String(id),
   }));
   const texts: Text[] = [];
-  for (const place of places.filter(({ method }) => method === 'GET'))
-    for (const ids of place.path.includes(':stack_id') ? ofStacks : [team.ids]) {
-      const call = callOf(place, ids, {});
-      const query = place.path.endsWith(':stack_id/resources') ? '?with_detail=true' : '';
+  for (const route of places.filter(({ method }) => method === 'GET'))
+    for (const ids of route.path.includes(':stack_id') ? ofStacks : [team.ids]) {
+      const call = callOf(route, ids, {});
+      const query = route.path.endsWith(':stack_id/resources') ? '?with_detail=true' : '';
       const { text } = await world.client.call({ ...call, path: call.path + query, token });
-      texts.push([`reader: ${place.name}`, text]);
+      texts.push([`reader: ${route.name}`, text]);
     }
   return texts;
 }
 
-/** What the pages of the reader and of a user without roles are told when the stack is signalled. */
-async function heardOfSignal({ world, team, dashboard }: Search): Promise<Text[]> {
+/** The live updates that the reader and a user without roles get when the stack is signaled. */
+async function updatesOnSignal({ world, team, dashboard }: Search): Promise<Text[]> {
   const users = [`reader-${team.name}`, `none-${team.name}`];
   const pages = await Promise.all(users.map((user) => openPage(dashboard, user)));
-  const heard = pages.map(async (page, at): Promise<Text> => {
+  const updates = pages.map(async (page, at): Promise<Text> => {
     let text = '';
     await new Promise<void>((resolve, reject) => {
       page.on('close', () =>
@@ -88,7 +90,7 @@ async function heardOfSignal({ world, team, dashboard }: Search): Promise<Text[]
   const path = `/orchestration/v1/${team.projectId}/signals/${team.ids.signal}`;
   const { status, text } = await world.client.call({ method: 'POST', path, body: {} });
   if (status !== 200) throw new Error(`the signal: ${status} ${text}`);
-  return await Promise.all(heard);
+  return await Promise.all(updates);
 }
 
 async function openPage(dashboard: string, username: string): Promise<WebSocket> {

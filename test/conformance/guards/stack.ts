@@ -1,8 +1,8 @@
-/** A team's stack, with secrets in every place where a stack keeps values. */
+/** A team's stack, with secrets in every field that stores values. */
 import { until } from '#common/testing/until';
 import type { Ids, Json, World } from './world.ts';
 
-/** Given to the cloud only as a secret: no reader, audit record, log or page may have it. */
+/** Sent only as a secret, so it must not appear in a reader's response, a log or a page. */
 export const plantedSecret = 'planted-91c4';
 
 const heat = (type: string, properties: Json = {}) => ({ type: `OS::Heat::${type}`, properties });
@@ -33,34 +33,34 @@ export async function stackOf(
   world: World,
   { word, token, ids }: { readonly word: string; readonly token: string; readonly ids: Ids },
 ): Promise<Ids> {
-  const ask = async (method: string, below: string, body?: Json) => {
+  const request = async (method: string, below: string, body?: Json) => {
     const path = `/orchestration/v1/${ids.projects}${below}`;
     return (await world.make({ method, path, token, body })).json;
   };
   const name = `${word}-stack`;
   const environment = { parameter_defaults: { password: plantedSecret } };
-  const made = await ask('POST', '/stacks', {
+  const created = await request('POST', '/stacks', {
     stack_name: name,
     template: templateOf(word),
     environment,
   });
-  const id = String((made.stack as Json).id);
+  const id = String((created.stack as Json).id);
   const own = `/stacks/${name}/${id}`;
   const settled = async () => {
     const stack = await until(
-      async () => (await ask('GET', own)).stack as Json,
+      async () => (await request('GET', own)).stack as Json,
       ({ stack_status }) => /(COMPLETE|FAILED)$/.test(String(stack_status)),
     );
     if (String(stack.stack_status).endsWith('FAILED')) throw new Error(JSON.stringify(stack));
     return stack;
   };
   await settled();
-  const snapshot = await ask('POST', `${own}/snapshots`, {});
+  const snapshot = await request('POST', `${own}/snapshots`, {});
   const url = JSON.stringify((await settled()).outputs);
-  const script = (await ask('GET', `${own}/resources/script`)).resource as Json;
-  const [event] = (await ask('GET', `${own}/resources/${word}-copy/events`)).events as Json[];
+  const script = (await request('GET', `${own}/resources/script`)).resource as Json;
+  const [event] = (await request('GET', `${own}/resources/${word}-copy/events`)).events as Json[];
   const config = String(script.physical_resource_id);
-  const { software_deployment: deployment } = await ask('POST', '/software_deployments', {
+  const { software_deployment: deployment } = await request('POST', '/software_deployments', {
     config_id: config,
     server_id: ids.servers,
     input_values: { password: plantedSecret },

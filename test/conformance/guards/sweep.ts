@@ -1,10 +1,11 @@
 /**
- * Asks every route as everybody who must not, with another team's ids:
+ * The authorization sweep. It calls every route with another team's IDs:
  *
- * 1. in the path and the body, as each caller;
- * 2. in body, query and headers behind a path of one's own, as a member of another team.
+ * 1. in the path and the body, as each unauthorized caller;
+ * 2. in the body, query and headers of the caller's own path, as a member of another team.
  *
- * What is answered must be a refusal and must not hold the team's secret word; and afterwards the team must see what it had, as it was.
+ * Each response must be a refusal without the team's secret word, and the team's resources must be
+ * unchanged afterwards.
  */
 import { type Allowance, allowed, mayList } from './allowed.ts';
 import type { Caller } from './callers.ts';
@@ -23,46 +24,46 @@ export interface Probe {
   readonly place: string;
   readonly caller: Caller;
   readonly call: Call;
-  /** Who is nobody gets 401 and nothing else. */
+  /** An unauthenticated caller must get 401. */
   readonly only401: boolean;
-  /** What this caller may ask: an answer is right. */
+  /** The caller is allowed to make this request. */
   readonly isOpen: boolean;
-  /** … with the team's secret word in it. */
+  /** The response may contain the team's secret word. */
   readonly mayKnow?: boolean;
 }
 
 const order = ['HEAD', 'OPTIONS', 'GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
 const inFlight = 16;
-/** What is counted anew each time it is looked at. */
-const restless = /simple-tenant-usage/;
+/** Responses that change with every read. */
+const volatile = /simple-tenant-usage/;
 
 export function probesOf(
-  places: readonly Place[],
+  routes: readonly Place[],
   callers: readonly Caller[],
   { team, other }: { readonly team: Team; readonly other: Team },
 ): Probe[] {
-  const probes = places.flatMap((place) => {
-    const only401 = place.policy !== 'public';
-    const direct = place.asked(team.ids, 'needed').flatMap((asked) =>
+  const probes = routes.flatMap((route) => {
+    const only401 = route.policy !== 'public';
+    const direct = route.asked(team.ids, 'needed').flatMap((request) =>
       callers.map((caller) => {
-        const call = as(caller, callOf(place, team.ids, asked));
-        const open = only401 && isOpen(place, caller, call, team);
+        const call = as(caller, callOf(route, team.ids, request));
+        const open = only401 && isOpen(route, caller, call, team);
         return {
-          place: place.name,
+          place: route.name,
           caller,
           only401,
           call,
           isOpen: open,
-          mayKnow: open && reads(place, caller),
+          mayKnow: open && reads(route, caller),
         };
       }),
     );
-    return [...direct, ...indirect(place, callers, team, other)];
+    return [...direct, ...indirect(route, callers, team, other)];
   });
   return probes;
 }
 
-/** Looks first, deletions last. */
+/** Reads first, deletions last. */
 export function inOrder(probes: readonly Probe[]): readonly Probe[] {
   const rank = ({ call }: Probe) => order.indexOf(call.method);
   return probes.toSorted((a, b) => rank(a) - rank(b));
@@ -71,62 +72,62 @@ export function inOrder(probes: readonly Probe[]): readonly Probe[] {
 const as = ({ token }: Caller, call: Call): Call =>
   token === undefined ? call : { ...call, token };
 
-/** Readers read what is their project's, members of another team make things of their own, and some lists are for all. */
-function isOpen(place: Place, caller: Caller, call: Call, team: Team): boolean {
+/** Readers may read their project, other teams may create resources, and some lists are public. */
+function isOpen(route: Place, caller: Caller, call: Call, team: Team): boolean {
   const isAbout = JSON.stringify([call.path, call.body]).match(idsOf(team)) !== null;
-  if (isAbout) return reads(place, caller);
-  if (place.method === 'GET') return mayList(place.path, caller.name);
-  return caller.name === 'other member' && things.some((one) => makes(one, place.path));
+  if (isAbout) return reads(route, caller);
+  if (route.method === 'GET') return mayList(route.path, caller.name);
+  return caller.name === 'other member' && things.some((one) => makes(one, route.path));
 }
 
-/** What is a project's, not what is its members'. */
+/** A reader sees the project's resources, but not those of its users. */
 const reads = ({ method, path }: Place, { name }: Caller): boolean =>
   method === 'GET' && name === 'reader' && !/^\/v3|keypairs/.test(path);
 
-/** A path of one's own, and another's ids wherever else an id may stand. */
+/** Requests to the caller's own path, with another team's IDs everywhere else. */
 function indirect(
-  place: Place,
+  route: Place,
   callers: readonly Caller[],
   team: Team,
   other: Team,
 ): readonly Probe[] {
   const caller = callers.find(({ name }) => name === 'other member');
-  if (caller === undefined || place.method === 'DELETE') return [];
+  if (caller === undefined || route.method === 'DELETE') return [];
   const probe = (call: Call, open: boolean) => ({
-    place: `${place.name} with references`,
+    place: `${route.name} with references`,
     caller,
     only401: true,
     isOpen: open,
     call: as(caller, call),
   });
-  if (place.method === 'GET') {
-    // Neutron refuses filters that it does not know, and then has shown nothing.
-    const asked = new URLSearchParams({
+  if (route.method === 'GET') {
+    // Neutron refuses unknown filters, which would leave the list untested.
+    const request = new URLSearchParams({
       project_id: team.projectId,
       tenant_id: team.projectId,
-      ...(place.service === 'network'
+      ...(route.service === 'network'
         ? {}
         : { owner: team.projectId, user_id: team.userId, all_tenants: '1', all_projects: '1' }),
     });
-    const call = callOf(place, other.ids, {});
+    const call = callOf(route, other.ids, {});
     const headers = {
       ...call.headers,
       'x-project-id': team.projectId,
       'x-tenant-id': team.projectId,
     };
-    // These refuse a request with any argument that they do not know, so each is sent alone.
-    const queries = ['rating', 'alarming', 'load-balancer'].includes(place.service)
-      ? [...asked].map((one) => new URLSearchParams([one]))
-      : [asked];
+    // These services refuse unknown parameters, so each one is sent separately.
+    const queries = ['rating', 'alarming', 'load-balancer'].includes(route.service)
+      ? [...request].map((one) => new URLSearchParams([one]))
+      : [request];
     return queries.map((query) => probe({ ...call, path: `${call.path}?${query}`, headers }, true));
   }
-  return place
+  return route
     .asked(team.ids, 'all', other.ids)
     .filter(({ body }) => JSON.stringify(body ?? '').match(idsOf(team)) !== null)
-    .map((asked) => probe(callOf(place, other.ids, asked), false));
+    .map((request) => probe(callOf(route, other.ids, request), false));
 }
 
-/** What is the cloud's, though it stands among a team's. */
+/** IDs in a team's set that belong to the whole cloud. */
 const shared = new Set([
   'resource',
   'domains',
@@ -147,11 +148,11 @@ const idsOf = ({ ids }: Team): RegExp =>
 
 export interface Outcome {
   readonly findings: readonly Finding[];
-  /** Allowances that nothing needed. */
+  /** Exceptions that were not needed. */
   readonly unused: readonly Allowance[];
 }
 
-/** `hidden` are ids that hold the secret word: they come back in refusals. */
+/** `hidden` matches IDs that contain the secret word, which refusals may echo. */
 export async function ask(
   client: Client,
   probes: readonly Probe[],
@@ -162,16 +163,17 @@ export async function ask(
   const waiting = inOrder(probes).toReversed();
   const work = async () => {
     for (let probe = waiting.pop(); probe !== undefined; probe = waiting.pop()) {
-      const says = judge(probe, await client.call(probe.call), hidden);
-      if (says === undefined) continue;
+      const violation = judge(probe, await client.call(probe.call), hidden);
+      if (violation === undefined) continue;
       const { place, caller } = probe;
       const allowance = allowed.find(
         (one) =>
           one.what.test(place) &&
-          one.says?.test(says) !== false &&
+          one.says?.test(violation) !== false &&
           one.who?.includes(caller.name) !== false,
       );
-      if (allowance === undefined) findings.push({ place: `${caller.name}: ${place}`, says });
+      if (allowance === undefined)
+        findings.push({ place: `${caller.name}: ${place}`, says: violation });
       else used.add(allowance);
     }
   };
@@ -179,8 +181,8 @@ export async function ask(
   return { findings, unused: allowed.filter((one) => !used.has(one)) };
 }
 
-/** Refusals of who asks, or for whom, that services say with a 400. */
-const otherWords = new RegExp(
+/** Authorization failures that services report with status 400. */
+const authorizationErrors = new RegExp(
   [
     'Malformed request url',
     'scoped to a project is needed',
@@ -192,38 +194,38 @@ const otherWords = new RegExp(
   ].join('|'),
 );
 
-/** What is wrong with an answer; undefined for a refusal of who asks. */
+/** Describes the violation, or returns undefined if the caller was refused. */
 function judge(probe: Probe, { status, text }: Answer, hidden: RegExp): string | undefined {
   const { caller, only401, isOpen, mayKnow = false } = probe;
-  const says = `${status} ${text.slice(0, 200)}`;
-  if (!mayKnow && text.replaceAll(hidden, '').includes(secretWord)) return `tells: ${says}`;
-  if (status >= 500 && status !== 501) return says;
-  if (caller.isNobody && only401) return status === 401 ? undefined : says;
-  if (status < 400) return isOpen ? undefined : says;
-  // Said of the request, not of who sends it: then nobody knows what a better one would get.
-  const isUnclear = [400, 409, 413, 415].includes(status) && !otherWords.test(text);
-  return isUnclear && !isOpen ? says : undefined;
+  const violation = `${status} ${text.slice(0, 200)}`;
+  if (!mayKnow && text.replaceAll(hidden, '').includes(secretWord)) return `tells: ${violation}`;
+  if (status >= 500 && status !== 501) return violation;
+  if (caller.isNobody && only401) return status === 401 ? undefined : violation;
+  if (status < 400) return isOpen ? undefined : violation;
+  // A refusal of the request itself does not show whether a valid one would be authorized.
+  const isUnclear = [400, 409, 413, 415].includes(status) && !authorizationErrors.test(text);
+  return isUnclear && !isOpen ? violation : undefined;
 }
 
-/** What the team sees of its own, thing by thing. */
+/** The team's view of each of its resources. */
 export async function seen(
   client: Client,
-  places: readonly Place[],
+  routes: readonly Place[],
   team: Team,
 ): Promise<ReadonlyMap<string, string>> {
-  const own = places.filter(
+  const own = routes.filter(
     ({ method, path }) =>
       method === 'GET' &&
       path.includes(':') &&
-      !restless.test(path) &&
+      !volatile.test(path) &&
       filled(path, team.ids).known,
   );
-  const found = new Map<string, string>();
-  for (const place of own) {
-    const call = callOf(place, team.ids, {});
+  const views = new Map<string, string>();
+  for (const route of own) {
+    const call = callOf(route, team.ids, {});
     const { status, text } = await client.call({ ...call, token: team.token });
     const still = text.replaceAll(/\d{4}-\d\d-\d\d[T ][\d:.]+Z?|req-[\w-]+/g, '');
-    if (status < 300) found.set(place.name, still);
+    if (status < 300) views.set(route.name, still);
   }
-  return found;
+  return views;
 }

@@ -1,4 +1,4 @@
-/** A cloud with two teams, strangers around them, and one of everything that a team can have. */
+/** The sweep's cloud: two teams with one resource of each kind, and unrelated users. */
 
 import { Pool } from 'undici';
 import { until } from '#common/testing/until';
@@ -23,10 +23,10 @@ export interface Call {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** In the names of all that the first team has: whoever else is told it was told too much. */
+/** A canary in the names of the first team's resources. No other caller may see it. */
 export const secretWord = 'canary-7f3a';
 
-/** What a team has, by the word before an id in a path: `networks` → its network's id. */
+/** A team's resource IDs, by the path segment before the ID, such as `networks`. */
 export type Ids = Readonly<Record<string, string>>;
 
 export interface Team {
@@ -43,7 +43,7 @@ export interface Client {
 }
 
 export function openClient(origin: string, connections = 16): Client {
-  // A burst waits for as long as its work takes.
+  // No timeout, because a burst's responses can take long.
   const pool = new Pool(origin, { connections, headersTimeout: 0 });
   return {
     call: async ({ method, path, token, body, headers }) => {
@@ -67,11 +67,11 @@ export function openClient(origin: string, connections = 16): Client {
   };
 }
 
-/** Services say it in their own ways: an id, a name, an access key, or an address that ends in it. */
-function idIn(made: Json): string {
-  const { id = made.alarm_id ?? made.access ?? made.name } = made;
+/** Services return an ID, a name, an access key, or a URL that ends with the ID. */
+function idIn(created: Json): string {
+  const { id = created.alarm_id ?? created.access ?? created.name } = created;
   if (id !== undefined) return String(id);
-  const [, address] = Object.entries(made).find(([name]) => name.endsWith('_ref')) ?? [];
+  const [, address] = Object.entries(created).find(([name]) => name.endsWith('_ref')) ?? [];
   return String(address).split('/').at(-1) ?? '';
 }
 
@@ -89,7 +89,7 @@ export class World {
   readonly client: Client;
   private readonly admin: CloudInfo['admin'];
   private root = '';
-  /** What the cloud has for everybody. */
+  /** Resources that all projects share. */
   private shared: Ids = {};
 
   constructor(client: Client, { admin }: CloudInfo) {
@@ -138,7 +138,7 @@ export class World {
     return this.root;
   }
 
-  /** Fails loudly: the sweep says nothing about a cloud in which something is missing. */
+  /** Throws on an error, because a sweep with missing resources would prove nothing. */
   async make(call: Call): Promise<Answer> {
     const answer = await this.client.call({ token: this.root, ...call });
     if (answer.status >= 300)
@@ -151,10 +151,10 @@ export class World {
     return String((json[member] as Json | undefined)?.id);
   }
 
-  async grant(place: string, userId: string, role: string): Promise<void> {
+  async grant(scope: string, userId: string, role: string): Promise<void> {
     const roles = await this.make({ method: 'GET', path: `/v3/roles?name=${role}` });
-    const [found] = roles.json.roles as Json[];
-    await this.make({ method: 'PUT', path: `/v3/${place}/users/${userId}/roles/${found?.id}` });
+    const [match] = roles.json.roles as Json[];
+    await this.make({ method: 'PUT', path: `/v3/${scope}/users/${userId}/roles/${match?.id}` });
   }
 
   async logIn(name: string, password: string, scope?: unknown, domain = 'Default') {
@@ -174,14 +174,14 @@ export class World {
     return String(headers['x-subject-token']);
   }
 
-  /** Whose token it is. */
+  /** The token's user. */
   async owner(token: string): Promise<{ readonly id: string }> {
     const headers = { 'x-subject-token': token };
     const { json } = await this.make({ method: 'GET', path: '/v3/auth/tokens', headers });
     return (json.token as { readonly user: { readonly id: string } }).user;
   }
 
-  /** A project with a member, and one of everything. */
+  /** Creates a project with a member and one resource of each kind. */
   async team(name: string, word: string): Promise<Team> {
     const projectId = await this.create('/v3/projects', 'project', { name });
     const user = { name, password: name, default_project_id: projectId };
@@ -211,7 +211,7 @@ export class World {
     return { name, projectId, userId, token, ids: { ...ids, ...ofStack } };
   }
 
-  /** Waits until something is no longer being made. */
+  /** Waits until the resource's creation has finished. */
   private async settled(path: string, member: string, token: string): Promise<void> {
     const statusIn = ({ json }: Answer) =>
       String((json[member] as Json | undefined)?.status).toLowerCase();

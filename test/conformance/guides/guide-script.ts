@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../support/cloud.ts';
 
-/** `sh` blocks run in order, and a block with `title="NAME"` is saved as that file. Other blocks are illustrations. */
+/** Runs `sh` blocks in order, saves blocks with `title="NAME"` as files, and skips the rest. */
 export function scriptOf(page: string, section?: string): string {
   const whole = fs.readFileSync(join(root, 'docs', page), 'utf8');
   const text =

@@ -1,6 +1,6 @@
 /**
- * The configurations of docs/operator/reverse-proxy.md as printed, with real clients. A firewall rule counts and rejects every
- * connection that goes neither to port 443 nor from the proxy.
+ * The configurations of docs/operator/reverse-proxy.md as printed, with real clients. A firewall
+ * rule counts and rejects every connection that goes neither to port 443 nor from the proxy.
  */
 // @needs root namespaces nftables images nginx haproxy awscli chromium curl python3-swiftclient python3-openstackclient
 
@@ -230,7 +230,7 @@ describe.each([
     expect(await page.context().cookies()).toMatchObject([
       { name: expect.stringMatching(/^__Host-/), secure: true },
     ]);
-    // The other guide's commands, as changes that the page must hear of.
+    // The other guide's commands cause changes that the page must receive.
     await sh(blocks('sh', 'single-sign-on').join(''));
     await until(() => expect(frames.join()).toContain('OS-FEDERATION'));
     machine.file('data/single-sign-on.yaml', blocks('yaml', 'single-sign-on').join(''));

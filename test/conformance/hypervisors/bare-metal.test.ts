@@ -1,4 +1,4 @@
-/** The life of a bare-metal node: an empty QEMU machine behind a Redfish emulator. Each test continues from the one before. */
+/** A bare-metal node's life cycle, on QEMU behind a Redfish emulator. The tests run in order. */
 // @needs root servers networks guest libvirt libvirt-daemon libvirt-daemon-driver-qemu python3-libvirt python3-venv python3-ironicclient ipxe-qemu python3-openstackclient chromium
 
 import * as fs from 'node:fs';
@@ -106,7 +106,7 @@ test('a rebuild survives kill -9 of the cloud while the ramdisk runs', async () 
   expect(await libvirtd.virsh('domstate', 'metal')).toContain('shut off');
 });
 
-test('nobody gets the node before its disks are erased, although it loses power meanwhile', async () => {
+test('the node is not reassigned before its disks are erased, despite a power loss', async () => {
   expect(machine.isErased()).toBe(false);
   await client.ok('server delete --wait web');
   await reaches('clean wait');

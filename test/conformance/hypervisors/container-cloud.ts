@@ -33,11 +33,11 @@ export class ContainerCloud {
 
   async prepare(): Promise<void> {
     const first = async (kind: string, name: string): Promise<string> => {
-      const found = await this.api.call<Record<string, { id: string }[]>>(
+      const listing = await this.api.call<Record<string, { id: string }[]>>(
         'GET',
         `/network/v2.0/${kind.replace('_', '-')}?name=${name}`,
       );
-      return found[kind]?.[0]?.id ?? '';
+      return listing[kind]?.[0]?.id ?? '';
     };
     this.networks.public = await first('networks', 'public');
     const router = await this.neutron('router', {

@@ -23,7 +23,7 @@ umoci config --image layout:web --config.user www --config.workingdir /www --con
   --config.cmd 'trap exit TERM; echo $GREETING from $(id -un) with $(ls | cat); httpd -f & wait'
 for kind in oci docker; do skopeo copy --quiet oci:layout:web $kind-archive:$kind.tar:web; done`;
 
-/** `system` runs an init with an SSH server and a console shell. The others run a web server as an ordinary user. */
+/** `system` has an init, SSH and a console shell. The others run an unprivileged web server. */
 export async function buildContainerImages(
   folder: string,
 ): Promise<Record<'system' | 'oci' | 'docker', string>> {

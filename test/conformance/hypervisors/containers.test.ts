@@ -246,7 +246,7 @@ describe('a system container', () => {
     expect(await world.log(debian)).toContain('System Power Off');
   });
 
-  test('writes on through kill -9 of the cloud, which finishes an interrupted start and leaves nothing', async () => {
+  test('keeps writing through kill -9 of the cloud, which finishes an interrupted start and leaks nothing', async () => {
     await inside('(for n in $(seq 100); do echo $n >>/count; sync /count; usleep 50000; done &)');
     const starting = await world.request(image);
     await until(async () =>

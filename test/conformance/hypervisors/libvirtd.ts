@@ -1,4 +1,4 @@
-/** A libvirtd of the test's own. Its configuration and state are in a private mount namespace, so it shares nothing with the machine's. */
+/** A private libvirtd, with its configuration and state in a separate mount namespace. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,7 +14,10 @@ cgroup_controllers = []
 namespaces = []
 `;
 
-/** A probe takes seconds. libvirt would probe QEMU's other emulators, and again at each call if only root can open /dev/kvm. */
+/**
+ * A probe takes seconds. libvirt would probe QEMU's other emulators, and again at each call if only
+ * root can open /dev/kvm.
+ */
 const script = `
 for path in /etc/libvirt /run/libvirt /var/lib/libvirt /var/cache/libvirt /var/log/libvirt; do
   mkdir -p $path "$0$path"

@@ -1,4 +1,4 @@
-/** govmomi's ESXi simulator, behind a proxy that adds three things which ESXi has and libvirt needs. */
+/** govmomi's ESXi simulator, behind a proxy that adds the ESXi behavior that libvirt needs. */
 
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -37,8 +37,8 @@ export async function startVcsim(folder: string, password: string) {
     (text) => text.includes('GOVC_URL'),
   );
   const [datastore = ''] = fs.globSync(join(folder, 'govcsim-*LocalDS_0*'));
-  const proxy = createServer((asked, response) => {
-    const { url: path = '', method, headers } = asked;
+  const proxy = createServer((incoming, response) => {
+    const { url: path = '', method, headers } = incoming;
     // ESXi creates these files, which the simulator expects to find.
     const machine = /^\/folder\/(.+)\.vmx\?/.exec(decodeURIComponent(path))?.[1];
     if (method === 'PUT' && machine)
@@ -47,11 +47,11 @@ export async function startVcsim(folder: string, password: string) {
     const forwarded = request(
       { host: '127.0.0.1', port, path, method, headers },
       async (answer) => {
-        const { 'content-length': _, ...kept } = answer.headers;
-        response.writeHead(answer.statusCode ?? 502, kept).end(completed(await text(answer)));
+        const { 'content-length': _, ...forwarded } = answer.headers;
+        response.writeHead(answer.statusCode ?? 502, forwarded).end(completed(await text(answer)));
       },
     );
-    asked.pipe(forwarded);
+    incoming.pipe(forwarded);
   }).listen(port + 1, '127.0.0.1');
   return {
     uri: `esx://root@127.0.0.1:${port + 1}/?transport=http`,

@@ -1,4 +1,4 @@
-/** A real guest under Debian's Xen, which itself runs in QEMU. The driver runs in dom0 (`xen/in-dom0.ts`). */
+/** A real guest under Xen, nested in QEMU. The driver runs in dom0 (`xen/in-dom0.ts`). */
 // @needs root libvirt guest namespaces libvirt-daemon xz-utils
 
 import { spawn } from 'node:child_process';

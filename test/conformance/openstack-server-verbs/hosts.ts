@@ -1,4 +1,4 @@
-/** What servers run on, as an administrator sees it. */
+/** Administrator commands for hypervisors, services and aggregates. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
 import type { Of } from './clients.ts';
@@ -19,13 +19,13 @@ export function hostVerbs(of: Of): void {
     expect(off).toMatchObject({ Status: 'disabled', 'Disabled Reason': 'tea' });
     await admin.ok(`compute service set ${host} nova-compute --enable`);
     expect(column(await admin.json(services), 'Status')).toEqual(['enabled', 'enabled']);
-    // One that still runs guests, or that would be back at its next sign of life.
+    // A service that still has guests cannot be deleted.
     const { 'OS-EXT-SRV-ATTR:host': used } = await admin.json('server show uno');
     const busy = (await admin.json(`${services} --host ${used}`))[0];
     expect(await admin.refused(`compute service delete ${busy.ID}`)).toMatch(/servers|instances/);
   });
 
-  it('host, which later versions of the API no longer have', async () => {
+  it('host commands, which later microversions removed', async () => {
     const { admin, older } = of();
     const [{ 'Host Name': host }] = await older.json('host list');
     const [total] = await older.json(`host show ${host}`);
@@ -59,7 +59,7 @@ export function hostVerbs(of: Of): void {
     expect(await admin.json('aggregate list')).toEqual([]);
   });
 
-  it('compute agent, which no cloud has any more', async () => {
+  it('compute agent commands, which upstream has removed', async () => {
     const { older } = of();
     for (const verb of ['create os arch 1 url md5 xen', 'delete 1', 'list', 'set 1 --url url'])
       expect(await older.refused(`compute agent ${verb}`)).toMatch(/could not be found/);

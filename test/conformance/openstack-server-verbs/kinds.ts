@@ -1,4 +1,4 @@
-/** What servers are made by: flavors, keys, groups. */
+/** Commands for flavors, key pairs and server groups. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
 import type { Of } from './clients.ts';
@@ -32,8 +32,8 @@ export function kindVerbs(of: Of): void {
 
   it('server group', async () => {
     const { admin } = of();
-    const made = 'server group create apart --policy anti-affinity --rule max_server_per_host=2';
-    expect(await admin.json(made)).toMatchObject({ policy: 'anti-affinity' });
+    const create = 'server group create apart --policy anti-affinity --rule max_server_per_host=2';
+    expect(await admin.json(create)).toMatchObject({ policy: 'anti-affinity' });
     expect(column(await admin.json('server group list'), 'Name')).toEqual(['apart']);
     expect(await admin.json('server group show apart')).toMatchObject({
       rules: { max_server_per_host: 2 },

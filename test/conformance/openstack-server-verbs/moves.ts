@@ -1,4 +1,4 @@
-/** Verbs that bring a server to another size or host. */
+/** Commands that resize, migrate or evacuate a server. */
 
 import { expect, it } from 'vitest';
 import { until } from '#common/testing/until';
@@ -21,7 +21,7 @@ export function moveVerbs(of: Of): void {
     ]) {
       await admin.ok(`server ${go} uno`);
       await admin.until(show, at('VERIFY_RESIZE'));
-      // Two of them warn that they will go.
+      // Two of these commands print a deprecation warning.
       expect(await admin.run(`server ${end} uno`)).toMatchObject({ code: 0 });
       await admin.until(show, at('ACTIVE'));
     }
@@ -31,7 +31,7 @@ export function moveVerbs(of: Of): void {
     ]);
   });
 
-  it('server migrate --live-migration, which cannot be hurried or ended once it is over', async () => {
+  it('server migrate --live-migration, and a finished migration cannot be forced or aborted', async () => {
     const { admin } = of();
     const before = (await admin.json(show))[on];
     await admin.ok('server migrate uno --live-migration');
@@ -47,12 +47,12 @@ export function moveVerbs(of: Of): void {
       );
   });
 
-  it('server evacuate, from a host that is said to be down', async () => {
+  it('server evacuate, from a host that is forced down', async () => {
     const { admin } = of();
     const before = (await admin.json(show))[on];
     expect(await admin.refused('server evacuate uno')).toMatch(/still in use/);
     await admin.ok(`compute service set ${before} nova-compute --down`);
-    // It is on its way when this client stumbles over the answer, which is empty since 2.14.
+    // The evacuation starts, but this client fails on the response, which is empty since 2.14.
     expect(await admin.refused('server evacuate uno')).toContain("no attribute 'to_dict'");
     const { [on]: after } = await admin.until(show, at('ACTIVE'));
     expect(after).not.toBe(before);

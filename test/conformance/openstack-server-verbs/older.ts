@@ -1,11 +1,11 @@
-/** What programs of the time before 2.36 ask of the compute API and other services have: the `openstack` client asks those itself. */
+/** The compute API's proxies to other services before 2.36, which `openstack` does not use. */
 
 import { expect, it } from 'vitest';
 import { fetch } from '#common/testing/http';
 import type { Of } from './clients.ts';
 
 export function olderCalls(of: Of): void {
-  it('what other services have, by the compute API’s first version', async () => {
+  it('compute microversion 2.1 proxies the resources of other services', async () => {
     const { admin, cloud } = of();
     const { id: token } = await admin.json('token issue');
     const call = async (method: string, path: string, body?: object) => {
@@ -14,15 +14,15 @@ export function olderCalls(of: Of): void {
         headers: { 'X-Auth-Token': token, 'Content-Type': 'application/json' },
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });
-      const said = await response.text();
-      return { status: response.status, body: said === '' ? {} : JSON.parse(said) };
+      const fields = await response.text();
+      return { status: response.status, body: fields === '' ? {} : JSON.parse(fields) };
     };
     const { volume } = (
       await call('POST', '/os-volumes', { volume: { size: 1, display_name: 'old' } })
     ).body;
     await admin.until('volume show old', { status: 'available' });
-    const wanted = { volume_id: volume.id, display_name: 'older' };
-    const { snapshot } = (await call('POST', '/os-snapshots', { snapshot: wanted })).body;
+    const request = { volume_id: volume.id, display_name: 'older' };
+    const { snapshot } = (await call('POST', '/os-snapshots', { snapshot: request })).body;
     await admin.until('volume snapshot show older', { status: 'available' });
     const shown = await call('GET', `/os-snapshots/${snapshot.id}`);
     expect(shown.body.snapshot).toMatchObject({ displayName: 'older', volumeId: volume.id });

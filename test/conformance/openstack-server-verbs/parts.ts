@@ -1,4 +1,4 @@
-/** What is added to a server and taken away again: disks, ports, addresses, security groups. */
+/** Commands that attach and detach volumes, ports, addresses and security groups. */
 
 import { expect, it } from 'vitest';
 import { until } from '#common/testing/until';
@@ -35,7 +35,7 @@ export function partVerbs(of: Of): void {
     await until(async () => expect(await addresses()).toContain('10.9.0.77'));
     await older.ok('server add fixed ip uno red');
     await until(async () => expect(await addresses()).toHaveLength(3));
-    // A call that this client has lost: it asks nobody.
+    // This client fails before it sends a request.
     const lost = await older.refused('server remove fixed ip uno 10.9.0.77');
     expect(lost.trim()).toBe('remove_fixed_ip');
     await admin.ok('server remove network uno red');

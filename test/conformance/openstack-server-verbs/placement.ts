@@ -1,4 +1,4 @@
-/** `openstack resource …`, `trait …`, `allocation candidate …`: what Placement knows, and what others write there. */
+/** Placement commands: `openstack resource …`, `trait …` and `allocation candidate …`. */
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';

@@ -1,4 +1,4 @@
-/** How much may be used, how much is, and what the client tells of the cloud. */
+/** Commands for quotas, limits, usage and general information. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
 import type { Of } from './clients.ts';
@@ -32,7 +32,7 @@ export function quotaVerbs(of: Of): void {
   it('project cleanup and purge', async () => {
     const { admin } = of();
     await admin.ok('role add member --user admin --project small');
-    // It warns that Swift's address does not say what version it is.
+    // The client warns that Swift's endpoint has no version document.
     const dry = await admin.run('project cleanup --project small --dry-run');
     expect([dry.code, dry.stdout.trim()]).toEqual([0, '']);
     const purged = await admin.run('project purge --project small');

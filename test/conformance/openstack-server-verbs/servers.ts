@@ -1,11 +1,11 @@
-/** `openstack server …` on one server: what it is called, whether it runs, what is made of it. */
+/** `openstack server …` on one server: attributes, power states, images and consoles. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
 import { at, type Of } from './clients.ts';
 
 const show = 'server show uno';
 
-/** What is done to it, and what it is afterwards. */
+/** Each action with the resulting status. */
 const states = [
   ...[['stop', 'SHUTOFF'] as const, ['start', 'ACTIVE'] as const],
   ...[['pause', 'PAUSED'] as const, ['unpause', 'ACTIVE'] as const],
@@ -28,7 +28,7 @@ export function serverVerbs(of: Of): void {
     expect(listed).toMatchObject({ Name: 'uno', Status: 'ACTIVE', Flavor: 'small' });
   });
 
-  it('server stop, start and whatever else changes its state', async () => {
+  it('server stop, start and the other state changes', async () => {
     const { admin } = of();
     for (const [verb, status] of states) {
       await admin.ok(`server ${verb} uno`);

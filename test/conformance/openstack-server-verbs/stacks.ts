@@ -1,4 +1,4 @@
-/** Stacks, with servers, networks and disks in them. */
+/** Commands for stacks with servers, networks and volumes. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -104,7 +104,7 @@ export function stackVerbs(of: Of): void {
     await admin.emptied('stack list');
     for (const kind of ['server', 'volume', 'network', 'router', 'port']) {
       const rows: { Name: string; Status?: string }[] = await admin.json(`${kind} list`);
-      // This cloud keeps deleted servers for a while.
+      // This cloud uses soft deletion.
       const left = rows.filter(
         ({ Name, Status }) => Name.startsWith('all-') && Status !== 'SOFT_DELETED',
       );
@@ -227,21 +227,21 @@ export function stackVerbs(of: Of): void {
     fs.writeFileSync(script, '#!/bin/sh\n');
     const { id } = await admin.json(`software config create --config-file ${script} setup`);
     const server = '11111111-2222-4333-8444-555555555555';
-    const made = await admin.json(
+    const created = await admin.json(
       `software deployment create --config ${id} --server ${server} --signal-transport NO_SIGNAL one`,
     );
-    expect(column(await admin.json('software deployment list'), 'id')).toEqual([made.id]);
-    expect(await admin.json(`software deployment show ${made.id}`)).toMatchObject({
+    expect(column(await admin.json('software deployment list'), 'id')).toEqual([created.id]);
+    expect(await admin.json(`software deployment show ${created.id}`)).toMatchObject({
       server_id: server,
     });
     const metadata = await admin.ok(`software deployment metadata show ${server}`);
     expect(metadata).toContain('deploy_server_id');
-    await admin.ok(`software deployment output show --all ${made.id}`);
-    await admin.ok(`software deployment delete ${made.id}`);
+    await admin.ok(`software deployment output show --all ${created.id}`);
+    await admin.ok(`software deployment delete ${created.id}`);
     expect(await admin.json('software deployment list')).toEqual([]);
   });
 
-  it('has every verb for stacks', async () => {
+  it('no stack command is left untested', async () => {
     const { admin } = of();
     const left = await admin.uncalled('openstack.orchestration.v1');
     expect(left.filter((verb) => !verb.includes(' -'))).toEqual([]);

@@ -1,4 +1,4 @@
-/** `openstack alarm …`: a measure that is too high, an event, and who is told. */
+/** `openstack alarm …`: threshold alarms, event alarms and their actions. */
 
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -12,7 +12,7 @@ import type { Of } from './clients.ts';
 
 const seconds = 5;
 
-/** Of the last minute and the next ten: whenever somebody looks, there is one for each period. */
+/** Covers the last minute and the next ten, so that every evaluation finds a measure. */
 function measures(value: number): string {
   const now = Math.floor(Date.now() / 1_000);
   return Array.from({ length: 132 }, (_, at) => {
@@ -21,16 +21,16 @@ function measures(value: number): string {
   }).join(' ');
 }
 
-interface Told {
+interface Notification {
   readonly current: string;
   readonly alarm_name: string;
 }
 
-async function listen(told: Told[]) {
+async function listen(notifications: Notification[]) {
   const listener = createServer(async (request, response) => {
     const parts: Buffer[] = [];
     for await (const part of request) parts.push(part as Buffer);
-    told.push(JSON.parse(Buffer.concat(parts).toString()));
+    notifications.push(JSON.parse(Buffer.concat(parts).toString()));
     response.end();
   });
   await new Promise<void>((resolve) => listener.listen(0, '127.0.0.1', resolve));
@@ -70,21 +70,21 @@ outputs:
   size: {value: {get_attr: [group, current_size]}}
 `;
 
-/** Options that alarms of all types have. */
+/** Options common to all alarm types. */
 const named =
   '--description Ofen --state ok --enabled False --repeat-actions True ' +
   '--time-constraint "name=night;start=0 23 * * *;duration=60;timezone=Europe/Ljubljana" ' +
   '--alarm-action http://a.example --ok-action http://a.example --insufficient-data-action http://a.example';
 
 export function alarmVerbs(of: Of): void {
-  it('alarm create, show, state, history: whoever it names is told', async () => {
+  it('alarm create, show, state and history, and its actions are called', async () => {
     const { admin } = of();
     const policy = 'metric archive-policy create quick -b 0 -m mean';
     await admin.ok(`${policy} -d granularity:${seconds}s,points:1000`);
     const { id } = await admin.json('metric resource create -t generic -n heat:quick oven');
     await admin.ok(`metric measures add ${measures(90)} -r oven heat`);
-    const told: Told[] = [];
-    const hook = await listen(told);
+    const notifications: Notification[] = [];
+    const hook = await listen(notifications);
     try {
       const create =
         `alarm create --name hot -t gnocchi_resources_threshold ${threshold} --metric heat ` +
@@ -94,13 +94,13 @@ export function alarmVerbs(of: Of): void {
         `--alarm-action ${hook.url} --ok-action ${hook.url} --insufficient-data-action ${hook.url}`;
       const hot = await admin.json(create);
       expect(hot).toMatchObject({ description: 'zu heiß', state: 'ok', threshold: 80 });
-      await until(() => expect(told.length).toBeGreaterThan(0));
-      expect(told[0]).toMatchObject({ current: 'alarm', alarm_name: 'hot' });
+      await until(() => expect(notifications.length).toBeGreaterThan(0));
+      expect(notifications[0]).toMatchObject({ current: 'alarm', alarm_name: 'hot' });
       expect(await admin.json('alarm state get --name hot')).toEqual({ state: 'alarm' });
       const steps = `alarm-history show ${hot.alarm_id}`;
       const [first, second] = await admin.json(`${steps} --sort timestamp:asc --limit 2`);
       expect([first.type, second.type]).toEqual(['creation', 'state transition']);
-      // This client builds a wrong address of a marker, and gives up before it asks.
+      // This client builds a wrong URL for a marker, and fails before it sends the request.
       expect(await admin.refused(`${steps} --marker ${first.event_id}`)).toContain('format');
       const search = `alarm-history search --query alarm_id="${hot.alarm_id}"`;
       expect(await admin.json(search)).toHaveLength(2);
@@ -109,23 +109,23 @@ export function alarmVerbs(of: Of): void {
     }
   });
 
-  it('clients of Prometheus log in by an application credential', async () => {
+  it('Prometheus clients log in with an application credential', async () => {
     const { admin, cloud } = of();
     const { id, secret } = await admin.json('application credential create grafana');
-    const ask = (password: string) =>
+    const request = (password: string) =>
       fetch(`${cloud.info.endpoints.api}/metric/prometheus/api/v1/query?query=max(heat)`, {
         headers: {
           Authorization: `Basic ${Buffer.from(`${id}:${password}`).toString('base64')}`,
         },
       });
-    const { data } = (await (await ask(secret)).json()) as { data: { result: unknown } };
+    const { data } = (await (await request(secret)).json()) as { data: { result: unknown } };
     expect(data.result).toMatchObject([{ metric: {}, value: [expect.anything(), '90'] }]);
-    expect((await ask('wrong')).status).toBe(401);
+    expect((await request('wrong')).status).toBe(401);
     await admin.ok('application credential delete grafana');
-    await until(async () => expect((await ask(secret)).status).toBe(401));
+    await until(async () => expect((await request(secret)).status).toBe(401));
   });
 
-  it('a stack grows when its alarm says so', async () => {
+  it('a stack scales up when its alarm fires', async () => {
     const { admin, cloud } = of();
     await admin.ok(`metric measures add ${measures(90)} -r oven heat`);
     const path = join(cloud.data, '..', 'growing.yaml');
@@ -161,8 +161,8 @@ export function alarmVerbs(of: Of): void {
     const last = await admin.json(`${list} --marker ${(await admin.json(list))[1].alarm_id}`);
     expect(column(last, 'name')).toEqual(['started']);
     expect(column(await admin.json('alarm list --filter type=event'), 'name')).toEqual(['started']);
-    const found = await admin.json('alarm list --query severity=critical');
-    expect(column(found, 'name')).toEqual(['hot']);
+    const matches = await admin.json('alarm list --query severity=critical');
+    expect(column(matches, 'name')).toEqual(['hot']);
     const changed = await admin.json('alarm update hot --threshold 95 --severity low');
     expect(changed).toMatchObject({ threshold: 95, severity: 'low', metric: 'heat' });
     const { resource_id } = changed;
@@ -175,14 +175,14 @@ export function alarmVerbs(of: Of): void {
     expect(await admin.json(other)).toMatchObject({ event_type: 'volume.*' });
     const both = `alarm update any --composite-rule ${composite.replace('or', 'and')}`;
     expect((await admin.json(both)).composite_rule).toContain('and');
-    // What was there before Gnocchi, and what wants load balancers.
+    // The alarm types that predate Gnocchi, and the one for load balancers.
     const former = '-t threshold -m cpu --threshold 1 --period 60 --statistic avg';
     const health =
       '-t loadbalancer_member_health --stack-id s --pool-id p --autoscaling-group-id g';
     const odd = 'alarm create --name odd';
     expect(await admin.refused(`${odd} ${former}`)).toContain('should be one of');
     expect(await admin.refused(`${odd} ${health}`)).toContain('not implemented');
-    // The client itself knows no way from one type to these.
+    // The client itself cannot convert an alarm to these types.
     expect(await admin.refused(`alarm update any ${former}`)).toContain('threshold_rule');
     expect(await admin.refused(`alarm update any ${health}`)).not.toBe('');
 

@@ -1,10 +1,10 @@
-/** `openstack volume attachment …` on a server that only the books know of, `openstack volume transfer request …`, and what NBD clients see. */
+/** `openstack volume attachment …` and `volume transfer request …`, checked over NBD. */
 import { expect, it } from 'vitest';
 import { runOk } from '../../support/cloud.ts';
 import type { Of } from './clients.ts';
 
 export function attachmentVerbs(of: Of): void {
-  it('volume attachment gives an NBD client the volume, and takes it away again', async () => {
+  it('volume attachment grants and revokes NBD access', async () => {
     const { admin } = of();
     await admin.ok('volume create disk --size 1 --bootable');
     await admin.until('volume show disk', { status: 'available', bootable: 'true' });

@@ -1,4 +1,4 @@
-/** Who talks to the cloud in these tests. */
+/** The clients of these tests. */
 import type { TestCloud } from '../../support/cloud.ts';
 import type { OpenStackClient } from '../../support/openstack-client.ts';
 
@@ -9,5 +9,5 @@ export interface Clients {
   readonly member: OpenStackClient;
 }
 
-/** Inside a test: before that there are none. */
+/** Call it only inside a test, when the clients exist. */
 export type Of = () => Clients;

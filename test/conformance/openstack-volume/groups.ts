@@ -1,16 +1,16 @@
-/** `openstack volume group …`, and the same rows as `openstack consistency group …` has them. */
+/** `openstack volume group …` and `consistency group …`, which show the same groups. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
 import type { Of } from './clients.ts';
 
-// Verbs that this client cannot carry out, whatever it is answered.
+// This client fails on these commands regardless of the response.
 const broken = 'has no attribute';
 
 export function groupVerbs(of: Of): void {
   it('volume group type', async () => {
     const { admin } = of();
-    const made = await admin.json('volume group type create pair --private --description d');
-    expect(made).toMatchObject({ Description: 'd', 'Is Public': false });
+    const created = await admin.json('volume group type create pair --private --description d');
+    expect(created).toMatchObject({ Description: 'd', 'Is Public': false });
     await admin.ok('volume group type create many --public');
     await admin.ok('volume group type set many --private');
     await admin.ok('volume group type set pair --name duo --description e --property a=1 --public');
@@ -28,8 +28,8 @@ export function groupVerbs(of: Of): void {
   it('volume group', async () => {
     const { admin } = of();
     const create = 'volume group create duo __DEFAULT__ --availability-zone nova';
-    const made = await admin.json(`${create} --name g --description d`);
-    expect(made).toMatchObject({ Name: 'g', Description: 'd', Status: 'available' });
+    const created = await admin.json(`${create} --name g --description d`);
+    expect(created).toMatchObject({ Name: 'g', Description: 'd', Status: 'available' });
     await admin.ok('volume group set g --name h --description e');
     expect(await admin.json('volume group list --all-projects')).toMatchObject([{ Name: 'h' }]);
     const show = 'volume group show h --volumes --no-volumes --replication-targets';
@@ -84,7 +84,7 @@ export function groupVerbs(of: Of): void {
 
   it('consistency group create from another or its snapshot', async () => {
     const { admin } = of();
-    // What it is answered it cannot print; what it asked for is done.
+    // The request succeeds, but the client cannot print the response.
     const copy = 'consistency group create';
     const snapshot = '--consistency-group-snapshot at';
     expect(await admin.refused(`${copy} then ${snapshot}`)).toContain(broken);

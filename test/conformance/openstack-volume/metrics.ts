@@ -1,4 +1,4 @@
-/** `openstack metric …`: policies, resources and their types, metrics, measures, and what is computed of them. */
+/** `openstack metric …`: policies, resources, resource types, metrics and aggregates. */
 import * as fs from 'node:fs';
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
@@ -12,10 +12,10 @@ export function metricVerbs(of: Of): void {
   it('metric archive-policy, archive-policy-rule, resource-type', async () => {
     const { admin } = of();
     const policy = 'metric archive-policy';
-    const made = await admin.json(
+    const created = await admin.json(
       `${policy} create minutes -d granularity:1m,points:100 -b 0 -m mean -m max -m sum`,
     );
-    expect(made.definition).toMatchObject([{ timespan: '1:40:00' }]);
+    expect(created.definition).toMatchObject([{ timespan: '1:40:00' }]);
     await admin.ok(`${policy} update minutes -d granularity:1m,points:1440`);
     const { definition } = await admin.json(`${policy} show minutes`);
     expect(definition).toMatchObject([{ points: 1440 }]);
@@ -34,7 +34,7 @@ export function metricVerbs(of: Of): void {
     expect(column(await admin.json(`${type} list`), 'name')).toContain('instance');
   });
 
-  it('metric resource, with metrics below it', async () => {
+  it('metric resource, with its metrics', async () => {
     const { admin, cloud } = of();
     const resource = 'metric resource';
     const alone = (await admin.json('metric create alone -a minutes -u B')).id;
@@ -55,8 +55,8 @@ export function metricVerbs(of: Of): void {
     expect([last.original_resource_id, first.original_resource_id]).toEqual(['r2', 'r1']);
     expect(await admin.json(`${resource} list ${sorted} --marker ${last.id}`)).toHaveLength(1);
     expect(await admin.json(`${resource} list ${sorted} --history`)).toHaveLength(3);
-    const found = await admin.json(`${resource} search "room = attic" ${sorted} --limit 1`);
-    expect(column(found, 'id')).toEqual([first.id]);
+    const matches = await admin.json(`${resource} search "room = attic" ${sorted} --limit 1`);
+    expect(column(matches, 'id')).toEqual([first.id]);
     await admin.ok(`${resource} search "room = attic" ${sorted} --history --marker ${last.id}`);
     await admin.ok(`${resource} history r1 -t rack --marker ${first.id}@0`);
 
@@ -82,12 +82,12 @@ export function metricVerbs(of: Of): void {
     await admin.ok('metric resource-type delete rack');
   });
 
-  it('metric measures, and what is computed of them', async () => {
+  it('metric measures and their aggregates', async () => {
     const { admin, member, cloud } = of();
     await admin.ok('metric resource create box -n io.a');
     const below = (await admin.json('metric create io.b -r box')).id;
     expect(await admin.json(`metric show io.b -r box`)).toMatchObject({ id: below });
-    // What was made alone is so again, by the name that it had at a resource.
+    // A metric that was detached from a resource keeps the name that it had there.
     const [alone] = await admin.json('metric list --sort name:desc --limit 1');
     expect(alone.name).toBe('spare');
     await admin.ok(`metric list --marker ${alone.id}`);

@@ -1,4 +1,4 @@
-/** `openstack rating …`: what this month has cost until now. */
+/** `openstack rating …`: the costs of the current month. */
 
 import { expect, it } from 'vitest';
 import { fetch } from '#common/testing/http';

@@ -1,4 +1,4 @@
-/** `openstack secret …` and `openstack acl …`; the key of an encrypted volume is such a secret. */
+/** `openstack secret …` and `openstack acl …`, including the keys of encrypted volumes. */
 import * as fs from 'node:fs';
 import { expect, it } from 'vitest';
 import { runOk } from '../../support/cloud.ts';
@@ -50,7 +50,7 @@ export function secretVerbs(of: Of): void {
       'key --name k --algorithm aes --bit-length 256 --mode cbc --payload-content-type application/octet-stream --expiration 2099-01-01T00:00:00',
     );
     const pair = await order('asymmetric --name pair --algorithm rsa --bit-length 1024');
-    const made = await admin.until(`secret order get ${key}`, { Status: 'ACTIVE' });
+    const created = await admin.until(`secret order get ${key}`, { Status: 'ACTIVE' });
     const both = await admin.until(`secret order get ${pair}`, { Status: 'ACTIVE' });
     expect(await admin.json('secret order list --limit 1 --offset 1')).toHaveLength(1);
     const file = `${cloud.data}/request.pem`;
@@ -59,16 +59,16 @@ export function secretVerbs(of: Of): void {
     const certificate = `secret order create certificate ${request} --source-container-ref`;
     const refused = await admin.refused(`${certificate} ${both['Container href']}`);
     expect(refused).toContain('not implemented');
-    // Upstream has taken these out as well.
+    // Upstream has also removed these.
     expect(await admin.refused('ca list --limit 1 --offset 0 --name x')).toContain('Not Found');
-    const authority = key.replace('/orders/', '/cas/');
-    expect(await admin.refused(`ca get ${authority}`)).toContain('Not Found');
+    const caUrl = key.replace('/orders/', '/cas/');
+    expect(await admin.refused(`ca get ${caUrl}`)).toContain('Not Found');
 
-    const member = `--secret key=${made['Secret href']}`;
+    const member = `--secret key=${created['Secret href']}`;
     const create = `secret container create --name box --type generic ${member}`;
     const { 'Container href': box } = await admin.json(create);
     const shown = await admin.json(`secret container get ${box}`);
-    expect(shown.Secrets).toBe(`key=${made['Secret href']}`);
+    expect(shown.Secrets).toBe(`key=${created['Secret href']}`);
     const list = 'secret container list --limit 5 --offset 0';
     expect(column(await admin.json(`${list} --type rsa`), 'Name')).toEqual(['pair']);
     expect(column(await admin.json(`${list} --name box`), 'Type')).toEqual(['generic']);
@@ -80,7 +80,7 @@ export function secretVerbs(of: Of): void {
       await admin.ok(`secret delete ${ref}`);
   });
 
-  it('acl lets users of other projects read, and shuts out one’s own', async () => {
+  it('acl grants read access to other projects, and can deny the owning project', async () => {
     const { admin, member } = of();
     const store = 'secret store --name shared --payload hunter2';
     const { 'Secret href': ref } = await admin.json(store);
@@ -106,7 +106,7 @@ export function secretVerbs(of: Of): void {
     await admin.ok(`secret delete ${ref}`);
   });
 
-  it('an encrypted volume’s key is a secret that goes with the last who needs it', async () => {
+  it('an encrypted volume’s key is a secret that is deleted with its last user', async () => {
     const { admin } = of();
     const cipher = '--encryption-provider luks --encryption-cipher aes-xts-plain64';
     await admin.ok(`volume type create sealed ${cipher} --encryption-key-size 256`);
@@ -125,15 +125,15 @@ export function secretVerbs(of: Of): void {
     await admin.ok('volume type delete sealed');
   });
 
-  it('volume set --type seals what was written, and its key and the master key can be rotated', async () => {
+  it('volume set --type encrypts existing data, and its key and the master key can be rotated', async () => {
     const { admin, cloud } = of();
     const api = await VolumeApi.open(cloud);
     await admin.ok('volume type create sealed --encryption-provider luks');
     await admin.ok('volume create data --size 1');
     const { id } = await admin.until('volume show data', { status: 'available' });
     const nbd = async (volume: string, script: string) => {
-      const wanted = { volume_uuid: volume, connector: { host: 'here' } };
-      const { attachment } = await api.ok('POST', '/attachments', { attachment: wanted });
+      const request = { volume_uuid: volume, connector: { host: 'here' } };
+      const { attachment } = await api.ok('POST', '/attachments', { attachment: request });
       try {
         const connect = 'import nbd, sys; h = nbd.NBD(); h.connect_uri(sys.argv[1])';
         const { uri } = attachment.connection_info;

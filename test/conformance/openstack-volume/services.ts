@@ -1,4 +1,4 @@
-/** What an administrator sees of the service: `openstack volume service|host|message …`, `openstack block storage …`. */
+/** Administrator commands: `openstack volume service|host|message …`, `block storage …`. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
 import type { Of } from './clients.ts';
@@ -22,18 +22,18 @@ export function serviceVerbs(of: Of): void {
     await admin.ok(`volume host set --enable ${host}`);
   });
 
-  it('volume message says why a volume could not be made', async () => {
+  it('volume message explains why a volume could not be created', async () => {
     const { admin } = of();
     await admin.ok('volume type create odd --property volume_backend_name=elsewhere');
     await admin.ok('volume create no --size 1 --type odd');
     const { id } = await admin.until('volume show no', { status: 'error' });
     const by = '--project admin --project-domain Default --limit 1';
-    const [told] = await admin.json(`volume message list ${by}`);
-    expect(told).toMatchObject({ 'Resource UUID': id, 'Message Level': 'ERROR' });
-    const shown = await admin.json(`volume message show ${told.ID}`);
+    const [notifications] = await admin.json(`volume message list ${by}`);
+    expect(notifications).toMatchObject({ 'Resource UUID': id, 'Message Level': 'ERROR' });
+    const shown = await admin.json(`volume message show ${notifications.ID}`);
     expect(shown.user_message).toContain('volume_backend_name');
-    expect(await admin.json(`volume message list --marker ${told.ID}`)).toEqual([]);
-    await admin.ok(`volume message delete ${told.ID}`);
+    expect(await admin.json(`volume message list --marker ${notifications.ID}`)).toEqual([]);
+    await admin.ok(`volume message delete ${notifications.ID}`);
     expect(await admin.json('volume message list')).toEqual([]);
     await admin.ok('volume delete no');
     await admin.gone('volume show no');
@@ -44,10 +44,10 @@ export function serviceVerbs(of: Of): void {
     const { admin } = of();
     const filters = await admin.json('block storage resource filter list');
     expect(column(filters, 'Resource')).toContain('volume');
-    // This client takes a list for an iterator.
+    // This client treats a list as an iterator.
     const show = 'block storage resource filter show volume';
     expect(await admin.refused(show)).toContain('is not an iterator');
-    // No controller is special, so there are no clusters of them.
+    // All controllers are equal, so there are no service clusters.
     const by = '--cluster c --binary cinder-volume --enabled --num-hosts 1 --num-down-hosts 1 --up';
     expect(await admin.json(`block storage cluster list --long ${by}`)).toEqual([]);
     expect(await admin.json('block storage cluster list --down --disabled')).toEqual([]);

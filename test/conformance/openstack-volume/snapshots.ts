@@ -7,10 +7,10 @@ export function snapshotVerbs(of: Of): void {
     const { admin } = of();
     await admin.ok('volume create disk --size 1');
     const { id } = await admin.until('volume show disk', { status: 'available' });
-    const made = await admin.json(
+    const created = await admin.json(
       'volume snapshot create s --volume disk --description d --property a=1 --property b=2',
     );
-    expect(made).toMatchObject({ name: 's', description: 'd', volume_id: id, size: 1 });
+    expect(created).toMatchObject({ name: 's', description: 'd', volume_id: id, size: 1 });
     await admin.until('volume snapshot show s', { status: 'available' });
     await admin.ok('volume snapshot set s --name t --description e --property c=3');
     await admin.ok('volume snapshot unset t --property a');
@@ -23,7 +23,7 @@ export function snapshotVerbs(of: Of): void {
     const by = '--all-projects --project admin --project-domain Default --name t --status error';
     const listed = await admin.json(`volume snapshot list --long ${by} --volume disk --limit 1`);
     expect(listed).toMatchObject([{ Name: 't', Status: 'error', Properties: {}, Volume: id }]);
-    expect(await admin.json(`volume snapshot list --marker ${made.id}`)).toEqual([]);
+    expect(await admin.json(`volume snapshot list --marker ${created.id}`)).toEqual([]);
     expect(
       await admin.refused('volume snapshot create u --volume disk --remote-source source-name=x'),
     ).toContain('invalid backend reference');
@@ -64,7 +64,7 @@ export function snapshotVerbs(of: Of): void {
 
   it('volume backup restore, record export and import', async () => {
     const { admin } = of();
-    // This client cannot print what it is answered; what it asked for is done.
+    // The request succeeds, but this client cannot print the response.
     const printed = 'cannot unpack non-iterable VolumeBackupsRestore';
     expect(await admin.refused('volume backup restore next back')).toContain(printed);
     const back = await admin.until('volume show back', { status: 'available' });
@@ -76,7 +76,7 @@ export function snapshotVerbs(of: Of): void {
     const { backup_service: service, backup_url: url } = record;
     const take = `volume backup record import ${service}`;
     expect(await admin.refused(`${take} ${url}`)).toContain('exists');
-    // The same objects under another id, as another system would know them.
+    // The same objects under another ID, as if the record came from another cloud.
     const id = '9f0b7a64-2a52-4a0e-9b3e-7f2f0d9f4c15';
     const other = { ...JSON.parse(Buffer.from(url, 'base64').toString()), id, name: 'taken' };
     await admin.ok(`${take} ${Buffer.from(JSON.stringify(other)).toString('base64')}`);

@@ -6,13 +6,13 @@ import type { Of } from './clients.ts';
 export function typeVerbs(of: Of): void {
   it('volume type', async () => {
     const { admin, member } = of();
-    const sealed =
+    const encrypted =
       '--encryption-provider luks --encryption-cipher aes-xts-plain64 --encryption-key-size 256 --encryption-control-location back-end';
-    const made = await admin.json(
-      `volume type create own --private --project other --project-domain Default --description d --property a=1 --property "multiattach=<is> True" ${sealed}`,
+    const created = await admin.json(
+      `volume type create own --private --project other --project-domain Default --description d --property a=1 --property "multiattach=<is> True" ${encrypted}`,
     );
     const encryption = { provider: 'luks', cipher: 'aes-xts-plain64', key_size: 256 };
-    expect(made).toMatchObject({ is_public: false, encryption, properties: { a: '1' } });
+    expect(created).toMatchObject({ is_public: false, encryption, properties: { a: '1' } });
     await admin.ok('volume type create all --public');
     expect(column(await member.json('volume type list'), 'Name').sort()).toEqual([
       ...['__DEFAULT__', 'all', 'own'],
@@ -45,8 +45,8 @@ export function typeVerbs(of: Of): void {
 
   it('volume qos', async () => {
     const { admin } = of();
-    const made = 'volume qos create slow --consumer front-end --property total_iops_sec=500';
-    expect(await admin.json(made)).toMatchObject({ consumer: 'front-end' });
+    const created = 'volume qos create slow --consumer front-end --property total_iops_sec=500';
+    expect(await admin.json(created)).toMatchObject({ consumer: 'front-end' });
     await admin.ok('volume qos set slow --property x=1 --property read_iops_sec=100');
     await admin.ok('volume qos unset slow --property x');
     await admin.ok('volume qos associate slow all');

@@ -1,17 +1,17 @@
-/** `openstack volume …` itself: made in every way, changed, listed, deleted. */
+/** `openstack volume create`, `list`, `set`, `migrate` and `delete`. */
 import * as fs from 'node:fs';
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
 import type { Of } from './clients.ts';
 
 export function volumeVerbs(of: Of): void {
-  it('volume create, from nothing and from everything', async () => {
+  it('volume create, empty and from each kind of source', async () => {
     const { admin, cloud } = of();
     const flags = '--availability-zone nova --property colour=blue --hint near=far';
-    const made = await admin.json(
+    const created = await admin.json(
       `volume create one --size 1 --description first --type __DEFAULT__ ${flags} --bootable --read-only`,
     );
-    expect(made).toMatchObject({
+    expect(created).toMatchObject({
       name: 'one',
       size: 1,
       description: 'first',
@@ -44,7 +44,7 @@ export function volumeVerbs(of: Of): void {
     });
   });
 
-  it('volume list, by everything', async () => {
+  it('volume list, with each filter', async () => {
     const { admin, member } = of();
     const names = async (by: string) => column(await admin.json(`volume list ${by}`), 'Name');
     const all = ['booted', 'twin', 'copy', 'plain', 'one'];
@@ -78,14 +78,14 @@ export function volumeVerbs(of: Of): void {
     await admin.ok('volume set trio --state error');
     expect(await admin.json('volume show trio')).toMatchObject({ status: 'error' });
     await admin.ok('volume set trio --state available');
-    // Who has it attached is a fact, whatever an administrator says.
+    // The attachment status follows the real attachments, and cannot be overridden.
     await admin.ok('volume set trio --attached');
     expect(await admin.json('volume show trio')).toMatchObject({ status: 'available' });
     await admin.ok('volume set trio --detached');
     expect(await admin.refused('volume set trio --size 1')).toContain('must be greater than 3');
   });
 
-  it('volume migrate says that there is nowhere to go', async () => {
+  it('volume migrate reports that there is no other back end', async () => {
     const { admin } = of();
     const { 'os-vol-host-attr:host': here } = await admin.json('volume show one');
     expect(await admin.refused(`volume migrate one --host ${here}`)).toContain('must be different');

@@ -1,12 +1,12 @@
 /**
- * Swift's own functional suite against a running cloud:
+ * Runs Swift's functional suite against a cloud:
  *
  *   node test/conformance/swift-functional/run.ts [--keystone] [FOLDER of Swift's source] [tests…]
  *
- * With `--keystone` by tokens of the identity API rather than TempAuth's, which runs the tables of roles and rights besides.
- * Without a folder the source package is fetched from Debian. Says at the end which failures are not in `expected-failures.txt`, and
- * which of those there passed; either makes it exit 1. Takes about two minutes; needs python3-pytest, python3-swiftclient and
- * python3-keystoneclient.
+ * `--keystone` uses Keystone instead of TempAuth, which adds the access control tests. Without a
+ * folder, Debian's source package is fetched. Exits with 1 if the failures differ from
+ * `expected-failures.txt`. It takes about two minutes, and needs python3-pytest,
+ * python3-swiftclient and python3-keystoneclient.
  */
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -50,7 +50,7 @@ function configuration({ endpoints }: CloudInfo, keystone: boolean): string {
   return lines.join('\n');
 }
 
-/** Debian's source package, unpacked; by package lists of its own, so that the machine's stay as they are. */
+/** Unpacks Debian's source package, with private package lists to leave the machine's alone. */
 function fetchSource(folder: string): string {
   const apt = join(folder, 'apt');
   fs.mkdirSync(join(apt, 'lists/partial'), { recursive: true });
@@ -75,7 +75,7 @@ function fetchSource(folder: string): string {
   return join(folder, source ?? '');
 }
 
-/** The suite wants storage at the root of its address, where the catalog has it below the address of all APIs. */
+/** The suite expects Swift at the root of its URL, but the catalog has it under a prefix. */
 function direct({ api, swift }: CloudInfo['endpoints']): string {
   const lines = [
     'import swiftclient',
@@ -89,7 +89,7 @@ function direct({ api, swift }: CloudInfo['endpoints']): string {
   return lines.join('\n');
 }
 
-/** The suite imports `mock`, which Python has had of its own for long, and the Keystone client under a name that it never had. */
+/** Shims two imports of the suite: `mock`, and a wrong module name of the Keystone client. */
 function writeShim(folder: string, { endpoints }: CloudInfo): string {
   const shim = join(folder, 'shim');
   fs.mkdirSync(join(shim, 'mock'), { recursive: true });
@@ -111,11 +111,11 @@ function expectedFailures(): ReadonlySet<string> {
 async function main(): Promise<void> {
   const folder = scratchFolder('swift-functional');
   const keystone = process.argv[2] === '--keystone';
-  const [given, ...tests] = process.argv.slice(keystone ? 3 : 2);
-  const source = given ?? fetchSource(folder);
+  const [sourceFolder, ...tests] = process.argv.slice(keystone ? 3 : 2);
+  const source = sourceFolder ?? fetchSource(folder);
   const cloud = await TestCloud.start(
     'functional',
-    // TempAuth lets a project's users in by its name alone, which is a role's name to Keystone's.
+    // In an ACL, TempAuth reads a bare name as a project, and Keystone as a role.
     keystone ? `${settings}  projectsInAcls: false\n` : settings,
   );
   try {
@@ -125,9 +125,9 @@ async function main(): Promise<void> {
     fs.writeFileSync(config, configuration(cloud.info, keystone));
     // Pytest finds `tests.py` only when it is named.
     const all = ['--ignore=test/functional/s3api', 'test/functional', 'test/functional/tests.py'];
-    const wanted = tests.length > 0 ? tests : all;
+    const selected = tests.length > 0 ? tests : all;
     const args = ['-W', 'ignore', '-m', 'pytest', '-p', 'no:warnings', '-q', '--tb=short'];
-    const ran = await run('/usr/bin/python3', [...args, '-rfE', '-o', 'addopts=', ...wanted], {
+    const ran = await run('/usr/bin/python3', [...args, '-rfE', '-o', 'addopts=', ...selected], {
       cwd: source,
       env: { PYTHONPATH: `${writeShim(folder, cloud.info)}:.`, SWIFT_TEST_CONFIG_FILE: config },
       timeoutMs: 1_800_000,
@@ -148,9 +148,9 @@ function report(output: string): void {
   );
   const expected = expectedFailures();
   const news = [...failed].filter((name) => !expected.has(name));
-  const gone = [...expected].filter((name) => !failed.has(name));
+  const fixed = [...expected].filter((name) => !failed.has(name));
   process.stdout.write(`\nnot expected to fail: ${news.join(' ') || 'none'}\n`);
-  process.stdout.write(`expected to fail, but passed: ${gone.join(' ') || 'none'}\n`);
+  process.stdout.write(`expected to fail, but passed: ${fixed.join(' ') || 'none'}\n`);
   if (news.length > 0) process.exitCode = 1;
 }
 

@@ -1,10 +1,9 @@
-/** Gnocchi's functional files: requests and what must come back, each file on a service with nothing in it. */
+/** Runs Gnocchi's gabbi files, each against an empty service. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../../support/cloud.ts';
 import { startMeasureService } from './measure-service.ts';
 
-/** What became of one test. */
 export interface Outcome {
   readonly name: string;
   readonly outcome: 'ok' | 'failed' | 'skipped';
@@ -29,9 +28,9 @@ export async function runFiles(packages: string, names: readonly string[]): Prom
 }
 
 export interface Surroundings {
-  /** Of the service, for files that name only paths. */
+  /** The service's port, for files that have only paths. */
   readonly port: number;
-  /** What files name as `$ENVIRON`. */
+  /** The values of `$ENVIRON`. */
   readonly env: Readonly<Record<string, string>>;
 }
 

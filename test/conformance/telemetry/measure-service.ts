@@ -1,4 +1,4 @@
-/** The service of measures by itself, as Gnocchi's functional files want one: users without passwords, short pages, nothing in it. */
+/** A standalone metering service for Gnocchi's gabbi files: no passwords, and short pages. */
 import { apiService, Policy } from '#cloud/api';
 import { defaultsOf, threadPool } from '#common';
 import { startServiceCloud } from '../../../cloud/api/testing/service-cloud.ts';
@@ -16,7 +16,7 @@ export interface MeasureService {
   close(): Promise<void>;
 }
 
-/** Every name is a user of the same project; `admin` administers. */
+/** Every name is a user of the same project, and `admin` is the administrator. */
 function userOf(authorization: string): MeteringCaller | undefined {
   const [name] = Buffer.from(authorization.replace(/^basic /i, ''), 'base64')
     .toString()
@@ -27,7 +27,7 @@ function userOf(authorization: string): MeteringCaller | undefined {
   return { userId: name, projectId: 'files', credentials };
 }
 
-/** `POST /forget` deletes all that there is, what is there from the start included. */
+/** `POST /forget` deletes all data, including the defaults. */
 export async function startMeasureService(): Promise<MeasureService> {
   const cluster = createMemoryCluster();
   const cloud = await startServiceCloud({
@@ -43,14 +43,14 @@ export async function startMeasureService(): Promise<MeasureService> {
       const service = apiService<MeteringCaller>({
         name: 'metering',
         dialect: meteringDialect,
-        // Anybody tells of any project's resources there, as in Gnocchi.
+        // As in Gnocchi, any user may create resources for any project.
         policy: new Policy({ ...meteringRules, 'create resource of others': '@' }),
         routes: meteringApiRoutes(core),
         headers: {},
         authenticate: async () => undefined,
         logIn: async (authorization) => userOf(authorization),
       });
-      const forget = async () => {
+      const purge = async () => {
         await core.db.deleteFrom('metering_metric').execute();
         await core.db.deleteFrom('metering_resource').execute();
         await core.db.deleteFrom('metering_resource_type').where('name', '!=', 'generic').execute();
@@ -61,7 +61,7 @@ export async function startMeasureService(): Promise<MeasureService> {
         services: { '': service },
         rawHandlers: {
           '/forget': (_request, response) => {
-            forget().then(
+            purge().then(
               () => response.end(),
               (error) => response.writeHead(500).end(String(error)),
             );

@@ -1,4 +1,4 @@
-/** Telemetry's Tempest plugin: its tests of alarms, and its files of requests to alarms and measures, which are run by themselves: a test each, not a file. */
+/** Runs Telemetry's Tempest plugin. Its gabbi files run separately, to get a result per test. */
 import { join } from 'node:path';
 import { TestCloud } from '../../support/cloud.ts';
 import { Keystone } from '../../support/keystone.ts';
@@ -34,9 +34,9 @@ export async function runPlugin(packages: string): Promise<Outcome[]> {
 }
 
 async function ofTempest({ info }: TestCloud, pythonPath: string): Promise<Outcome[]> {
-  const wanted = '^telemetry_tempest_plugin.aodh';
+  const pattern = '^telemetry_tempest_plugin.aodh';
   const there = { service_available: { aodh: true, gnocchi: true } };
-  const { outcomes, failed } = await runTempest(info, wanted, there, { pythonPath });
+  const { outcomes, failed } = await runTempest(info, pattern, there, { pythonPath });
   return [...outcomes].map(([test, became]) => ({
     name: `plugin: ${test.replace(/^telemetry_tempest_plugin\./, '')}`,
     outcome: became === 'ok' ? 'ok' : became === 'FAILED' ? 'failed' : 'skipped',

@@ -1,12 +1,13 @@
 /**
- * What OpenStack's telemetry is tested with: Gnocchi's functional files, against the service of measures alone, and Telemetry's Tempest plugin, against a
- * whole cloud:
+ * Runs Gnocchi's gabbi files against the metering service, and Telemetry's Tempest plugin against a
+ * cloud:
  *
  *     node test/conformance/telemetry/run.ts [FOLDER [NAMES…]]
  *
- * FOLDER is where Python's packages `gnocchi` and `telemetry_tempest_plugin` lie; without it Debian's are fetched and unpacked, not installed. NAMES are those
- * of files, such as `archive-rule`, or `plugin`. Says which tests fail that `expected-failures.txt` does not name, and which of those that it names pass; either
- * makes it exit 1. Needs python3-gabbi and tempest. Takes about a minute of processor time.
+ * FOLDER contains the Python packages `gnocchi` and `telemetry_tempest_plugin`. Without it,
+ * Debian's are fetched and unpacked. NAMES are files, such as `archive-rule`, or `plugin`. Exits
+ * with 1 if the failures differ from `expected-failures.txt`. It needs python3-gabbi and tempest,
+ * and about a minute of CPU time.
  */
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -28,7 +29,7 @@ function fetchPackages(folder: string): string {
   return join(folder, 'unpacked/usr/lib/python3/dist-packages');
 }
 
-/** Beginnings of tests' names; a whole file is named with its colon. */
+/** Prefixes of test names. A file name with its colon matches the whole file. */
 function expectedFailures(): readonly string[] {
   const text = fs.readFileSync(join(import.meta.dirname, 'expected-failures.txt'), 'utf8');
   const lines = text.split('\n').map((line) => line.replace(/ *#.*/, ''));
@@ -39,12 +40,12 @@ function report(outcomes: readonly Outcome[]): void {
   const expected = expectedFailures();
   const isExpected = ({ name }: Outcome) =>
     expected.some((one) => (one.endsWith(':') ? name.startsWith(one) : name === one));
-  const count = (wanted: Outcome['outcome']) =>
-    outcomes.filter(({ outcome }) => outcome === wanted).length;
+  const count = (selected: Outcome['outcome']) =>
+    outcomes.filter(({ outcome }) => outcome === selected).length;
   const failed = outcomes.filter((one) => one.outcome === 'failed' && !isExpected(one));
   for (const { name, why } of failed) console.log(`${name}\n    ${why.trim().slice(0, 1_000)}`);
   const passed = outcomes.filter((one) => one.outcome === 'ok' && isExpected(one));
-  // Of a file that is named as a whole some tests only prepare others.
+  // In a file that is expected to fail as a whole, set-up steps may still pass.
   const odd = passed.filter(({ name }) => expected.includes(name));
   for (const { name, why } of odd)
     console.log(`${name}\n    passed, though it is expected to fail ${why}`);
@@ -55,12 +56,12 @@ function report(outcomes: readonly Outcome[]): void {
 
 const scratch = scratchFolder('telemetry');
 try {
-  const [given, ...names] = process.argv.slice(2);
-  const folder = given ?? fetchPackages(scratch);
-  const wanted = names.length === 0 ? [...filesIn(folder), 'plugin'] : names;
-  const files = wanted.filter((name) => name !== 'plugin');
+  const [packageFolder, ...names] = process.argv.slice(2);
+  const folder = packageFolder ?? fetchPackages(scratch);
+  const selected = names.length === 0 ? [...filesIn(folder), 'plugin'] : names;
+  const files = selected.filter((name) => name !== 'plugin');
   const ofFiles = files.length === 0 ? [] : await runFiles(folder, files);
-  const ofPlugin = wanted.includes('plugin') ? await runPlugin(folder) : [];
+  const ofPlugin = selected.includes('plugin') ? await runPlugin(folder) : [];
   report([...ofFiles, ...ofPlugin]);
 } finally {
   fs.rmSync(scratch, { recursive: true, force: true });

@@ -1,6 +1,6 @@
 /**
- * Tempest's tests of servers over the driver that only keeps the books: a selection that takes few servers, all of them with
- * PILEUS_TEST_TEMPEST=all. None may fail but what is named here.
+ * Tempest's compute tests with the fake hypervisor: a selection, or all with
+ * PILEUS_TEST_TEMPEST=all. Only the tests listed here may fail.
  */
 // @needs root networks images tempest python3-openstackclient
 
@@ -13,17 +13,17 @@ import { runTempest } from './tempest.ts';
 
 const all = process.env.PILEUS_TEST_TEMPEST === 'all';
 
-/** Services' older doors in the compute API, gone since 2.36; and what is refused: switching hosts, limits nobody counts. */
+/** Excluded: the proxy APIs removed in 2.36, disabling hosts, and unenforced quotas. */
 const absent = [
   ...['floating_ips', 'test_networks\\.', 'test_tenant_networks', 'test_extensions'],
   ...['volumes\\.test_volumes_', 'volumes\\.test_volume_snapshots', 'test_volume_swap'],
-  // A shelved server's disks stay as they are, so there is no image of them.
+  // A shelved server keeps its volumes, so there is no image.
   ...['test_shelve_unshelve_server', 'test_shelve_shelved_server'],
   ...['test_hosts_negative', 'test_update_all_quota', 'test_update_default_quotas'],
   ...['UpdateMultiattach', 'AttachVolumeMultiAttach'],
-  // Names are compared by a part, not by expressions; there is one version of the API.
+  // Names match by substring, not by regular expression, and the API has one version.
   ...['by_name_regex', 'test_list_api_versions'],
-  // Consoles of guests that are not there; networks' own metadata ports.
+  // Simulated guests have no consoles, and networks have their own metadata ports.
   ...['test_novnc', 'live_migration_serial_console', 'test_auto_allocate_network'],
   ...['bfv_blank_volume', 'test_delete_saving_image'],
 ];

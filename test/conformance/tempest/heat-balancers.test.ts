@@ -1,4 +1,4 @@
-/** The six load balancer tests of Heat's Tempest plugin (Debian package `heat-tempest-plugin`), with real guests. */
+/** The six load balancer tests of `heat-tempest-plugin`, with real guests. */
 // @needs root guest networks balancers tempest python3-openstackclient python3-gabbi python3-gnocchiclient python3-heatclient python3-zaqarclient
 
 import * as fs from 'node:fs';
@@ -26,7 +26,7 @@ const changes = [
     from: `self.is_network_extension_supported('lbaas${file.includes('v2') ? 'v2' : ''}')`,
     to: 'True',
   })),
-  // They expect monitored members at two addresses of the internet to be online. A server stands in for both.
+  // They expect members at two internet addresses to be online. One server replaces both.
   ...['1.1.1.1', '2.2.2.2'].map((from) => ({ file: functional, from, to: member })),
 ];
 

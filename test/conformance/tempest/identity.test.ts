@@ -1,7 +1,4 @@
-/**
- * Tempest's tests of identity v3, without the file that mostly waits (for lockouts and for seconds to pass); that one as
- * well, all 138, with PILEUS_TEST_TEMPEST=all. None may fail.
- */
+/** Tempest's identity v3 tests. PILEUS_TEST_TEMPEST=all adds those that wait, for 138 in all. */
 // @needs root servers networks tempest
 
 import { afterAll, beforeAll, expect, it } from 'vitest';

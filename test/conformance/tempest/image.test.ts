@@ -1,6 +1,6 @@
 /**
- * Tempest's tests of images as users make them; those of administrators (metadata definitions among them) as well with
- * PILEUS_TEST_TEMPEST=all. None may fail. What is skipped asks for a second store, a second cloud, a cache or open locations.
+ * Tempest's image tests. PILEUS_TEST_TEMPEST=all adds the administrator's. Skipped tests need a
+ * second store, a second cloud, a cache or open locations.
  */
 // @needs root servers networks tempest
 

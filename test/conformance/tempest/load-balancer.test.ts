@@ -1,6 +1,7 @@
 /**
- * The API tests of Octavia's Tempest plugin (Debian package `octavia-tempest-plugin`), on real OVN and HAProxy. By default pools, members
- * and monitors are tested with one algorithm; PILEUS_TEST_TEMPEST=all runs all four, and any other value is a pattern of test names.
+ * The API tests of Octavia's Tempest plugin (Debian package `octavia-tempest-plugin`), on real OVN
+ * and HAProxy. By default pools, members and monitors are tested with one algorithm;
+ * PILEUS_TEST_TEMPEST=all runs all four, and any other value is a pattern of test names.
  */
 // @needs root networks balancers tempest python3-httpx python3-tenacity
 

@@ -1,7 +1,7 @@
 /**
- * Tempest's tests of networks: those that delete no subnets (Debian's client waits ten seconds after each), and those of DHCP options; every one of them with
- * PILEUS_TEST_TEMPEST=all (about ten minutes). None may fail. What is skipped asks for extensions that `GET /v2.0/extensions` does not
- * name (agents' schedulers, metering, DVR), or for servers.
+ * Tempest's network tests: those for DHCP options, and those that delete no subnet (Debian's client
+ * waits 10 s after each). PILEUS_TEST_TEMPEST=all runs all, in about ten minutes. Skipped tests
+ * need servers or absent extensions (agent schedulers, metering, DVR).
  */
 // @needs root servers networks tempest
 

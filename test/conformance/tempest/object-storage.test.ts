@@ -1,6 +1,6 @@
 /**
- * Tempest's tests of object storage: what stages do, container sync with its worker included; with PILEUS_TEST_TEMPEST=all every
- * one of them (about a minute and a half). None may fail: Swift's own gate fails the one that needs a running sync.
+ * Tempest's tests of Swift middleware, including container sync, which Swift's own gate fails.
+ * PILEUS_TEST_TEMPEST=all runs all object storage tests, in about 90 s.
  */
 // @needs root servers networks tempest
 

@@ -6,20 +6,20 @@ import { type CloudInfo, run, scratchFolder } from '../../support/cloud.ts';
 export interface TempestResult {
   readonly passed: number;
   readonly skipped: number;
-  /** Names of the tests that failed, with their last words. */
+  /** The failed tests, each with its error message. */
   readonly failed: readonly string[];
-  /** What became of each test, by its name. */
+  /** The outcome of each test, by name. */
   readonly outcomes: ReadonlyMap<string, string>;
 }
 
-/** A test that has ended. */
+/** A finished test. */
 export interface Ended {
   readonly name: string;
   readonly outcome: 'ok' | 'FAILED' | 'SKIPPED';
   readonly seconds: number;
 }
 
-/** Settings of the cloud that its tests of password rules count on. */
+/** The cloud settings that Tempest's password policy tests need. */
 export const tempestSettings = [
   'identity:',
   '  lockoutFailuresMax: 3',
@@ -87,16 +87,15 @@ function configuration(info: CloudInfo, folder: string, more: Sections): string 
 export interface Course {
   readonly testSecondsMax?: number;
   readonly secondsMax?: number;
-  /** Where plugins lie that are not installed. */
+  /** The location of plugins that are not installed. */
   readonly pythonPath?: string;
-  /** How many tests run at a time. */
   readonly concurrency?: number;
-  /** Names of tests that are left out. */
+  /** Names of tests to exclude. */
   readonly except?: readonly string[];
   readonly ended?: (test: Ended) => void;
 }
 
-/** Runs the tests whose names match, in a workspace that goes away again. */
+/** Runs the matching tests in a temporary workspace. */
 export async function runTempest(
   info: CloudInfo,
   regex: string,
@@ -113,11 +112,11 @@ export async function runTempest(
     ...(course.pythonPath === undefined ? {} : { PYTHONPATH: course.pythonPath }),
   };
   try {
-    const made = await run('tempest', ['init', workspace], { env, cwd: folder });
-    if (made.code !== 0) throw new Error(`tempest init: ${made.stderr}`);
+    const init = await run('tempest', ['init', workspace], { env, cwd: folder });
+    if (init.code !== 0) throw new Error(`tempest init: ${init.stderr}`);
     fs.writeFileSync(join(workspace, 'etc/tempest.conf'), configuration(info, folder, more));
     const excluded = join(folder, 'excluded');
-    // Names in the list go on with ids in brackets.
+    // Tempest appends IDs in brackets to the names.
     const patterns = except.map((name) => `^${name.replaceAll('.', '\\.')}(\\[|$)`);
     fs.writeFileSync(excluded, patterns.join('\n'));
     const without = except.length === 0 ? [] : ['--exclude-list', excluded];
@@ -157,12 +156,12 @@ function byLines(ended: Course['ended']): (text: string) => void {
 
 function resultOf(output: string, errors: string): TempestResult {
   const count = (word: string) => {
-    const found = new RegExp(`^ - ${word}: (\\d+)$`, 'm').exec(output);
-    if (found === null) throw new Error(`tempest said no totals: ${output}\n${errors}`);
-    return Number(found[1]);
+    const match = new RegExp(`^ - ${word}: (\\d+)$`, 'm').exec(output);
+    if (match === null) throw new Error(`tempest said no totals: ${output}\n${errors}`);
+    return Number(match[1]);
   };
   const failed = [...output.matchAll(/^\{\d+\} (.*?) \[[\d.]+s\] \.\.\. FAILED$/gm)].map(
-    ([, name = '']) => `${name}\n${lastWords(output, name)}`,
+    ([, name = '']) => `${name}\n${errorOf(output, name)}`,
   );
   if (failed.length !== count('Failed'))
     throw new Error(`tempest counts ${count('Failed')} failures: ${output}`);
@@ -170,8 +169,8 @@ function resultOf(output: string, errors: string): TempestResult {
   return { passed: count('Passed'), skipped: count('Skipped'), failed, outcomes };
 }
 
-/** What a failure's first traceback ends with; what follows repeats it at length. */
-function lastWords(output: string, name: string): string {
+/** The end of a failure's first traceback. The rest only repeats it. */
+function errorOf(output: string, name: string): string {
   const from = output.indexOf(`\n${name}`, output.indexOf('Captured traceback') - 2_000);
   const lines = output.slice(from, from + 20_000).split('\n');
   const error = lines.findIndex((line) =>

@@ -1,6 +1,6 @@
 /**
- * Tempest's tests of volumes v3: some of users and of administrators; all of them with PILEUS_TEST_TEMPEST=all, those in which a server holds a
- * volume included (a quarter of an hour). None may fail but one: a volume that is managed keeps here the id it has. What is skipped asks for a second back end.
+ * A selection of Tempest's volume v3 tests, or all with PILEUS_TEST_TEMPEST=all (15 minutes). One
+ * may fail, because a managed volume keeps its ID here. Skipped tests need a second back end.
  */
 // @needs root guest networks tempest python3-openstackclient python3-gnocchiclient python3-heatclient
 

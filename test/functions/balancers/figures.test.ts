@@ -1,4 +1,4 @@
-/** Measures how fast load balancers react, with traffic between real guests, and then looks at one in the dashboard. */
+/** Measures load balancer reaction times with real guests, and checks the dashboard. */
 // @needs root servers networks guest balancers bubblewrap chromium
 
 import * as fs from 'node:fs';

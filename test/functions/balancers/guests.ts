@@ -1,4 +1,4 @@
-/** Three real guests on two hosts: the web servers `a` and `b`, and a client on another network that relays the test's requests. */
+/** Three real guests on two hosts: web servers `a` and `b`, and a client that relays requests. */
 
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -115,7 +115,9 @@ export class Guests {
     });
   }
 
-  /** Opens connections while `work` runs: one after another, but without waiting for a lost packet. Times count from its start. */
+  /**
+   * Opens connections in turn during `work`, without waiting for lost packets. Times are relative.
+   */
   async traffic(
     to: Destination,
     work: (seen: readonly Attempt[]) => Promise<unknown>,

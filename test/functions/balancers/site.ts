@@ -1,4 +1,4 @@
-/** Two hosts on real OVN. Members `a` and `b` are on two networks of one router, and the client is beside `a`. */
+/** Two OVN hosts. Members `a` and `b` are on two networks of a router, the client on `a`'s. */
 
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -151,9 +151,9 @@ export class Site {
 
   async create(listeners: readonly object[], more = {}): Promise<Answer['body']> {
     const loadbalancer = { vip_subnet_id: this.hosts.id('a subnet'), listeners, ...more };
-    const made = await this.api.ok('POST', 'loadbalancers', { loadbalancer });
-    await this.settled(made);
-    return made;
+    const created = await this.api.ok('POST', 'loadbalancers', { loadbalancer });
+    await this.settled(created);
+    return created;
   }
 
   async settled({ id }: { id: string }): Promise<void> {

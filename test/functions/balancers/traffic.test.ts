@@ -1,4 +1,4 @@
-/** What each feature of a load balancer does to real traffic, on OVN and HAProxy. */
+/** Each load balancer feature with real traffic, on OVN and HAProxy. */
 // @needs root networks balancers bubblewrap curl openssl python3
 
 import { spawn } from 'node:child_process';

@@ -1,4 +1,4 @@
-/** Probes of S3, Swift, the identity API and NBD at the published endpoints. Each request has a connection of its own. */
+/** Probes of S3, Swift, identity and NBD, with a new connection for each request. */
 
 import aws4 from 'aws4';
 import { request } from '#common/testing/http';
@@ -34,16 +34,17 @@ const bodyOf = (n: number) => Buffer.alloc(n % 4 === 0 ? 100_000 : 3_000, `${n} 
 
 async function objectProbe(
   name: string,
-  ask: (method: string, path: string, body?: Buffer) => ReturnType<typeof send>,
+  request: (method: string, path: string, body?: Buffer) => ReturnType<typeof send>,
 ) {
   const bucket = `/probe-${name.toLowerCase()}`;
-  await ask('PUT', bucket);
-  const isThere = async (n: number) => (await ask('GET', `${bucket}/${n}`)).bytes.equals(bodyOf(n));
+  await request('PUT', bucket);
+  const isThere = async (n: number) =>
+    (await request('GET', `${bucket}/${n}`)).bytes.equals(bodyOf(n));
   return new Probe({
     name,
     everyMs: 250,
     inFlightMax: 50,
-    write: (n) => ask('PUT', `${bucket}/${n}`, bodyOf(n)),
+    write: (n) => request('PUT', `${bucket}/${n}`, bodyOf(n)),
     findLost: (numbers) => missing(numbers, isThere),
   });
 }
@@ -114,7 +115,7 @@ export async function startClientProbes(machine: TestMachine): Promise<Probe[]> 
   return Promise.all([s3Probe(info), swiftProbe(info), apiProbe(info), volumeProbe(machine)]);
 }
 
-/** Logs in at the dashboard. The result tells whether that session is still valid. */
+/** Logs in to the dashboard. Returns a check of whether that session is still valid. */
 export async function dashboardSession({ endpoints, admin }: CloudInfo) {
   const url = new URL('/session', endpoints.dashboard).href;
   const headers = { 'x-pileus-dashboard': '1', 'content-type': 'application/json' };

@@ -14,7 +14,7 @@ export function say(line: string): void {
 export const secondsSince = (beganMs: number): number =>
   Math.round((performance.now() - beganMs) / 100) / 10;
 
-/** Each member says that the cloud is healthy and that its ring is at rest. */
+/** Waits until each member reports a healthy cloud and no ring change. */
 export function untilHealthy(members: readonly TestMachine[]): Promise<void> {
   return until(async () => {
     for (const member of members) {
@@ -25,7 +25,7 @@ export function untilHealthy(members: readonly TestMachine[]): Promise<void> {
   });
 }
 
-/** Each probe has completed a write that began after now. */
+/** Waits until each probe has completed a write that began after this call. */
 export async function untilWorking(probes: readonly Probe[]): Promise<void> {
   const nowMs = performance.now();
   const failing = () =>
@@ -50,7 +50,7 @@ export async function findLost(probes: readonly Probe[]): Promise<string[]> {
 export const takePauses = (probes: readonly Probe[]): Record<string, number> =>
   Object.fromEntries(probes.map((probe) => [probe.name, probe.takePauseSeconds()]));
 
-/** Proportional set size of each member without its guests, after V8 has given back what the start used. */
+/** The PSS of each member without its guests, after V8 has released its startup memory. */
 export async function idleMegabytes(members: readonly TestMachine[]): Promise<number[]> {
   await sleep(45_000);
   return members.map((member) => {

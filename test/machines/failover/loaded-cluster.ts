@@ -1,4 +1,4 @@
-/** Three full members with two disks each and a shared address, two real guests, and the client probes. */
+/** Three full members with two disks each, a virtual IP, two real guests and the probes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { until } from '#common/testing/until';

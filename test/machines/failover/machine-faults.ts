@@ -1,4 +1,4 @@
-/** What can happen to a whole machine. Each fault returns what ends it. */
+/** Faults of a whole machine. Each returns a function that ends it. */
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import type { TestMachines } from '../../support/machines/test-machines.ts';
 

@@ -1,4 +1,4 @@
-/** Automatic failover on three machines with PostgreSQL, Patroni and etcd. Prints each pause of the API. */
+/** Automatic failover with PostgreSQL, Patroni and etcd. Prints each pause of the API. */
 // @needs root namespaces procps failover nftables curl
 
 import * as fs from 'node:fs';
@@ -70,7 +70,7 @@ test.each<[string, Step, Step]>([
   expect.soft(pause).toBeLessThan(pauseMax);
 });
 
-test('a switchover moves the controller, and is not taken for a restore', async () => {
+test('a switchover moves the controller, and is not mistaken for a restore', async () => {
   const { witness, third } = await trial.settled();
   await trial.during('switchover', witness, () =>
     witness.pileus(['failover', 'switchover', '--to', third.name]),

@@ -1,4 +1,4 @@
-/** What can happen to a disk, a process or a link of a member. */
+/** Faults of a member's disk, process or network link. */
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Repeats a numbered write at a fixed rate, without retries, and records which were acknowledged and the longest time without one. */
+/** Numbered writes at a fixed rate, without retries. Records acknowledgments and pauses. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '#common';
 

@@ -74,7 +74,7 @@ export class Trial {
     return status;
   }
 
-  /** Writes through all machines during `fault`, and until `witness` acknowledges again. Returns its longest pause in seconds. */
+  /** Writes through all machines from `fault` until `witness` recovers. Returns its pause in s. */
   async during(what: string, witness: TestMachine, fault: () => Promise<unknown>): Promise<number> {
     const over = new AbortController();
     const statuses = new Set<number>();

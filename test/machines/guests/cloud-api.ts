@@ -36,10 +36,10 @@ export class CloudApi {
   /** Creates a Neutron resource. */
   async create(kind: string, values: object): Promise<Record<string, string>> {
     const path = `/network/v2.0/${kind.replaceAll('_', '-')}s`;
-    const made = await this.call<Record<string, Record<string, string>>>('POST', path, {
+    const created = await this.call<Record<string, Record<string, string>>>('POST', path, {
       [kind]: values,
     });
-    return made[kind] ?? {};
+    return created[kind] ?? {};
   }
 
   /** The first machine that reaches the control plane. */

@@ -1,4 +1,7 @@
-/** A server that commits to PostgreSQL twice a second, and reports each commit on its console. The reports are followed across hosts and restarts. */
+/**
+ * A server that commits to PostgreSQL twice a second, and reports each commit on its console. The
+ * reports are followed across hosts and restarts.
+ */
 
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -50,7 +53,7 @@ export class DatabaseServer extends TestServer {
     return this.boots.size;
   }
 
-  /** Fails if a boot lacked a commit that an earlier one has acknowledged, before or since. */
+  /** Fails if any boot lacked a commit that an earlier boot acknowledged. */
   get committed(): number {
     this.readConsoles();
     let highest = 0;
@@ -63,10 +66,10 @@ export class DatabaseServer extends TestServer {
   }
 
   async commitsMore(count = 3): Promise<void> {
-    const wanted = this.committed + count;
+    const target = this.committed + count;
     await until(
       async () => this.committed,
-      (now) => now >= wanted,
+      (now) => now >= target,
       { timeoutMs: 300_000 },
     );
   }

@@ -66,7 +66,7 @@ export class FloatingServer extends TestServer {
     );
   }
 
-  /** Pings five times a second. The result stops that, and returns the longest time without a reply in milliseconds. */
+  /** Pings five times a second. The returned function stops it and gives the longest gap in ms. */
   probe(from: TestMachine): () => number {
     const command = [...from.enter, 'ping', '-n', '-D', '-i', '0.2', this.address];
     const ping = spawn('nsenter', command, { stdio: ['ignore', 'pipe', 'ignore'] });

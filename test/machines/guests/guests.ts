@@ -15,7 +15,7 @@ export const guestSettings = {
 
 export type Guests = Awaited<ReturnType<typeof startGuests>>;
 
-/** Call this before the first `up`: the machines reach no package mirror. `program` is the launcher that they will run. */
+/** Call this before the first `up`, because the machines reach no package mirror. */
 export async function prepareGuests(program = launcher): Promise<void> {
   const folder = join(dirname(program), 'tools/guest-image');
   const image = join(folder, '.cache/pileus-guest.qcow2');

@@ -80,10 +80,12 @@ export class TestServer {
 export async function createServer(api: CloudApi, values: object): Promise<string> {
   type Images = { images: { id: string }[] };
   const find = () => api.call<Images>('GET', '/image/v2/images?name=pileus-guest&status=active');
-  const { images } = await until(find, (found) => found.images.length > 0, { timeoutMs: 600_000 });
+  const { images } = await until(find, (listing) => listing.images.length > 0, {
+    timeoutMs: 600_000,
+  });
   const server = { imageRef: images[0]?.id, flavorRef: '1', ...values };
-  const made = await api.call<{ server: { id: string } }>('POST', '/compute/v2.1/servers', {
+  const created = await api.call<{ server: { id: string } }>('POST', '/compute/v2.1/servers', {
     server,
   });
-  return made.server.id;
+  return created.server.id;
 }

@@ -1,4 +1,4 @@
-/** Maintenance, a rolling upgrade and the automatic drain on four members with `--only storage`, under client load. */
+/** Maintenance, a rolling upgrade and automatic drain on four storage members under load. */
 // @needs root namespaces procps address images
 
 import * as fs from 'node:fs';

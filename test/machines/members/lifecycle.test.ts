@@ -1,4 +1,4 @@
-/** The life of a storage cluster's members: interrupted joins, faults, a storage node, replacement and removal. The tests run in order. */
+/** Interrupted joins, faults, replacement and removal of members. The tests run in order. */
 // @needs root namespaces procps nftables
 
 import * as fs from 'node:fs';
@@ -80,7 +80,7 @@ test('a join that loses power at each of its steps can be repeated with the same
   await expectObjects(2);
 });
 
-test('a member that is cut off one way stops serving within 3 s, and the others go on', async () => {
+test('a member that is cut off one way stops serving within 3 s, and the others continue', async () => {
   const health = async (at: number) =>
     (await fetch(`http://${m(at).address}:8089/health/serving`)).status;
   await m(3).cut('inbound', [m(1), m(2)]);

@@ -1,4 +1,4 @@
-/** Twelve storage-only members in four racks lose a disk, a machine and a rack under load. The tests run in order, on the same cluster. */
+/** Twelve members in four racks lose a disk, a machine and a rack. The tests run in order. */
 
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -114,7 +114,7 @@ export class TestMachine extends SimulatedMachine {
     await this.pileus(['up']);
   }
 
-  /** Replaces disks by empty ones while the machine is off; by default all, with the data folder. */
+  /** Replaces disks with empty ones while the machine is off. The default is all disks. */
   wipe(disks: readonly Disk[] = this.allDisks): void {
     for (const disk of disks) {
       fs.rmSync(disk.place, { recursive: true, force: true });
@@ -131,7 +131,9 @@ export class TestMachine extends SimulatedMachine {
     this.signal('SIGCONT');
   }
 
-  /** Drops its IP packets, or only those of some peers. ARP still passes, as behind a wrong firewall rule. */
+  /**
+   * Drops its IP packets, or those of some peers. ARP still passes, as with a bad firewall rule.
+   */
   async cut(direction: Cut = 'both', peers: readonly TestMachine[] = []): Promise<void> {
     const only = (field: string) =>
       peers.length === 0 ? '' : `ip ${field} { ${peers.map((peer) => peer.address).join(', ')} }`;

@@ -1,4 +1,4 @@
-/** Empty simulated machines `m1`, `m2` … on one network. The test's own process reaches each of them without delay. */
+/** Empty simulated machines `m1`, `m2` … on one network, which the test reaches without delay. */
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { systemRandom } from '#common';
@@ -23,7 +23,7 @@ import { TestMachine } from './test-machine.ts';
 
 export interface MachinesOptions {
   readonly count?: number;
-  /** Machines are dealt to the regions 1, 2 … in turn. */
+  /** Machines are assigned to the regions 1, 2 … round-robin. */
   readonly regions?: number;
   readonly roundTripMs?: number;
   /** Of each machine, besides its system disk. */
@@ -60,13 +60,22 @@ export class TestMachines {
     this.all = Array.from({ length: count }, (_, at) => {
       const region = (at % regions) + 1;
       const bridge = regions > 1 ? regionBridge(network, region) : bridgeOf(network);
-      const [name, place] = [`m${at + 1}`, 11 + at];
-      return new TestMachine({ name, folder, network, place, bridge, region, disks, diskMib });
+      const [name, lastOctet] = [`m${at + 1}`, 11 + at];
+      return new TestMachine({
+        name,
+        folder,
+        network,
+        place: lastOctet,
+        bridge,
+        region,
+        disks,
+        diskMib,
+      });
     });
   }
 
   static async start(name: string, options: MachinesOptions = {}): Promise<TestMachines> {
-    // Otherwise the first machine would run from unbundled sources, with more memory than the others.
+    // Otherwise the first machine would run unbundled, with more memory than the others.
     await runOk(launcher, ['--version'], { env: { PILEUS_JOIN: 'now' } });
     const machines = new TestMachines(name, options);
     for (const machine of machines.all) await machine.powerOn();
@@ -79,7 +88,7 @@ export class TestMachines {
     return machine;
   }
 
-  /** One cluster of all machines, with one command on each. `upOptions` are such as `--only storage`. */
+  /** Forms one cluster of all machines. `upOptions` are flags such as `--only storage`. */
   async formCluster(settings: object, upOptions: readonly string[] = []): Promise<void> {
     const first = this.get('m1');
     first.writeSettings(settings);
@@ -108,7 +117,7 @@ export class TestMachines {
     else ip('link', 'set', end, 'nomaster');
   }
 
-  /** IP packets so far from one region to another. Their IP and TCP headers are 3.6 % of a full packet's payload. */
+  /** IP traffic from one region to another. Headers add 3.6 % to a full packet's payload. */
   sent(from: number, to: number): { packets: number; bytes: number } {
     const statistics = `/sys/class/net/${linkEnd(this.network, from, to)}/statistics`;
     const read = (name: string) => Number(fs.readFileSync(join(statistics, name), 'utf8'));
@@ -118,13 +127,13 @@ export class TestMachines {
 
   /** Copies all logs to a folder that outlives the machines, and returns it. */
   keepLogs(): string {
-    const kept = scratchFolder('logs');
+    const target = scratchFolder('logs');
     const exclude = (path: string) => path.endsWith('devices');
     for (const path of fs.globSync('*/data/**/*.log', { cwd: this.folder, exclude })) {
-      fs.mkdirSync(dirname(join(kept, path)), { recursive: true });
-      fs.copyFileSync(join(this.folder, path), join(kept, path));
+      fs.mkdirSync(dirname(join(target, path)), { recursive: true });
+      fs.copyFileSync(join(this.folder, path), join(target, path));
     }
-    return kept;
+    return target;
   }
 
   async remove(): Promise<void> {

@@ -15,7 +15,7 @@ const never = new AbortController().signal;
 const sh = (command: string) => execSync(command, { encoding: 'utf8' });
 const passed = (what: string) => process.stdout.write(`passed: ${what}\n`);
 
-/** Under nested emulation the BIOS needs many minutes to read a kernel, so Xen loads the image's kernel into a PV domain. */
+/** Xen loads the kernel into a PV domain, because a nested BIOS would take many minutes. */
 class DirectBoot extends LocalLibvirt {
   protected override writeXml(guest: string, xml: string): string {
     const boot = '<kernel>/share/guest-kernel</kernel><initrd>/share/guest-initrd</initrd>';

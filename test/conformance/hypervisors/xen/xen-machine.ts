@@ -1,4 +1,4 @@
-/** Debian's Xen in a QEMU machine without a network. QEMU emulates AMD-V, so Xen can run HVM guests. */
+/** Debian's Xen in QEMU, without a network. QEMU emulates AMD-V, so HVM guests work. */
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 
