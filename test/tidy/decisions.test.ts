@@ -1,0 +1,45 @@
+/** The decision records have one shape, and their index lists each of them once. */
+import * as fs from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { expect, test } from 'vitest';
+import { root, trackedFiles } from './sources.ts';
+
+const folder = 'docs/decisions';
+const sections = ['Context', 'Decision', 'Alternatives', 'Consequences'];
+
+const files = trackedFiles();
+const records = files
+  .filter((path) => dirname(path) === folder)
+  .map((path) => basename(path))
+  .filter((name) => name !== 'README.md')
+  .sort();
+
+const read = (path: string) => fs.readFileSync(join(root, path), 'utf8');
+const numberOf = (record: string) => Number.parseInt(record, 10);
+
+test('each decision record has a number of its own, in its file name and its title', () => {
+  const wrong = records.filter(
+    (name) =>
+      !/^\d{4}(-[a-z0-9]+)+\.md$/.test(name) ||
+      !read(join(folder, name)).startsWith(`# ${numberOf(name)}. `),
+  );
+  expect(wrong).toEqual([]);
+  const numbers = records.map(numberOf);
+  expect(numbers).toEqual([...new Set(numbers)]);
+});
+
+test('each decision record has the four sections in order, and none is empty', () => {
+  for (const name of records) {
+    const [, ...parts] = read(join(folder, name)).split(/^## /m);
+    const headings = parts.map((part) => part.split('\n', 1)[0]);
+    expect.soft(headings, name).toEqual(sections);
+    const empty = parts.filter((part) => !part.trim().includes('\n'));
+    expect.soft(empty, name).toEqual([]);
+  }
+});
+
+test('the index has one line for each decision record', () => {
+  const lines = read(join(folder, 'README.md')).matchAll(/^\| \[(\d+)\]\((.+?)\) \|/gm);
+  const listed = [...lines].map(([, number, name]) => `${name} as ${number}`);
+  expect(listed.sort()).toEqual(records.map((name) => `${name} as ${numberOf(name)}`));
+});
