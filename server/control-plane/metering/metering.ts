@@ -1,12 +1,11 @@
 /** The metering service: its measures are stored in the cluster's rows, beside objects. */
 import type { RequestLine } from '#cloud/api';
 import { authenticatorFor, type Identity } from '#cloud/identity';
-import { createMetering, type Metering, type Monitor } from '#cloud/metering';
+import { createMetering, type Metering, type Monitor, tokensByCredential } from '#cloud/metering';
 import type { Rows } from '#cluster';
 import { systemClock, threadPool, type Undo } from '#common';
 import type { RoleContext } from '../../process/context.ts';
 import type { Controller } from '../controller.ts';
-import { tokensByCredential } from './log-in.ts';
 import { cloudMonitors, type MonitorParts } from './monitors.ts';
 
 export interface MeteringParts

@@ -1,5 +1,5 @@
 /** The operator's own monitors. They are a service of their own, so that a broken file does not stop metering. */
-import { plugInMonitors } from '../metering/plug-ins.ts';
+import { plugInMonitors } from '#cloud/metering';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'monitors'> = async ({ controller, folder }) => {

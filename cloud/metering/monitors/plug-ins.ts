@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
-import type { Monitor, Sample } from '#cloud/metering';
-import { Failure, messageOf, systemClock } from '#common';
+import { Failure, messageOf, systemClock, unlessLate } from '#common';
+import type { Sample } from '../index.ts';
+import type { Monitor } from './monitor.ts';
 
 const Shape = Type.Object({
   name: Type.String({ minLength: 1, maxLength: 255, pattern: '^[^/]+$' }),
@@ -72,20 +73,13 @@ async function readInTime(
   read: (deadline: AbortSignal) => unknown,
 ): Promise<unknown> {
   const deadline = new AbortController();
-  const expired = Promise.withResolvers<never>();
-  const timer = systemClock.after(seconds * 1_000, () => {
-    expired.reject(
-      new Failure(
-        'unreachable',
-        'bad-reading',
-        `The monitor ${name} returned no reading within ${seconds} s. Check its data source`,
-      ),
-    );
-    deadline.abort();
-  });
-  try {
-    return await Promise.race([read(deadline.signal), expired.promise]);
-  } finally {
-    timer.cancel();
-  }
+  const reading = (async () => ({ value: await read(deadline.signal) }))();
+  const result = await unlessLate(systemClock, seconds * 1_000, reading);
+  if (result !== undefined) return result.value;
+  deadline.abort();
+  throw new Failure(
+    'unreachable',
+    'bad-reading',
+    `The monitor ${name} returned no reading within ${seconds} s. Check its data source`,
+  );
 }
