@@ -25,3 +25,4 @@ export {
   type UsageKind,
   type UsedResource,
 } from './spans.ts';
+export { followStoredBytes } from './stored-bytes.ts';

@@ -1,4 +1,6 @@
 /** The control plane: the database, identity, the OpenStack services, their API port and the dashboard. */
+
+import { followStoredBytes } from '#cloud/usage';
 import { systemClock, type Undo } from '#common';
 import type { Only } from '#membership/endpoints';
 import { findCluster } from '#membership/folder/cluster-file';
@@ -7,6 +9,7 @@ import type { ControllerMember } from '#membership/members/member-interfaces';
 import type { Place } from '#membership/ports';
 import { addressOf } from '#membership/ports';
 import { clientCa } from '#membership/tls/public-tls';
+import { accountOf } from '#proxy/authenticator';
 import { catalogAt, catalogOriginOf, publishedEndpoints } from '../interfaces/endpoints.ts';
 import type {
   ControlCalls,
@@ -27,7 +30,6 @@ import { userCalls } from './calls/user-calls.ts';
 import { type Controller, openController } from './controller.ts';
 import { readFirstStart } from './first-start.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
-import { followStoredBytes } from './metering/usage.ts';
 import { openControlSide } from './regions.ts';
 import { serviceProject } from './service-project.ts';
 import { isEnabled } from './services/service-table.ts';
@@ -100,7 +102,15 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
   if (parts.preparesMachine)
     await createBuckets({ identity, admin, objects }, findCluster(folder)?.firstBuckets ?? []);
   const common = { state, clock: systemClock, log };
-  followStoredBytes({ ...common, identity, objects }, opened);
+  followStoredBytes(
+    {
+      ...common,
+      notes: objects.duties,
+      projectIds: () => identity.projectIds(),
+      totalsOf: (projectId) => objects.accounts.usage(accountOf(projectId)),
+    },
+    opened,
+  );
   const isMeasured = isEnabled('metric', only) && settings.metering.sweepSeconds > 0;
   const traffic = new ObjectTraffic({ ...common, isMeasured, collect: () => data.takeTraffic() });
   traffic.follow(opened);

@@ -1,8 +1,6 @@
 /** The hourly totals of the object store, as usage. */
 
-import type { Identity } from '#cloud/identity';
 import type { State } from '#cloud/state';
-import { endUsage, listUsage, setUsage, type UsageSpan } from '#cloud/usage';
 import {
   type Clock,
   isFailure,
@@ -12,14 +10,19 @@ import {
   trackJob,
   type Undo,
 } from '#common';
-import { accountOf } from '#proxy/authenticator';
-import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+import { listUsage, type UsageSpan } from './reading.ts';
+import { endUsage, setUsage } from './spans.ts';
 
 export interface StoredBytesParts {
   readonly state: State;
-  readonly identity: Pick<Identity, 'projectIds'>;
-  readonly objects: Pick<ObjectStore, 'duties'> & {
-    readonly accounts: Pick<ObjectStore['accounts'], 'usage'>;
+  projectIds(): Promise<readonly string[]>;
+  totalsOf(
+    projectId: string,
+  ): Promise<Readonly<Record<'containers' | 'objects' | 'bytes', number>>>;
+  /** Durable storage for the cursor of a round. */
+  readonly notes: {
+    recall(name: string): Promise<string | undefined>;
+    note(name: string, text: string): Promise<unknown>;
   };
   readonly clock: Clock;
   readonly log: Logger;
@@ -71,10 +74,10 @@ export async function writeStoredBytes(
   parts: Omit<StoredBytesParts, 'log'>,
   { signal, report }: Round = {},
 ): Promise<void> {
-  const { identity, objects, clock } = parts;
+  const { notes, clock } = parts;
   const recorded = await recordedProjects(parts);
-  const all = [...new Set([...(await identity.projectIds()), ...recorded])].sort();
-  let cursor = (await objects.duties.recall(cursorNote)) ?? '';
+  const all = [...new Set([...(await parts.projectIds()), ...recorded])].sort();
+  let cursor = (await notes.recall(cursorNote)) ?? '';
   const projects = [...all.filter((id) => id > cursor), ...all.filter((id) => id <= cursor)];
   const failures: unknown[] = [];
   let savedMs = clock.monotonicMs();
@@ -85,10 +88,10 @@ export async function writeStoredBytes(
       if (!isFailure(error) || failures.push(error) > failuresMax) throw error;
     });
     if (clock.monotonicMs() - savedMs < saveEveryMs) continue;
-    await objects.duties.note(cursorNote, projectId);
+    await notes.note(cursorNote, projectId);
     [cursor, savedMs] = [projectId, clock.monotonicMs()];
   }
-  if (cursor !== '') await objects.duties.note(cursorNote, '');
+  if (cursor !== '') await notes.note(cursorNote, '');
   if (failures.length > 0) throw failures[0];
 }
 
@@ -108,16 +111,16 @@ async function recordedProjects({
 }
 
 async function writeProject(
-  { state, objects, clock }: Omit<StoredBytesParts, 'log'>,
+  { state, totalsOf, clock }: Omit<StoredBytesParts, 'log'>,
   projectId: string,
   isRecorded: boolean,
 ): Promise<void> {
-  const { containers, objects: count, bytes } = await objects.accounts.usage(accountOf(projectId));
+  const { containers, objects, bytes } = await totalsOf(projectId);
   if (containers === 0 && !isRecorded) return;
   const resource = { kind, id: projectId, projectId } as const;
   await state.transaction((tx) =>
     containers === 0
       ? endUsage(tx, resource, clock.nowUs())
-      : setUsage(tx, resource, { containers, objects: count, bytes }, clock.nowUs()),
+      : setUsage(tx, resource, { containers, objects, bytes }, clock.nowUs()),
   );
 }
