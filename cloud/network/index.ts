@@ -37,6 +37,7 @@ export {
   type NetworksOptions,
 } from './networks.ts';
 export type { OutsideTraffic } from './outside-traffic.ts';
+export { OutsideWatch } from './outside-watch.ts';
 export type { ServerAddress, ServerPort } from './server-ports.ts';
 export type { AdoptedPort, NewServerPort, ServerPorts } from './servers.ts';
 export { type NetworkSettings, networkSettings } from './settings.ts';

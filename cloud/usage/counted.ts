@@ -2,7 +2,8 @@
  * Usage counters, such as traffic, with one span per UTC day that ends at the last addition. Price
  * books and months begin on day boundaries, so rating needs no finer resolution.
  */
-import { type AnyTransaction, tablesOf } from '#cloud/state';
+import { type AnyTransaction, type State, tablesOf } from '#cloud/state';
+import type { Clock } from '#common';
 import type { UsageTables } from './migrations.ts';
 import { textOf, type UsedResource } from './spans.ts';
 
@@ -41,4 +42,13 @@ export async function countUsage(
       )
       .execute();
   }
+}
+
+/** Adds all of `uses` in one transaction. */
+export async function addUsage(
+  { state, clock }: { readonly state: State; readonly clock: Clock },
+  uses: readonly CountedUse[],
+): Promise<void> {
+  if (uses.length === 0) return;
+  await state.transaction((tx) => countUsage(tx, uses, clock.nowUs()));
 }

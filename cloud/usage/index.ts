@@ -1,6 +1,6 @@
 /** Usage records of resources, from which invoices and reports are computed. */
 export { beginUsage, type PageOfUsed, type UsedNow } from './beginning.ts';
-export { type CountedUse, countUsage } from './counted.ts';
+export { addUsage, type CountedUse, countUsage } from './counted.ts';
 export {
   type Labelled,
   type Labels,

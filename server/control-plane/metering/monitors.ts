@@ -2,6 +2,7 @@
 
 import type { Identity } from '#cloud/identity';
 import type { Meter, Monitor, Sample } from '#cloud/metering';
+import type { OutsideWatch } from '#cloud/network';
 import type { State } from '#cloud/state';
 import { listUsage, type UsageKind, type UsageSpan } from '#cloud/usage';
 import type { Clock } from '#common';
@@ -9,7 +10,6 @@ import type { Compute, MeasuredServer } from '#compute-hooks';
 import { accountOf } from '#proxy/authenticator';
 import type { Traffic } from '#proxy/traffic';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { OutsideWatch } from './outside.ts';
 import { type ObjectTraffic, sumOf } from './traffic.ts';
 
 export interface MonitorParts {

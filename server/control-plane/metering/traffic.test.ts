@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
+import { OutsideWatch } from '#cloud/network';
 import { listUsage, usageMigrations } from '#cloud/usage';
 import { silentLogger, systemClock } from '#common';
 import { TrafficCounts } from '#proxy';
 import { TestDatabase } from '../../../cloud/state/testing/engines.ts';
-import { OutsideWatch } from './outside.ts';
 import { ObjectTraffic } from './traffic.ts';
 
 it('traffic is added to the day of its project, and of each floating address and router', async () => {

@@ -4,7 +4,7 @@
  * What was not yet written when a process is killed has cost nobody anything; at a regular end all of it is written.
  */
 import type { State } from '#cloud/state';
-import { type CountedUse, countUsage } from '#cloud/usage';
+import { addUsage, type CountedUse } from '#cloud/usage';
 import { type Clock, isFailure, type Logger, startWorker, type Undo } from '#common';
 import { accountOf } from '#proxy/authenticator';
 import { type Traffic, type TrafficByContainer, TrafficCounts } from '#proxy/traffic';
@@ -101,13 +101,4 @@ export function sumOf(all: Iterable<Traffic>): Traffic {
     sum.outgoingBytes += one.outgoingBytes;
   }
   return sum;
-}
-
-/** All or nothing. */
-export async function addUsage(
-  { state, clock }: Pick<TrafficParts, 'state' | 'clock'>,
-  uses: readonly CountedUse[],
-): Promise<void> {
-  if (uses.length === 0) return;
-  await state.transaction((tx) => countUsage(tx, uses, clock.nowUs()));
 }

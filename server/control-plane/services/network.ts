@@ -1,12 +1,11 @@
 /** The network service (Neutron). */
-import { floatingNow } from '#cloud/network';
+import { floatingNow, OutsideWatch } from '#cloud/network';
 import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
 import { networkBar } from '../../host/network-host.ts';
 import { networkCalls, networkProblems, networkRepairs } from '../calls/network-calls.ts';
 import { openNetworks } from '../compute/network.ts';
 import { refusedNetworks } from '../compute/server-requirements.ts';
-import { OutsideWatch } from '../metering/outside.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'network'> = async (parts) => {

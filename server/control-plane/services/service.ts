@@ -3,7 +3,7 @@ import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
 import type { BareMetal } from '#cloud/baremetal';
 import type { Images } from '#cloud/image';
 import type { Metering, Monitor } from '#cloud/metering';
-import type { Networks } from '#cloud/network';
+import type { Networks, OutsideWatch } from '#cloud/network';
 import type { Orchestration } from '#cloud/orchestration';
 import type { Secrets } from '#cloud/secret';
 import type { BlockStorage } from '#cloud/volume';
@@ -18,7 +18,6 @@ import type { RoleContext } from '../../process/context.ts';
 import type { ControlPlaneParts } from '../control-plane.ts';
 import type { Controller } from '../controller.ts';
 import type { Billing } from '../metering/billing.ts';
-import type { OutsideWatch } from '../metering/outside.ts';
 import type { ObjectTraffic } from '../metering/traffic.ts';
 
 /** What each service offers to those that are opened after it. */

@@ -4,11 +4,17 @@
  * Switches count on while this program is away, and begin again when they are started: what went through between the last look before and the first one after
  * costs nobody anything.
  */
-import type { Networks, OutsideTraffic } from '#cloud/network';
-import { type Clock, isFailure, type Logger, startWorker, type Undo } from '#common';
-import { addUsage, type TrafficParts } from './traffic.ts';
 
-export interface OutsideParts extends TrafficParts {
+import type { State } from '#cloud/state';
+import { addUsage } from '#cloud/usage';
+import { type Clock, isFailure, type Logger, startWorker, type Undo } from '#common';
+import type { Networks } from './networks.ts';
+import type { OutsideTraffic } from './outside-traffic.ts';
+
+export interface OutsideParts {
+  readonly state: State;
+  /** Whether the metering service calls `take`. */
+  readonly isMeasured: boolean;
   readonly networks: Pick<Networks, 'outsideTraffic'>;
   readonly clock: Clock;
   readonly log: Logger;
