@@ -34,11 +34,10 @@ import { createQuotas, type Quotas } from '#cloud/quotas';
 import { openState, type State, type StateOptions } from '#cloud/state';
 import { listUsage, withLabels } from '#cloud/usage';
 import { Failure, type Logger, systemClock, systemDisk, type Undo } from '#common';
-import type { DeploymentsFor, GuestSignal } from '#compute-hooks';
+import { createSignalRouter, type SignalRouter } from '#compute-hooks/signal-router';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
 import type { RoleContext } from '../process/context.ts';
-import { type SignalTaker, signalsOf } from './compute/signals.ts';
 import type { FirstStart } from './first-start.ts';
 import { readPolicies } from './policy-file.ts';
 import { allMigrations } from './services/migrations.ts';
@@ -51,7 +50,7 @@ export type ListenOptions = Pick<
   readonly ofControl: Pick<ControlParts, 'call' | 'emptying' | 'findContainers'>;
 };
 
-export interface Controller {
+export interface Controller extends SignalRouter {
   readonly state: State;
   readonly operations: Operations;
   readonly quotas: Quotas;
@@ -71,12 +70,6 @@ export interface Controller {
   readonly ask: AskNeighbour;
   /** For other listeners of this process, once it listens. */
   readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'askFor'>;
-  /** Whoever waits for what guests tell says whether a signal was for him; one that nobody takes becomes an event of the project. */
-  onSignal(taker: SignalTaker): void;
-  readonly takeSignal: (signal: GuestSignal) => Promise<void>;
-  /** Says from now on what guests are to be set up with. */
-  onDeploymentsAsked(giver: DeploymentsFor): void;
-  readonly deploymentsFor: DeploymentsFor;
   /** Hears of every request that was no mere question, once it was answered. */
   onAnswered(listener: (record: AuditRecord) => void): void;
   /** Hears of every operation that starts or ends. */
@@ -258,7 +251,7 @@ export async function openController(
       serve: (request, response) => started().serve(request, response),
       upgrade: (request, socket, head) => started().upgrade(request, socket, head),
     },
-    ...signalsOf(state, events),
+    ...createSignalRouter(state, events),
     onAnswered: (listener) => listeners.push(listener),
     onOperation: (observer) => observers.push(observer),
   };

@@ -2,26 +2,31 @@
 import type { Events } from '#cloud/journal';
 import type { State } from '#cloud/state';
 import { Failure } from '#common';
-import type { DeploymentsFor, GuestSignal } from '#compute-hooks';
-import type { Controller } from '../controller.ts';
+import type { DeploymentsFor, GuestSignal } from './signals.ts';
 
 /** Returns whether the signal was for it. */
 export type SignalTaker = (signal: GuestSignal) => Promise<boolean>;
 
+export interface SignalRouter {
+  /** Adds a receiver. A signal that no receiver accepts becomes an event of its project. */
+  onSignal(taker: SignalTaker): void;
+  readonly takeSignal: (signal: GuestSignal) => Promise<void>;
+  /** Sets the source of the guests' software deployments. */
+  onDeploymentsAsked(source: DeploymentsFor): void;
+  readonly deploymentsFor: DeploymentsFor;
+}
+
 /** An event tells no more of it. */
 const dataCharactersMax = 2_048;
 
-export function signalsOf(
-  state: State,
-  events: Events,
-): Pick<Controller, 'onSignal' | 'takeSignal' | 'onDeploymentsAsked' | 'deploymentsFor'> {
+export function createSignalRouter(state: State, events: Events): SignalRouter {
   const takers: SignalTaker[] = [];
-  let giver: DeploymentsFor = async () => undefined;
+  let source: DeploymentsFor = async () => undefined;
   return {
     onDeploymentsAsked: (own) => {
-      giver = own;
+      source = own;
     },
-    deploymentsFor: (guest) => giver(guest),
+    deploymentsFor: (guest) => source(guest),
     onSignal: (taker) => void takers.push(taker),
     takeSignal: async (signal) => {
       for (const taker of takers) if (await taker(signal)) return;
