@@ -2,13 +2,13 @@
 
 import { Generation } from '#cloud/recovery/generation';
 import { Recovery } from '#cloud/recovery/recovery';
+import { StoredProjects } from '#cloud/recovery/stored-projects';
 import { type BackgroundWork, isFailure, startWorker, systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { markerPathIn } from '#membership/folder/restore-marker';
 import type { RoleContext } from '../../process/context.ts';
 import type { Controller } from '../controller.ts';
 import { type CompareSources, compareAll } from './compare.ts';
-import { StoredProjects } from './stored-projects.ts';
 
 export interface OpenRecoveryParts
   extends CompareSources,

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import type { RestoreState } from '#cloud/operations';
 import { Generation } from '#cloud/recovery/generation';
+import { StoredProjects } from '#cloud/recovery/stored-projects';
 import { table } from '#cluster/control-records';
 import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
 import { backupCatalog } from '../../control-plane/recovery/backup-catalog.ts';
-import { StoredProjects } from '../../control-plane/recovery/stored-projects.ts';
 import golden from './control-records-1.json' with { type: 'json' };
 
 const { tables } = new MemoryStore();
