@@ -97,8 +97,8 @@ control-backup:
   test: cli/backup/golden/golden.test.ts
   1: cli/backup/golden/control-backup-1.bin
 control-record:
-  test: server/interfaces/golden/golden.test.ts
-  1: server/interfaces/golden/control-records-1.json
+  test: server/control-plane/recovery/golden/golden.test.ts
+  1: server/control-plane/recovery/golden/control-records-1.json
 database-log:
   test: failover/golden/golden.test.ts
   1: failover/golden/database-log-1.json

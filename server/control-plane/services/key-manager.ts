@@ -1,5 +1,5 @@
 /** The key manager (Barbican). */
-import { StoredKeys } from '../../interfaces/stored-keys.ts';
+import { StoredKeys } from '#cloud/secret/stored-keys';
 import { openSecrets } from '../secrets.ts';
 import type { OpenService } from './service.ts';
 

@@ -1,8 +1,9 @@
 /** The block gateway, with its keys and its holds on the blobs of objects. */
+
+import { StoredKeys, type StoredKeysParts } from '#cloud/secret/stored-keys';
 import { isFailure, type Undo } from '#common';
 import type { Gateway } from '../../interfaces/gateway.ts';
 import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';
-import { StoredKeys, type StoredKeysParts } from '../../interfaces/stored-keys.ts';
 import type { RoleContext } from '../../process/context.ts';
 import type { Objects } from '../objects.ts';
 import type { DataPlaneParts } from '../parts.ts';

@@ -3,10 +3,10 @@
  * files of the folder `secrets`. Both kinds have an encrypted copy in the store. A data key is encrypted by AES-256-GCM: nonce (12 bytes), tag (16), text, as base64.
  */
 import * as fs from 'node:fs';
+import type { StoredKeys } from '#cloud/secret/stored-keys';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/data-folder';
 import type { FileKeys } from '../../interfaces/gateway.ts';
-import type { StoredKeys } from '../../interfaces/stored-keys.ts';
 
 const keyBytes = 32;
 const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;

@@ -4,8 +4,8 @@ import type { RestoreState } from '#cloud/operations';
 import { Generation } from '#cloud/recovery/generation';
 import { StoredProjects } from '#cloud/recovery/stored-projects';
 import { table } from '#cluster/control-records';
-import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
-import { backupCatalog } from '../../control-plane/recovery/backup-catalog.ts';
+import { MemoryStore } from '../../../../block-gateway/testing/memory-store.ts';
+import { backupCatalog } from '../backup-catalog.ts';
 import golden from './control-records-1.json' with { type: 'json' };
 
 const { tables } = new MemoryStore();

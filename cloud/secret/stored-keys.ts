@@ -1,10 +1,10 @@
 /** Volume keys in the store, encrypted under the cluster's secret, which is in no table (docs/formats/control-record.md). */
 import { hkdfSync } from 'node:crypto';
 import { Type } from 'typebox';
-import type { KeyCopies, KeyCopy } from '#cloud/secret';
 import type { Rows } from '#cluster';
 import { ControlRecords } from '#cluster/control-records';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
+import type { KeyCopies, KeyCopy } from './key-copies.ts';
 
 const schema = Type.Object({ projectId: Type.String(), sealed: Type.String() });
 
