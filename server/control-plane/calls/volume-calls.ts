@@ -4,13 +4,13 @@ import { pipeline } from 'node:stream/promises';
 import type { StoredBytes } from '#block-gateway';
 import type { StoredContent } from '#cloud/image';
 import { Failure, randomHex, systemRandom } from '#common';
+import { markBytes, refuseCompressed, refuseNoDisk } from '#common/system/disk-files';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
 import type { VolumeLine } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import { findOwnObject, openObject } from '../images/image-objects.ts';
 import { serviceProject } from '../service-project.ts';
-import { markBytes, refuseCompressed, refuseNoDisk } from '../volumes/disk-files.ts';
 import { storedBytes } from '../volumes/volume-objects.ts';
 import {
   checkNameFree,

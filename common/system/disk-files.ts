@@ -1,6 +1,6 @@
 /** Files that are no disks yet: taken for raw bytes, they would make volumes that nothing can read. */
 import { open } from 'node:fs/promises';
-import { Failure } from '#common';
+import { Failure } from '../failure.ts';
 
 /** By the bytes that they begin with. */
 const compressed = [
