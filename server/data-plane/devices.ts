@@ -17,6 +17,7 @@ import {
   systemDisk,
   unlessLate,
 } from '#common';
+import { checkDescriptors } from '#common/system/open-files';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
 import { checkMounted, recordMount } from '#membership/disks/expected-mounts';
@@ -35,7 +36,6 @@ import {
 } from '#storage-node';
 import type { Settings } from '../settings.ts';
 import { createStores, isReplicated, openStore } from '../workers/create-stores.ts';
-import { checkDescriptors } from '../workers/open-files.ts';
 
 /** A cluster on one machine: each device a zone of its own, so that replicas never share one. */
 function embeddedSpec(

@@ -1,5 +1,6 @@
 /** How a worker opens its stores. */
 import { assert, type Metrics, systemClock, type ThreadCalls } from '#common';
+import { descriptorLimit, OpenFileShares, openBlobFilesMin } from '#common/system/open-files';
 import { type ClusterMap, loadMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
 import type { KnownCluster } from '#membership/disks/ring-quorums';
@@ -13,7 +14,6 @@ import {
 } from '#storage-node';
 import type { RoleContext } from '../process/context.ts';
 import { indexSiteOf } from './indexes/index-site.ts';
-import { descriptorLimit, OpenFileShares, openBlobFilesMin } from './open-files.ts';
 import { ProcessDisks } from './process-disks.ts';
 import { thisMachine } from './worker-count.ts';
 

@@ -5,12 +5,12 @@ import { connectThreads, SharedTransport } from '#common/threads/shared-transpor
 // Workers inherit its counter only if it exists before they start.
 import '#common/work/client-calls';
 import { systemClock, unlessLate } from '#common';
+import { watchDescriptors } from '#common/system/open-files';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { NodeJob } from '#membership/nodes/peer-work';
 import { nodeJobs } from '#membership/status/jobs';
 import type { RoleContext, SharedCounters, WorkerThreads } from '../process/context.ts';
 import { createStores } from './create-stores.ts';
-import { watchDescriptors } from './open-files.ts';
 import { callsOf, type WorkerCalls, type WorkerStart } from './worker-calls.ts';
 import { thisMachine, workerCount } from './worker-count.ts';
 import { meterWorker } from './worker-metrics.ts';

@@ -1,14 +1,10 @@
 /** How many blob and log files each store may keep open within the process's limit on descriptors, and a warning when the process nears that limit. */
 import { existsSync, readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import {
-  Failure,
-  type Logger,
-  type RunningWorker,
-  startWorker,
-  systemClock,
-  systemCodeOf,
-} from '#common';
+import { systemClock } from '../clock.ts';
+import { Failure, systemCodeOf } from '../failure.ts';
+import type { Logger } from '../log.ts';
+import { type RunningWorker, startWorker } from '../work/workers.ts';
 
 /** The least that dividing `openBlobFilesMax` among workers leaves. */
 export const openBlobFilesMin = 32;
