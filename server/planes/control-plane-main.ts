@@ -13,6 +13,7 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
+import { watchIdleMemory } from '#common/system/idle-memory';
 import { dataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import { nodeJobs } from '#membership/status/jobs';
@@ -21,7 +22,6 @@ import { type OpenedIdentity, openIdentity, openServices } from '../control-plan
 import { hostSocketOf } from '../host/guest-sockets.ts';
 import type { DataPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
 import type { RoleContext } from '../process/context.ts';
-import { watchIdleMemory } from '../process/idle-memory.ts';
 import { refuse } from './api-listener.ts';
 import {
   type ControlRoot,

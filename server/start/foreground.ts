@@ -1,9 +1,9 @@
 /** Runs a cloud's data plane in this process, under its supervisor, until a signal ends it. The caller has claimed the folder. */
 import { dieWithParent, systemClock, systemRandom } from '#common';
+import { watchIdleMemory } from '#common/system/idle-memory';
 import { type DataFolder, releaseRunning } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { CloudInfo } from '../operator/answers.ts';
-import { watchIdleMemory } from '../process/idle-memory.ts';
 import { writePidFile } from '../process/pid-files.ts';
 import type { Supervisor } from '../process/supervisor.ts';
 import { openCloud } from './cloud.ts';

@@ -14,6 +14,7 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
+import { watchIdleMemory } from '#common/system/idle-memory';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
 import { Membership } from '#membership/membership';
@@ -28,7 +29,6 @@ import { decodeRingFile } from '#ring';
 import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import { closeDevices } from '../data-plane/devices.ts';
 import type { RoleContext } from '../process/context.ts';
-import { watchIdleMemory } from '../process/idle-memory.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
 import { processJobs, startWorkers } from '../workers/worker-threads.ts';
 import { firstSignal } from './first-signal.ts';

@@ -10,9 +10,9 @@ import {
   ThreadCalls,
   WorkHealth,
 } from '#common';
+import { prepareCollector, watchIdleMemory } from '#common/system/idle-memory';
 import { SharedTransport } from '#common/threads/shared-transport';
 import { dataFolder } from '#membership/folder/data-folder';
-import { prepareCollector, watchIdleMemory } from '../process/idle-memory.ts';
 import { createStores } from './create-stores.ts';
 import { deviceWorkerCalls } from './device-workers.ts';
 import {

@@ -11,7 +11,10 @@
 import { flushCompileCache } from 'node:module';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { alignedPool, type Clock, returnFreeMemory, shrinkCaches, type Timer } from '#common';
+import type { Clock, Timer } from '../clock.ts';
+import { alignedPool } from '../memory/aligned-pool.ts';
+import { shrinkCaches } from '../work/idle-caches.ts';
+import { returnFreeMemory } from './free-memory.ts';
 
 const lookMs = 10_000;
 const quietLooks = 2;

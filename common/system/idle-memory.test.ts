@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { VirtualClock } from '#common';
+import { VirtualClock } from '../clock.ts';
 import { IdleMemory } from './idle-memory.ts';
 
 test('the heap is collected once after the start and once after each busy spell', async () => {
@@ -48,7 +48,7 @@ test('caches that keep emptying cause collections at doubling intervals, up to f
 
 test('a process gives back the buffers that lay between others which it keeps', async () => {
   const program = `
-    import { VirtualClock } from '#common';
+    import { VirtualClock } from '../clock.ts';
     import { watchIdleMemory } from './idle-memory.ts';
     const clock = new VirtualClock();
     let buffers = Array.from({ length: 4000 }, () => Buffer.alloc(50_000, 1));
