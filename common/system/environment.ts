@@ -12,3 +12,6 @@ export const operatorEnvironment = (): NodeJS.ProcessEnv => process.env;
 
 /** The operator's `PATH`, then the system's. */
 export const operatorPath = (): string => [process.env.PATH ?? [], systemPath].flat().join(':');
+
+/** The launcher's folder for build results, if the program's own belongs to npm or to Debian. */
+export const buildCacheFolder = (): string | undefined => process.env.PILEUS_CACHE;

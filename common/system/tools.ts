@@ -74,6 +74,10 @@ export function tryToolSync(
   return resultOf(program, stdout, stderr, reason === 'EPIPE' ? status : (reason ?? status));
 }
 
+/** The cause of a script's failure: its last line of standard error, or how it ended. */
+export const lastErrorLine = ({ stderr, failure }: ToolResult): string =>
+  stderr.trim().split('\n').at(-1) || (failure?.message ?? '');
+
 function execute(
   [program = '', ...args]: readonly string[],
   options: ToolOptions = {},

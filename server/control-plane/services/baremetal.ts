@@ -1,10 +1,10 @@
 /** The bare-metal service (Ironic). */
 import { invalid } from '#cloud/api';
 import { createBareMetal } from '#cloud/baremetal';
+import { ensureRamdisk } from '#cloud/baremetal/deploy-ramdisk';
 import { authenticatorFor } from '#cloud/identity';
 import { PayloadCipher } from '#cloud/secret';
 import { isFailure, startWorker, systemClock } from '#common';
-import { ensureRamdisk } from '../images/deploy-ramdisk.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'baremetal'> = async ({

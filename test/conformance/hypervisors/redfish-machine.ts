@@ -3,10 +3,10 @@
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { ensureRamdisk } from '#cloud/baremetal/deploy-ramdisk';
 import { installPythonPackages } from '#common/testing/program-cache';
 import { until } from '#common/testing/until';
 import { hostNames } from '#membership/hosts/registry';
-import { ensureRamdisk } from '#server/control-plane/images/deploy-ramdisk';
 import { freePortBase, runOk, type TestCloud } from '../../support/cloud.ts';
 import { environmentOf } from '../../support/openstack-client.ts';
 import { scriptOf } from '../guides/guide-script.ts';
