@@ -42,9 +42,7 @@ export async function installNeeds(files: readonly TestFile[]): Promise<void> {
   if (needs.includes('failover'))
     await (await import('#failover/managed/install')).installMemberPrograms();
   if (needs.includes('guest')) {
-    const { canBuildGuest, ensureGuestImage } = await import(
-      '#server/control-plane/images/guest-image'
-    );
+    const { canBuildGuest, ensureGuestImage } = await import('#cloud/image/guest-image');
     if (canBuildGuest()) await ensureGuestImage(new AbortController().signal);
   }
 }

@@ -9,8 +9,8 @@ import { createHash } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ensureGuestImage } from '#cloud/image/guest-image';
 import { until } from '#common/testing/until';
-import { ensureGuestImage } from '#server/control-plane/images/guest-image';
 import { type ServiceWorld, startServiceWorld } from '../../block-gateway/testing/service-world.ts';
 
 const mib = 1024 * 1024;

@@ -2,12 +2,12 @@
 import * as fs from 'node:fs';
 import type { Identity } from '#cloud/identity';
 import type { LocalImage, LocalImages } from '#cloud/image';
+import { guestName } from '#cloud/image/guest-image';
 import type { Operations } from '#cloud/operations';
 import { Failure } from '#common';
 import type { Progress } from '#wire/operator/protocol';
 import type { ImageLine } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
-import { guestName } from '../images/guest-image.ts';
 
 export interface ImageCallParts {
   readonly identity: Identity;

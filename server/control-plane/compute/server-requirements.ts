@@ -1,6 +1,14 @@
 /** Reports missing requirements for servers before a server fails because of them. */
 
 import type { LocalImages } from '#cloud/image';
+import {
+  canBuildGuest,
+  guestAdvice,
+  guestId,
+  guestName,
+  guestResource,
+  isGuestBuilt,
+} from '#cloud/image/guest-image';
 import type { Networks } from '#cloud/network';
 import type { Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
@@ -13,14 +21,6 @@ import { packagesResource } from '../../host/host-packages.ts';
 import { isQemuMissing } from '../../host/hypervisor.ts';
 import { hasNetworkPrograms, networkBar } from '../../host/network-host.ts';
 import type { Settings } from '../../settings.ts';
-import {
-  canBuildGuest,
-  guestAdvice,
-  guestId,
-  guestName,
-  guestResource,
-  isGuestBuilt,
-} from '../images/guest-image.ts';
 
 export interface RequirementParts {
   readonly settings: Pick<Settings, 'compute' | 'network' | 'image'>;

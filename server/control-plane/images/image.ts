@@ -2,6 +2,7 @@
 
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createImages, type Images, type ImageVolumes } from '#cloud/image';
+import { guestWorkflow } from '#cloud/image/guest-image';
 import { Failure, systemClock, type Undo } from '#common';
 import { ensureFeature } from '#common/system/packages';
 import { withoutHoles } from '#common/system/sparse';
@@ -13,7 +14,6 @@ import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.t
 import type { RoleContext } from '../../process/context.ts';
 import type { Controller } from '../controller.ts';
 import { serviceProject } from '../service-project.ts';
-import { guestWorkflow } from './guest-image.ts';
 import { userObjects } from './image-objects.ts';
 import { imageContainer, imageStore } from './image-store.ts';
 

@@ -1,9 +1,9 @@
 /** The image service (Glance), with the guest image that a new cloud starts with. */
 import { imagesNow } from '#cloud/image';
+import { registerGuest } from '#cloud/image/guest-image';
 import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
 import { imageCalls } from '../calls/image-calls.ts';
-import { registerGuest } from '../images/guest-image.ts';
 import { openImages } from '../images/image.ts';
 import type { OpenService } from './service.ts';
 

@@ -2,16 +2,16 @@
  * The project's own guest image, `pileus-guest`: built once from Debian packages into a cache outside any data folder, then
  * registered in each new cloud. Both happen as an operation beside everything else; `pileus up` does not wait.
  */
-import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import Type from 'typebox';
-import type { Identity } from '#cloud/identity';
-import type { LocalImages } from '#cloud/image';
 import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#cloud/operations';
 import { Failure } from '#common';
 import { distribution } from '#common/system/distribution';
+import { buildCacheFolder } from '#common/system/environment';
 import { installPackages, isInstalled, packagesFor } from '#common/system/packages';
+import { lastErrorLine, tryTool } from '#common/system/tools';
+import type { LocalImages } from './local.ts';
 
 export const guestName = 'pileus-guest';
 
@@ -21,14 +21,15 @@ export const guestId = '70696c65-7573-4775-8573-740000000002';
 /** Where the operation that makes it is filed. */
 export const guestResource = { type: 'guest-image', id: guestName } as const;
 
-const folder = join(import.meta.dirname, '../../../tools/guest-image');
+const folder = join(import.meta.dirname, '../../tools/guest-image');
 const fileName = 'pileus-guest.qcow2';
 const shipped = join(folder, '.cache');
+const launcherCache = buildCacheFolder();
 /** Beside its sources, or where the launcher keeps what the program makes when its own folder belongs to npm or Debian's package. */
 const cache =
-  process.env.PILEUS_CACHE === undefined || fs.existsSync(join(shipped, fileName))
+  launcherCache === undefined || fs.existsSync(join(shipped, fileName))
     ? shipped
-    : join(process.env.PILEUS_CACHE, 'guest-image');
+    : join(launcherCache, 'guest-image');
 const file = join(cache, fileName);
 
 export const isGuestBuilt = (): boolean => fs.existsSync(file);
@@ -36,7 +37,7 @@ export const canBuildGuest = (): boolean =>
   process.getuid?.() === 0 && process.arch === 'x64' && distribution.installer === 'apt';
 
 const buildTimeoutMs = 900_000;
-const linesMax = 40;
+const buildOutputBytesMax = 64 * 1024 * 1024;
 
 export function guestWorkflow(
   images: LocalImages,
@@ -85,7 +86,7 @@ const guestImage = {
 export async function registerGuest(parts: {
   readonly operations: Operations;
   readonly images: { readonly local: LocalImages };
-  readonly identity: Pick<Identity, 'projectId'>;
+  readonly identity: { projectId(name: string): Promise<string | undefined> };
 }): Promise<void> {
   const { operations, images } = parts;
   const admin = await parts.identity.projectId('admin');
@@ -122,8 +123,18 @@ async function build(signal: AbortSignal): Promise<undefined> {
     (name) => !name.startsWith('qemu-system') && !isInstalled(name),
   );
   if (missing.length > 0) await installPackages(missing, signal);
-  await run(join(folder, 'build.sh'), [file], signal);
-  return undefined;
+  const script = join(folder, 'build.sh');
+  const result = await tryTool([script, file], {
+    inheritsEnvironment: true,
+    env: { DEBIAN_FRONTEND: 'noninteractive', GUEST_IMAGE_CACHE: cache },
+    outputBytesMax: buildOutputBytesMax,
+    timeoutMs: Number.POSITIVE_INFINITY,
+    killSignal: 'SIGTERM',
+    signal,
+  });
+  if (result.failure === undefined) return undefined;
+  const message = `${script}: ${lastErrorLine(result)}; ${guestAdvice}`;
+  throw new Failure('invalid', 'guest-image-failed', message);
 }
 
 /** Whether nothing that it is made of has changed since it was built. */
@@ -134,24 +145,5 @@ function isFresh(): boolean {
     if (name.startsWith('.cache')) return true;
     const source = fs.lstatSync(join(folder, name));
     return !source.isFile() || source.mtimeMs <= builtMs;
-  });
-}
-
-/** Runs a program to its end; its last lines are the failure. */
-function run(program: string, args: readonly string[], signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive', GUEST_IMAGE_CACHE: cache };
-    const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'pipe'], env, signal });
-    let lines: string[] = [];
-    child.stderr.on('data', (chunk: Buffer) => {
-      lines = [...lines, ...chunk.toString('utf8').trim().split('\n')].slice(-linesMax);
-    });
-    const fail = (why: string) =>
-      reject(new Failure('invalid', 'guest-image-failed', `${program}: ${why}; ${guestAdvice}`));
-    child.on('error', (error) => fail(error.message));
-    child.on('close', (code, killedBy) => {
-      if (code === 0) resolve();
-      else fail(lines.at(-1) ?? `ended with ${killedBy ?? code}`);
-    });
   });
 }
