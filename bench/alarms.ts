@@ -1,7 +1,4 @@
-/**
- * The cost of evaluating 10,000 alarms every minute: `node bench/alarms.ts [ALARMS]`. Measures and
- * rows are in memory, and the state is in a file.
- */
+/** The cost of evaluating alarms, with measures in memory: `node bench/alarms.ts [ALARMS]`. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

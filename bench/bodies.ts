@@ -1,7 +1,4 @@
-/**
- * Object bodies derived from the object's name, so that any reader can verify them. Each is a slice
- * of one pseudorandom pool, so sending a body copies no bytes.
- */
+/** Object bodies as slices of one random pool, chosen by name: verifiable and never copied. */
 const SPREAD_BYTES = 256 * 1024;
 
 let pool: Buffer = Buffer.alloc(0);

@@ -60,9 +60,9 @@ describe('volume bench', () => {
     await expect(
       measure([target], { ...options, overwrite: false, json: undefined }),
     ).rejects.toThrow(/--overwrite/);
-    const nobody = { kind: 'nbd' as const, uri: `${uri}.gone` };
+    const unreachable = { kind: 'nbd' as const, uri: `${uri}.gone` };
     await expect(
-      measure([nobody], { ...options, overwrite: true, json: undefined }),
+      measure([unreachable], { ...options, overwrite: true, json: undefined }),
     ).rejects.toThrow(/fio failed/);
   });
 });

@@ -1,7 +1,4 @@
-/**
- * Ratios between the medians of two targets that ran the same workloads. Rounds disturbed by other
- * processes are excluded if a quiet one remains.
- */
+/** Compares the medians of two targets, without disturbed rounds if a quiet one remains. */
 import type { Row } from './result.ts';
 import { QUIET_PCT, renderTable, shown } from './table.ts';
 
@@ -19,7 +16,6 @@ export interface Comparison {
   readonly cpuB: number | undefined;
   /** CPU time per operation, B divided by A. Above 1, A is cheaper. */
   readonly cpuRatio: number | undefined;
-  /** The number of rounds used for A and for B. */
   readonly rounds: readonly [number, number];
   readonly quiet: boolean;
 }

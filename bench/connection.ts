@@ -1,7 +1,4 @@
-/**
- * The HTTP connection of one lane. It uses `node:net` directly because it is the generator's hot
- * path; see "What a request costs the generator" in DESIGN.md.
- */
+/** A lane's HTTP connection, on `node:net` for speed (DESIGN.md has the measurements). */
 
 import * as net from 'node:net';
 import { performance } from 'node:perf_hooks';

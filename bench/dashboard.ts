@@ -24,7 +24,6 @@ const kb = (bytes: number) => `${(bytes / 1024).toFixed(1)} KB`;
 const mb = (bytes: number) => `${(bytes / 1024 ** 2).toFixed(1)} MB`;
 const ms = (seconds: number) => `${Math.round(seconds * 1000)} ms`;
 
-/** Reads the browser's performance metrics and transferred bytes. */
 class Meter {
   private readonly session: CDPSession;
   private bytes = 0;

@@ -1,7 +1,4 @@
-/**
- * A load generator thread, which runs one job at a time. Connections and written names persist
- * between jobs, so that the warm-up applies to the measurement.
- */
+/** A load thread. Its connections and names persist from the warm-up to the measured job. */
 
 import assert from 'node:assert/strict';
 import { performance } from 'node:perf_hooks';

@@ -11,7 +11,6 @@ export interface LoadResult {
   readonly elapsedS: number;
   /** The utilization of the busiest worker. */
   readonly utilization: number;
-  /** Some of the objects that a timed run wrote. */
   readonly written: readonly NamedObject[];
 }
 

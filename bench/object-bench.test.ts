@@ -199,7 +199,7 @@ describe('object bench', () => {
   it('fails when the login is refused or the server is unreachable', async () => {
     const wrong = parseTarget(`swift+http://test:tester:wrong@127.0.0.1:${server.port}/auth/v1.0`);
     await expect(run(wrong, workload('read=1'))).rejects.toThrow(/refused/);
-    const nobody = parseTarget('swift+http://a:b:c@127.0.0.1:9/auth/v1.0');
-    await expect(run(nobody, workload('read=1'))).rejects.toThrow(/does not answer/);
+    const unreachable = parseTarget('swift+http://a:b:c@127.0.0.1:9/auth/v1.0');
+    await expect(run(unreachable, workload('read=1'))).rejects.toThrow(/does not answer/);
   });
 });

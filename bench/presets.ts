@@ -5,7 +5,6 @@ import type { ObjectWorkload, OperationKind, VolumeWorkload } from './workload.t
 export const presetNames = ['daily', 'million', 'peers', 'quick'] as const;
 export type PresetName = (typeof presetNames)[number];
 
-/** Command-line options that apply to every workload of a preset. */
 export interface Pace {
   readonly durationS: number;
   readonly warmUpS: number;

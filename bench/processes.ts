@@ -92,7 +92,6 @@ export function family(processes: Processes, roots: readonly number[]): Set<numb
   return result;
 }
 
-/** The current PIDs of the target's server. */
 export function serverRoots(location: ServerLocation | undefined): number[] {
   const roots = [...(location?.pids ?? [])];
   const folder = location?.pid_folder;
@@ -223,7 +222,6 @@ function memoryOf(pids: Iterable<number>): number {
   return sum;
 }
 
-/** Bytes that a folder's files occupy on disk. */
 export function bytesOnDisk(folder: string | undefined): number | undefined {
   if (folder === undefined) return undefined;
   // `du` exits with 1 if files vanish during its walk, but still prints the sum.

@@ -1,7 +1,4 @@
-/**
- * A minimal incremental HTTP/1.1 response parser (RFC 9112). It reads only the status and the three
- * header fields that determine where the response ends.
- */
+/** A minimal HTTP/1.1 response parser (RFC 9112) that reads only the status and the framing. */
 import { Failure } from '#common';
 
 const HEAD_BYTES_MAX = 64 * 1024;
@@ -12,7 +9,6 @@ export interface Answer {
   readonly bytes: number;
   /** Present only with `collect`. */
   readonly body: Buffer | undefined;
-  /** The server will close the connection. */
   readonly closes: boolean;
 }
 
@@ -42,7 +38,6 @@ export class ResponseReader {
     return this.#state === 'idle';
   }
 
-  /** Resets the parser for the next response. */
   begin(collect: boolean): void {
     this.#state = 'head';
     this.#collect = collect;

@@ -37,7 +37,6 @@ export const RowSchema = Type.Object({
   settings: Type.Record(Type.String(), Type.Unknown()),
   started_at: Type.String(),
   elapsed_s: number,
-  /** All operations together, then each kind. */
   total: OperationSchema,
   operations: Type.Record(Type.String(), OperationSchema),
   error_kinds: Type.Record(Type.String(), number),

@@ -56,7 +56,6 @@ export function objectRow(run: ObjectRun): Row {
   };
 }
 
-/** The columns that every kind of run has. */
 export function machineColumns(machine: MachineUse, operations: number) {
   const each = 1000 / Math.max(1, operations);
   return {

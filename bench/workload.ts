@@ -10,7 +10,6 @@ export interface SizeShare {
 }
 
 export interface ObjectWorkload {
-  /** The row's name in results and comparisons. */
   readonly name: string;
   readonly mix: Readonly<Record<OperationKind, number>>;
   readonly sizes: readonly SizeShare[];
@@ -38,7 +37,6 @@ export interface VolumeWorkload {
   readonly flushEvery: number;
   readonly durationS: number;
   readonly warmUpS: number;
-  /** The part of the volume that is used. */
   readonly spanBytes: number;
 }
 

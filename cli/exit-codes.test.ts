@@ -9,8 +9,8 @@ async function pileus(...args: readonly string[]) {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const ended = new Promise<number | null>((resolve) => program.once('close', resolve));
-  const [said, complained] = await Promise.all([text(program.stdout), text(program.stderr)]);
-  return { code: await ended, said, complained };
+  const [output, complained] = await Promise.all([text(program.stdout), text(program.stderr)]);
+  return { code: await ended, said: output, complained };
 }
 
 test('a failed command prints one line, and its exit code gives the kind of failure', async () => {

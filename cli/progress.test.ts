@@ -5,7 +5,7 @@ beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());
 
 test('shows progress after two seconds: continuously on a terminal, every five seconds otherwise', () => {
-  const told = (isTTY: boolean) => {
+  const shownLines = (isTTY: boolean) => {
     const lines: string[] = [];
     const stream = { isTTY, write: (line: string) => lines.push(line) };
     const line = progressLine(stream as unknown as NodeJS.WriteStream);
@@ -16,12 +16,12 @@ test('shows progress after two seconds: continuously on a terminal, every five s
     line.end();
     return lines;
   };
-  expect(told(false)).toEqual([
+  expect(shownLines(false)).toEqual([
     ...[
       'Reading 16 % 2 after 2 s\n',
       'Reading 58 % 7 after 7 s\n',
       'Reading 100 % 12 after 12 s\n',
     ],
   ]);
-  expect(told(true)).toHaveLength(12);
+  expect(shownLines(true)).toHaveLength(12);
 });

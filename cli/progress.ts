@@ -8,7 +8,6 @@ const pipeEveryMs = 5000;
 
 export interface ProgressLine {
   show(progress: Progress): void;
-  /** Ends the current line, if there is one. */
   end(): void;
 }
 

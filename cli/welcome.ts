@@ -126,7 +126,6 @@ function paths({ endpoints }: CloudInfo): string {
   return [...new Set(running.map(({ url }) => `/${first(url)}`))].join(' ');
 }
 
-/** Instructions for trusting the cloud's own CA. */
 function trust({ ca }: CloudInfo): string[] {
   if (ca === undefined) return [];
   return [

@@ -1,7 +1,4 @@
-/**
- * `pileus bench api`: autocannon against the OpenStack APIs in a Keystone catalog, one row for each
- * request.
- */
+/** `pileus bench api`: autocannon against the OpenStack APIs, with one row per request. */
 import type { EventEmitter } from 'node:events';
 import { createRequire } from 'node:module';
 import { performance } from 'node:perf_hooks';

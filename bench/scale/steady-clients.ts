@@ -84,7 +84,6 @@ function newPeriod() {
   return { beganMs: performance.now(), answers: 0, pauseMs: 0, failures: [] as string[] };
 }
 
-/** A container with a stock of objects. */
 export class StockedContainer {
   private readonly origin: string;
   private readonly dialect: Dialect;

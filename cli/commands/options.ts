@@ -46,7 +46,6 @@ export function sizeArgument(text: string): number {
   return bytes;
 }
 
-/** Commander parser of any byte count, such as a rate. */
 export function bytesArgument(text: string): number {
   const bytes = parseBytes(text);
   if (bytes === undefined || bytes <= 0)
@@ -64,7 +63,6 @@ export function integerArgument(min: number, max: number): (text: string) => num
   };
 }
 
-/** A command that only groups others. */
 export function groupCommand(name: string, about: string, commands: readonly Command[]): Command {
   const group = new Command(name).description(about);
   for (const command of commands) group.addCommand(command.exitOverride());

@@ -1,6 +1,5 @@
 import { printableLine } from './printable.ts';
 
-/** Renders a text table whose columns fit their contents. */
 export function renderTable(
   headings: readonly string[],
   input: readonly (readonly (string | null)[])[],

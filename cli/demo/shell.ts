@@ -8,7 +8,6 @@ import { withoutClientVariables } from '../client-variables.ts';
 export interface ShellOptions {
   readonly folder: string;
   readonly say: (line: string) => void;
-  /** The interval of progress messages during a long wait. */
   readonly progressMs?: number;
 }
 
@@ -55,7 +54,6 @@ export class Shell {
     return printed;
   }
 
-  /** Repeats a command until it succeeds. */
   until(text: string, subject: string, withinMs = timeoutMs): Promise<string> {
     return this.waitFor(subject, withinMs, async (leftMs) => {
       const { out, problem } = await this.run(text, leftMs);

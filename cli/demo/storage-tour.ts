@@ -1,7 +1,4 @@
-/**
- * The tour of `pileus demo --only storage`: an object, a volume created from it, and both after
- * `kill -9`. It needs only curl, and no root.
- */
+/** The tour of `pileus demo --only storage`, which needs only curl and no root. */
 import { join } from 'node:path';
 import { Failure } from '#common/failure';
 import type { CloudInfo } from '#server/operator/answers';

@@ -1,7 +1,4 @@
-/**
- * The tour of `pileus demo`, as in the README: it creates a network, a server and a volume, kills
- * the cloud, takes an image and deletes the server, with the real `openstack` client.
- */
+/** The tour of `pileus demo`: the README's commands, with the real `openstack` client. */
 
 import { join } from 'node:path';
 import { Failure } from '#common/failure';
@@ -19,7 +16,6 @@ const ssh =
   'ssh -i key -o BatchMode=yes -o ConnectTimeout=120 -o LogLevel=ERROR -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null';
 
 export interface TourOptions {
-  /** Contains all files of the tour. */
   readonly folder: string;
   readonly portBase: number;
   readonly say: (line: string) => void;

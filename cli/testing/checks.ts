@@ -7,7 +7,6 @@ import { root } from './test-files.ts';
 export interface Check {
   readonly name: string;
   readonly passed: boolean;
-  /** The tool's output and exit status. */
   readonly output: string;
 }
 

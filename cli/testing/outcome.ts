@@ -14,7 +14,6 @@ export interface FileOutcome {
   readonly label: string;
   readonly passed: number;
   readonly failed: number;
-  /** The names of skipped tests. */
   readonly skipped: readonly string[];
   /** With loading, set-up and clean-up. */
   readonly seconds: number;

@@ -121,7 +121,6 @@ function leftOut({ request, leftOut: second, onRequest }: Results): string[] {
   return lines.length === 0 ? [] : ['Left out:', ...lines];
 }
 
-/** For `--list`. */
 export const renderList = (files: readonly TestFile[]): string =>
   files
     .map((file) => {

@@ -14,7 +14,6 @@ export const root = join(import.meta.dirname, '../..');
 
 export type Tier = 'first' | 'second' | 'on-request';
 
-/** One run of one file. */
 export interface TestFile {
   /** Relative to `root`. */
   readonly path: string;

@@ -23,7 +23,6 @@ type Request = (round: number) => Promise<void>;
 
 export class BadDiskCloud {
   readonly failures: string[] = [];
-  /** The longest wait of each client. */
   readonly longestMs = new Map<string, number>();
   readonly cloud: TestCloud;
   readonly disk: FaultyDisk;

@@ -85,7 +85,7 @@ async function runClient(key: string, client: number, steps: number): Promise<Op
   };
   for (let step = 0; step < steps; step++) {
     const text = `${client}.${step}`;
-    const made = etagOf(text);
+    const created = etagOf(text);
     const kind =
       (['get', 'get', 'put', 'create', 'swap', 'swap', 'delete'] as const)[next(7)] ?? 'get';
     const expected: Value = seen;
@@ -116,15 +116,15 @@ async function runClient(key: string, client: number, steps: number): Promise<Op
         const right = status === 200 ? state === found : status === 404 && state === undefined;
         return right ? { next: state, isRead: true } : ('impossible' as const);
       }
-      if (unknown) return { next: fits ? (kind === 'delete' ? undefined : made) : state };
+      if (unknown) return { next: fits ? (kind === 'delete' ? undefined : created) : state };
       if (status >= 400) return fits ? ('impossible' as const) : { next: state };
-      return fits ? { next: kind === 'delete' ? undefined : made } : ('impossible' as const);
+      return fits ? { next: kind === 'delete' ? undefined : created } : ('impossible' as const);
     };
     if (kind === 'get' && unknown) continue;
     const endMs = unknown ? Number.POSITIVE_INFINITY : nextTick();
     history.push({ startMs, endMs, apply, mayVanish: unknown, told });
     if (kind === 'get') seen = status === 200 ? found : undefined;
-    else if (isWrite && status === 200) seen = made;
+    else if (isWrite && status === 200) seen = created;
   }
   return history;
 }

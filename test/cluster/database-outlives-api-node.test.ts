@@ -44,8 +44,15 @@ test(
     const files = new DatabaseFiles(folder);
     const front = ['--data', join(cloud.folder, 'front'), '--json'];
     const from = ['--from', files.path('database.raw')];
-    const made = await runOk(launcher, ['volume', 'create', '--name', 'ledger', ...from, ...front]);
-    const { nbd_unix: uri } = JSON.parse(made) as { readonly nbd_unix: string };
+    const created = await runOk(launcher, [
+      'volume',
+      'create',
+      '--name',
+      'ledger',
+      ...from,
+      ...front,
+    ]);
+    const { nbd_unix: uri } = JSON.parse(created) as { readonly nbd_unix: string };
     guest = new DatabaseGuest(files, uri);
     const random = seededRandom(seed);
     for (let at = 0; at < kills; at++) {

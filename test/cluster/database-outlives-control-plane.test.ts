@@ -58,8 +58,8 @@ test('a database and an S3 client see no error while the control plane is killed
 }, async () => {
   const files = new DatabaseFiles(folder);
   const from = ['--from', files.path('database.raw')];
-  const made = await cloud.pileus(['volume', 'create', '--name', 'ledger', ...from, '--json']);
-  const { nbd_unix: uri } = JSON.parse(made);
+  const created = await cloud.pileus(['volume', 'create', '--name', 'ledger', ...from, '--json']);
+  const { nbd_unix: uri } = JSON.parse(created);
   guest = new DatabaseGuest(files, uri);
   await guest.commitsMore(1);
   const dataPlane = cloud.pidOf('data-plane');

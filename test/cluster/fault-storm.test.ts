@@ -107,8 +107,8 @@ async function startDatabase(): Promise<DatabaseGuest> {
   const files = new DatabaseFiles(folder);
   const front = ['--data', join(machines.folder, machines.front.name), '--json'];
   const from = ['--name', 'ledger', '--from', files.path('database.raw')];
-  const made = await runOk(launcher, ['volume', 'create', ...from, ...front]);
-  const { nbd_unix: uri } = JSON.parse(made) as { readonly nbd_unix: string };
+  const created = await runOk(launcher, ['volume', 'create', ...from, ...front]);
+  const { nbd_unix: uri } = JSON.parse(created) as { readonly nbd_unix: string };
   return new DatabaseGuest(files, uri);
 }
 

@@ -6,7 +6,7 @@
 
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Random, seededRandom } from '#common';
+import { type Random, seededRandom, systemClock, unlessLate } from '#common';
 import { fetch } from '#common/testing/http';
 import { S3Client, type S3Keys } from '../support/s3-client.ts';
 
@@ -142,17 +142,10 @@ export class MixedLoad {
       });
       return { status: answer.status, body: Buffer.from(await answer.arrayBuffer()) };
     }
-    const waiting = new AbortController();
-    try {
-      return await Promise.race([
-        this.s3.send({ method, path: known.path, ...(body && { body }) }),
-        sleep(answerMsMax, undefined, { signal: waiting.signal }).then(() => {
-          throw new Error('no answer in time');
-        }),
-      ]);
-    } finally {
-      waiting.abort();
-    }
+    const sent = this.s3.send({ method, path: known.path, ...(body && { body }) });
+    const answer = await unlessLate(systemClock, answerMsMax, sent);
+    if (answer === undefined) throw new Error('no answer in time');
+    return answer;
   }
 
   private async change(known: Known, random: Random): Promise<void> {
@@ -214,7 +207,6 @@ export class MixedLoad {
     return 0;
   }
 
-  /** Starts a new measurement period. */
   forgetLatencies(): void {
     this.latencies = new Map();
   }

@@ -10,15 +10,15 @@ import {
 } from '../../cli/test-cluster/namespaces.ts';
 import { runOk } from '../support/cloud.ts';
 
-const made: Namespaces[] = [];
+const created: Namespaces[] = [];
 afterAll(() => {
-  for (const these of made) removeNamespaces(these, []);
+  for (const these of created) removeNamespaces(these, []);
 });
 
 test('two clusters never share a subnet, even before the first has its address', async () => {
   const claim = (kind: string) => {
     const these = claimNetwork(`${kind}${process.pid.toString(36)}`);
-    made.push(these);
+    created.push(these);
     return these;
   };
   const first = claim('a');

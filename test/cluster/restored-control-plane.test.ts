@@ -19,7 +19,7 @@ import { VolumeApi } from '../support/volume-api.ts';
 let cloud: TestCloud;
 let api: VolumeApi;
 const passphrase = { input: 'the way back' };
-const made = {
+const created = {
   binned: '',
   doomed: '',
   rotated: '',
@@ -153,11 +153,12 @@ beforeAll(async () => {
     encryption: { provider: 'luks', control_location: 'front-end' },
   });
   for (const name of ['binned', 'doomed', 'retyped', 'grown', 'deleted', 'attached'] as const)
-    made[name] = await make('volume', { size: 1, name });
+    created[name] = await make('volume', { size: 1, name });
   for (const name of ['rotated', 'backedUp'] as const)
-    made[name] = await make('volume', { size: 1, name, volume_type: sealed });
-  for (const id of [made.binned, made.rotated, made.retyped, made.backedUp]) await write(id);
-  for (const id of [made.binned, made.doomed])
+    created[name] = await make('volume', { size: 1, name, volume_type: sealed });
+  for (const id of [created.binned, created.rotated, created.retyped, created.backedUp])
+    await write(id);
+  for (const id of [created.binned, created.doomed])
     await api.ok('DELETE', `/volumes/${id}?restorable=true`);
   const bootable = await make('volume', { size: 1 });
   await act(bootable, { 'os-set_bootable': { bootable: true } });
@@ -176,24 +177,24 @@ beforeAll(async () => {
   await cloud.pileus(['backup', backup], passphrase);
 
   await quota(100);
-  const volumeAttachment = { volumeId: made.attached };
+  const volumeAttachment = { volumeId: created.attached };
   await compute('POST', `/servers/${later.server}/os-volume_attachments`, { volumeAttachment });
-  await act(made.binned, { restore: null });
-  await act(made.rotated, { 'pileus:rotate-key': {} });
-  await act(made.retyped, { 'os-retype': { new_type: sealed, migration_policy: 'on-demand' } });
-  await act(made.grown, { 'os-extend': { new_size: 3 } });
-  await api.ok('DELETE', `/volumes/${made.deleted}`);
-  await reaches('volume', made.deleted, undefined);
-  later.snapshot = await make('snapshot', { volume_id: made.grown });
-  later.full = await make('backup', { volume_id: made.backedUp });
-  later.incremental = await make('backup', { volume_id: made.backedUp, incremental: true });
-  await act(made.backedUp, { 'pileus:rotate-key': {} });
-  const attachment = { volume_uuid: made.grown, connector: { host: 'client' } };
+  await act(created.binned, { restore: null });
+  await act(created.rotated, { 'pileus:rotate-key': {} });
+  await act(created.retyped, { 'os-retype': { new_type: sealed, migration_policy: 'on-demand' } });
+  await act(created.grown, { 'os-extend': { new_size: 3 } });
+  await api.ok('DELETE', `/volumes/${created.deleted}`);
+  await reaches('volume', created.deleted, undefined);
+  later.snapshot = await make('snapshot', { volume_id: created.grown });
+  later.full = await make('backup', { volume_id: created.backedUp });
+  later.incremental = await make('backup', { volume_id: created.backedUp, incremental: true });
+  await act(created.backedUp, { 'pileus:rotate-key': {} });
+  const attachment = { volume_uuid: created.grown, connector: { host: 'client' } };
   later.attachment = (await api.ok('POST', '/attachments', { attachment })).attachment.id;
   for (const name of ['newer', 'unwanted'] as const)
-    made[name] = await make('volume', { size: 1, name, volume_type: sealed });
-  await write(made.newer);
-  made.orphaned = await orphanedVolume();
+    created[name] = await make('volume', { size: 1, name, volume_type: sealed });
+  await write(created.newer);
+  created.orphaned = await orphanedVolume();
   await control('volume-create', { name: 'operator', size: 1 << 20, encrypt: 'mine' });
   await image('DELETE', `/${later.lostImage}`);
   await image('PUT', `/${await newImage()}/file`, Buffer.alloc(8192, 2));
@@ -211,12 +212,12 @@ test('operations are held, and status and doctor show the remedy', async () => {
   const { cause, held } = await report();
   expect([cause, held.map(({ resource_id }) => resource_id).sort()]).toEqual([
     'command',
-    [made.binned, made.doomed].sort(),
+    [created.binned, created.doomed].sort(),
   ]);
   expect((await control<CloudStatus>('status')).healthy).toBe(true);
   const { stdout } = await pileus(['doctor', '--data', cloud.data]);
   expect(stdout).toContain(`recovery cancel ${held[0]?.id}`);
-  expect(stdout).toContain(`recovery adopt ${made.newer}`);
+  expect(stdout).toContain(`recovery adopt ${created.newer}`);
   await expect(control('recovery-finish', { force: true })).rejects.toMatchObject({
     code: 'operations-held',
   });
@@ -224,8 +225,8 @@ test('operations are held, and status and doctor show the remedy', async () => {
 
 test('every key that stored data needs is available', async () => {
   await api.ok('PUT', `/os-quota-sets/${api.project}`, { quota_set: { gigabytes: 100 } });
-  for (const id of [made.rotated, made.retyped, made.newer]) await expectData(id);
-  expect((await show('volume', made.retyped)).volume_type).toBe('sealed');
+  for (const id of [created.rotated, created.retyped, created.newer]) await expectData(id);
+  expect((await show('volume', created.retyped)).volume_type).toBe('sealed');
   expect(fs.existsSync(join(cloud.data, 'secrets', 'volume-key-mine'))).toBe(true);
   await expectData(
     await make('volume', { size: 1, volume_type: 'sealed', backup_id: later.incremental }),
@@ -233,7 +234,7 @@ test('every key that stored data needs is available', async () => {
 });
 
 test('safe differences are repaired automatically', async () => {
-  expect(await show('volume', made.grown)).toMatchObject({
+  expect(await show('volume', created.grown)).toMatchObject({
     size: 3,
     status: 'in-use',
     attachments: [{ attachment_id: later.attachment }],
@@ -243,48 +244,50 @@ test('safe differences are repaired automatically', async () => {
     `/servers/${later.server}/os-volume_attachments`,
   );
   expect(volumeAttachments).toContainEqual(
-    expect.objectContaining({ volumeId: made.attached, device: '/dev/vdb' }),
+    expect.objectContaining({ volumeId: created.attached, device: '/dev/vdb' }),
   );
   expect((await show('snapshot', later.snapshot)).status).toBe('available');
   expect((await show('backup', later.full)).has_dependent_backups).toBe(true);
-  expect((await show('volume', made.deleted)).status).toBe('error');
+  expect((await show('volume', created.deleted)).status).toBe('error');
   expect(await (await image('GET', `/${later.lostImage}`)).json()).toMatchObject({
     status: 'killed',
   });
-  expect((await report()).repaired.map(({ id }) => id)).toContain(made.grown);
-  await api.ok('DELETE', `/volumes/${made.backedUp}`);
-  await reaches('volume', made.backedUp, undefined);
+  expect((await report()).repaired.map(({ id }) => id)).toContain(created.grown);
+  await api.ok('DELETE', `/volumes/${created.backedUp}`);
+  await reaches('volume', created.backedUp, undefined);
 });
 
 test('a volume is found although its project is missing from the restored database', async () => {
-  const ids = [made.orphaned];
+  const ids = [created.orphaned];
   expect(await control('recovery-adopt', { ids })).toMatchObject([
     { ok: false, result: expect.stringContaining('--project') },
   ]);
   expect(await control('recovery-adopt', { ids, project: 'admin' })).toMatchObject([{ ok: true }]);
-  expect((await show('volume', made.orphaned))['os-vol-tenant-attr:tenant_id']).toBe(api.project);
-  await expectData(made.orphaned);
+  expect((await show('volume', created.orphaned))['os-vol-tenant-attr:tenant_id']).toBe(
+    api.project,
+  );
+  await expectData(created.orphaned);
 });
 
 test('the operator resolves the remaining differences', async () => {
   const { held, differences } = await report();
   const operationOf = (volume: string) =>
     held.find(({ resource_id }) => resource_id === volume)?.id ?? '';
-  await control('recovery-cancel', { ids: [operationOf(made.binned)] });
-  expect((await show('volume', made.binned)).status).toBe('available');
-  await expectData(made.binned);
-  await control('recovery-release', { ids: [operationOf(made.doomed)] });
+  await control('recovery-cancel', { ids: [operationOf(created.binned)] });
+  expect((await show('volume', created.binned)).status).toBe('available');
+  await expectData(created.binned);
+  await control('recovery-release', { ids: [operationOf(created.doomed)] });
 
   // One wrong id changes nothing.
-  await expect(control('recovery-delete', { ids: [made.newer, made.grown] })).rejects.toMatchObject(
-    { code: 'no-such-difference' },
-  );
+  await expect(
+    control('recovery-delete', { ids: [created.newer, created.grown] }),
+  ).rejects.toMatchObject({ code: 'no-such-difference' });
   const content = differences.find(({ resource }) => resource === 'image')?.id ?? '';
   const adopted: ActionLine[] = JSON.parse(
-    await cloud.pileus(['recovery', 'adopt', made.newer, content, '--json']),
+    await cloud.pileus(['recovery', 'adopt', created.newer, content, '--json']),
   );
   expect(adopted.map(({ ok }) => ok)).toEqual([true, true]);
-  expect(await show('volume', made.newer)).toMatchObject({
+  expect(await show('volume', created.newer)).toMatchObject({
     name: 'newer',
     status: 'available',
     encrypted: true,
@@ -292,10 +295,10 @@ test('the operator resolves the remaining differences', async () => {
   expect(Buffer.from(await (await image('GET', `/${content}/file`)).arrayBuffer())).toEqual(
     Buffer.alloc(8192, 2),
   );
-  await control('recovery-delete', { ids: [made.unwanted] });
+  await control('recovery-delete', { ids: [created.unwanted] });
   await control('recovery-delete', { ids: null });
-  await reaches('volume', made.deleted, undefined);
-  await expectData(made.newer);
+  await reaches('volume', created.deleted, undefined);
+  await expectData(created.newer);
   // The deleted volume's key was deleted with it, or it would be listed.
   expect(await control('recovery-finish', { force: false })).toMatchObject([
     { detail: expect.stringContaining('"operator"') },
@@ -317,6 +320,6 @@ test('an older copy of the database is detected, without a false alarm at a norm
   await cloud.restart();
   expect(await report()).toMatchObject({
     cause: 'generation',
-    held: [{ resource_id: made.doomed }],
+    held: [{ resource_id: created.doomed }],
   });
 });

@@ -84,7 +84,7 @@ async function underLoad(work: () => Promise<void>): Promise<void> {
   expect(await load.check()).toEqual([]);
 }
 
-async function expectAllKept(): Promise<void> {
+async function expectAllStored(): Promise<void> {
   const { url, token } = await cloud.session();
   for (const [name, body] of kept) {
     const found = await fetch(`${url}/kept/${name}`, { headers: { 'x-auth-token': token } });
@@ -116,7 +116,7 @@ test('a device is added, drained and removed without a client error', async () =
   expect(load.refused).toEqual([]);
   const status = await cloudStatus(cloud);
   expect(status.devices.map(({ name }) => name)).toEqual(['d1', 'd3', 'd4', 'd5']);
-  await expectAllKept();
+  await expectAllStored();
 });
 
 test('a change to four replicas is paused and undone', async () => {
@@ -136,7 +136,7 @@ test('a change to four replicas is paused and undone', async () => {
     expect((await done()).state).toBe('done');
   });
   expect(load.refused).toEqual([]);
-  await expectAllKept();
+  await expectAllStored();
 });
 
 test('a change resumes after a kill, and a dead device is removed', async () => {
@@ -145,7 +145,7 @@ test('a change resumes after a kill, and a dead device is removed', async () => 
   cloud.killNine();
   await cloud.restart();
   expect((await done()).state).toBe('done');
-  await expectAllKept();
+  await expectAllStored();
   cloud.killNine();
   const dead = join(cloud.data, 'devices', 'd3');
   fs.rmSync(dead, { recursive: true });
@@ -153,5 +153,5 @@ test('a change resumes after a kill, and a dead device is removed', async () => 
   await cloud.restart();
   await cloud.pileus(['ring', 'apply', '--remove', 'd3']);
   expect((await done()).state).toBe('done');
-  await expectAllKept();
+  await expectAllStored();
 });

@@ -126,10 +126,10 @@ const kills: readonly (() => Promise<void>)[] = [
 
 it('deleted servers leave no resources behind, whichever process is killed', async () => {
   const imageRef = await image();
-  const made = await client.call<{ network: { id: string } }>('POST', '/network/v2.0/networks', {
+  const created = await client.call<{ network: { id: string } }>('POST', '/network/v2.0/networks', {
     network: { name: 'storm' },
   });
-  const network = made.network.id;
+  const network = created.network.id;
   await client.call('POST', '/network/v2.0/subnets', {
     subnet: { network_id: network, ip_version: 4, cidr: '10.77.0.0/22' },
   });

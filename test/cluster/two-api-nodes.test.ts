@@ -81,7 +81,7 @@ afterAll(async () => {
   database?.remove();
 });
 
-async function ask(url: string, token: string, method = 'GET', body?: unknown) {
+async function request(url: string, token: string, method = 'GET', body?: unknown) {
   const answer = await fetch(url, {
     method,
     headers: { 'x-auth-token': token, 'content-type': 'application/json' },
@@ -101,7 +101,7 @@ async function logIn(at: CloudInfo, name: string, password: string, project: str
   const identity = { methods: ['password'], password: { user: { name, password, domain } } };
   const scope = { project: { name: project, domain } };
   const body = { auth: { identity, scope } };
-  return await ask(`${at.endpoints.api}/identity/v3/auth/tokens`, '', 'POST', body);
+  return await request(`${at.endpoints.api}/identity/v3/auth/tokens`, '', 'POST', body);
 }
 
 const adminToken = async (at: CloudInfo) =>
@@ -112,27 +112,28 @@ const adminToken = async (at: CloudInfo) =>
 it('both nodes share users, tokens, objects and images', async () => {
   const token = await adminToken(one);
   const identity = (at: CloudInfo) => `${at.endpoints.api}/identity/v3`;
-  const made = await ask(`${identity(one)}/users`, token, 'POST', {
+  const created = await request(`${identity(one)}/users`, token, 'POST', {
     user: { name: 'ann', password: 'sesame' },
   });
-  expect(made.status).toBe(201);
-  const projects = await ask(`${identity(two)}/projects?name=demo`, token);
-  const roleList = await ask(`${identity(two)}/roles?name=member`, token);
-  const grant = `${identity(two)}/projects/${projects.json.projects[0].id}/users/${made.json.user.id}/roles/${roleList.json.roles[0].id}`;
-  expect((await ask(grant, token, 'PUT')).status).toBe(204);
+  expect(created.status).toBe(201);
+  const projects = await request(`${identity(two)}/projects?name=demo`, token);
+  const roleList = await request(`${identity(two)}/roles?name=member`, token);
+  const grant = `${identity(two)}/projects/${projects.json.projects[0].id}/users/${created.json.user.id}/roles/${roleList.json.roles[0].id}`;
+  expect((await request(grant, token, 'PUT')).status).toBe(204);
   const ann = (await logIn(one, 'ann', 'sesame', 'demo')).headers.get('x-subject-token') ?? '';
   const account = (at: CloudInfo) =>
     `${at.endpoints.api}/object-store/v1/AUTH_${projects.json.projects[0].id}`;
-  expect((await ask(`${account(one)}/box`, ann, 'PUT')).status).toBe(201);
-  expect((await ask(`${account(two)}/box/object`, ann, 'PUT', 'words')).status).toBe(201);
-  expect((await ask(`${account(one)}/box/object`, ann)).text).toBe('"words"');
+  expect((await request(`${account(one)}/box`, ann, 'PUT')).status).toBe(201);
+  expect((await request(`${account(two)}/box/object`, ann, 'PUT', 'words')).status).toBe(201);
+  expect((await request(`${account(one)}/box/object`, ann)).text).toBe('"words"');
   // A user disabled through one node is refused by both.
   const disable = { user: { enabled: false } };
   expect(
-    (await ask(`${identity(two)}/users/${made.json.user.id}`, token, 'PATCH', disable)).status,
+    (await request(`${identity(two)}/users/${created.json.user.id}`, token, 'PATCH', disable))
+      .status,
   ).toBe(200);
   for (const at of [one, two])
-    await until(async () => expect((await ask(`${account(at)}/box`, ann)).status).toBe(401));
+    await until(async () => expect((await request(`${account(at)}/box`, ann)).status).toBe(401));
 });
 
 it('an image is imported once, whichever node dies during the import', async () => {
@@ -142,26 +143,28 @@ it('an image is imported once, whichever node dies during the import', async () 
   for (let at = 0; at < 4; at++) {
     // Either node accepts the request, and any free node runs it.
     const { image } = (at % 2 === 0 ? one : two).endpoints;
-    const made = await ask(`${image}/v2/images`, token, 'POST', {
+    const created = await request(`${image}/v2/images`, token, 'POST', {
       disk_format: 'raw',
       container_format: 'bare',
     });
     const method = { name: 'web-download', uri: webUrl };
-    const begun = await ask(`${image}/v2/images/${made.json.id}/import`, token, 'POST', { method });
+    const begun = await request(`${image}/v2/images/${created.json.id}/import`, token, 'POST', {
+      method,
+    });
     expect(begun.status).toBe(202);
-    ids.push(made.json.id);
+    ids.push(created.json.id);
   }
   await until(() => expect(waiting.length).toBeGreaterThanOrEqual(4));
   holdBack = false;
   cloud.signal('front', 'SIGKILL');
   for (const response of waiting) response.end(bytes.subarray(100_000));
   for (const id of ids) {
-    const status = async () => (await ask(`${images}/${id}`, token)).json.status;
+    const status = async () => (await request(`${images}/${id}`, token)).json.status;
     // An import that failed leaves its image queued.
     await until(async () => expect(await status()).toBeOneOf(['active', 'queued']));
-    const { json: image } = await ask(`${images}/${id}`, token);
+    const { json: image } = await request(`${images}/${id}`, token);
     expect([image.status, image.os_glance_failed_reason]).toEqual(['active', undefined]);
-    const tasks = await ask(`${images}/${id}/tasks`, token);
+    const tasks = await request(`${images}/${id}/tasks`, token);
     expect(tasks.json.tasks.map((task: { status: string }) => task.status)).toEqual(['success']);
     const saved = await fetch(`${images}/${id}/file`, { headers: { 'x-auth-token': token } });
     expect(Buffer.from(await saved.arrayBuffer()).equals(bytes)).toBe(true);
@@ -171,7 +174,7 @@ it('an image is imported once, whichever node dies during the import', async () 
 it('a killed node restarts and serves again', async () => {
   await cloud.startProcess('front', roles);
   const token = await adminToken(one);
-  const shown = await ask(`${one.endpoints.image}/v2/images`, token);
+  const shown = await request(`${one.endpoints.image}/v2/images`, token);
   expect(shown.json.images.map((image: { status: string }) => image.status)).toEqual(
     Array(4).fill('active'),
   );

@@ -23,11 +23,11 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.remove());
 
-interface Made {
+interface CreatedVolume {
   readonly nbd_unix: string;
 }
 
-async function volume(...args: string[]): Promise<Made> {
+async function volume(...args: string[]): Promise<CreatedVolume> {
   const where = ['--data', join(cloud.folder, 'front'), '--json'];
   return JSON.parse(await runOk(launcher, ['volume', ...args, ...where]));
 }

@@ -167,8 +167,8 @@ test('every worker logs Swift users in, and refuses a revoked token at once', as
   const [session] = await onAll(() => cloud.session());
   const { url = '', token = '' } = session ?? {};
   const head = async () => {
-    const ask = () => fetch(url, { method: 'HEAD', headers: { 'x-auth-token': token } });
-    return new Set((await onAll(ask)).map(({ status }) => status));
+    const request = () => fetch(url, { method: 'HEAD', headers: { 'x-auth-token': token } });
+    return new Set((await onAll(request)).map(({ status }) => status));
   };
   expect(await head()).toEqual(new Set([204]));
   const admin = await Keystone.open(cloud.info);

@@ -142,8 +142,8 @@ async function attached(
 }
 
 async function settled(cloud: TestCloud, kind: 'volume' | 'backup', wanted: object) {
-  const { [kind]: made } = await volumeApi(cloud, 'POST', `/${kind}s`, { [kind]: wanted });
-  const row = await ended(cloud, kind, made.id);
+  const { [kind]: created } = await volumeApi(cloud, 'POST', `/${kind}s`, { [kind]: wanted });
+  const row = await ended(cloud, kind, created.id);
   expect(row.status, JSON.stringify(row)).toBe('available');
   return row.id as string;
 }

@@ -193,7 +193,7 @@ describe('invalid credentials', () => {
     const key = cloud.info.s3.access_key;
     const query = (more: string) =>
       `X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=${more}&X-Amz-SignedHeaders=host&X-Amz-Signature=${'0'.repeat(64)}`;
-    const ask = async (target: string) => {
+    const request = async (target: string) => {
       const answer = await raw(s3Port, [
         `GET ${target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`,
       ]);
@@ -202,21 +202,21 @@ describe('invalid credentials', () => {
     const now = `${new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '')}`;
     const day = now.slice(0, 8);
     expect(
-      await ask(
+      await request(
         `/?${query(`NOSUCHKEY%2F${day}%2FRegionOne%2Fs3%2Faws4_request`)}&X-Amz-Date=${now}&X-Amz-Expires=60`,
       ),
     ).toBe('403 InvalidAccessKeyId');
     expect(
-      await ask(
+      await request(
         `/?${query(`${key}%2F${day}%2FRegionOne%2Fs3%2Faws4_request`)}&X-Amz-Date=${now}&X-Amz-Expires=60`,
       ),
     ).toBe('403 SignatureDoesNotMatch');
     expect(
-      await ask(
+      await request(
         `/?${query(`${key}%2F20200101%2FRegionOne%2Fs3%2Faws4_request`)}&X-Amz-Date=20200101T000000Z&X-Amz-Expires=60`,
       ),
     ).toBe('403 AccessDenied');
-    expect(await ask('/')).toBe('403 AccessDenied');
+    expect(await request('/')).toBe('403 AccessDenied');
   });
 });
 

@@ -26,7 +26,6 @@ export interface Burst {
   readonly madeMs: number;
   /** Unexpected error responses. */
   readonly refused: readonly string[];
-  /** Server counts by status. */
   readonly servers: Readonly<Record<string, number>>;
   /** Latencies of the creations, and of other users' concurrent requests. */
   readonly waits: readonly Waits[];

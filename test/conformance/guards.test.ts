@@ -47,7 +47,7 @@ test('a credential with access rules allows only the listed requests, in every s
     ['orchestration', 'orchestration', `/v1/${project.id}/stacks`],
     ['placement', 'placement', '/resource_providers'],
   ];
-  const made = await client.call({
+  const created = await client.call({
     method: 'POST',
     path: `/identity/v3/users/${owner.id}/application_credentials`,
     token: String(whole.headers['x-subject-token']),
@@ -58,7 +58,7 @@ test('a credential with access rules allows only the listed requests, in every s
       },
     },
   });
-  const { id, secret } = made.json.application_credential as Record<'id' | 'secret', string>;
+  const { id, secret } = created.json.application_credential as Record<'id' | 'secret', string>;
   const confined = await logIn({
     methods: ['application_credential'],
     application_credential: { id, secret },

@@ -63,15 +63,15 @@ const becomes = (id: string, status: string, size = 1) =>
 
 async function makeVolume(from: object): Promise<string> {
   const volume = { size: 1, ...from };
-  const made = await client.call<{ volume: Volume }>('POST', volumes, { volume });
-  await becomes(made.volume.id, 'available', volume.size);
-  return made.volume.id;
+  const created = await client.call<{ volume: Volume }>('POST', volumes, { volume });
+  await becomes(created.volume.id, 'available', volume.size);
+  return created.volume.id;
 }
 
 async function boot(name: string, from: object): Promise<string> {
   const server = { name, flavorRef: 'grain', networks: 'none', ...from };
-  const made = await client.call<{ server: Server }>('POST', servers, { server });
-  return made.server.id;
+  const created = await client.call<{ server: Server }>('POST', servers, { server });
+  return created.server.id;
 }
 
 const fromVolume = (uuid: string) => ({
@@ -105,12 +105,12 @@ async function imageOf(server: string): Promise<string> {
 async function snapshotOf(volume: string): Promise<string> {
   const snapshots = '/volume/v3/snapshots';
   const snapshot = { volume_id: volume, force: true };
-  const made = await client.call<{ snapshot: Volume }>('POST', snapshots, { snapshot });
+  const created = await client.call<{ snapshot: Volume }>('POST', snapshots, { snapshot });
   await until(
-    () => client.call<typeof made>('GET', `${snapshots}/${made.snapshot.id}`),
+    () => client.call<typeof created>('GET', `${snapshots}/${created.snapshot.id}`),
     (taken) => taken.snapshot.status === 'available',
   );
-  return made.snapshot.id;
+  return created.snapshot.id;
 }
 
 const password = 'correct horse';

@@ -56,8 +56,8 @@ beforeAll(async () => {
         body: { role: { name: role } },
       });
     const password = `secret of ${name}`;
-    const made = await cloud.identity.createUser({ project, name, password, role });
-    projects[project] = made.projectId;
+    const created = await cloud.identity.createUser({ project, name, password, role });
+    projects[project] = created.projectId;
     tokens[`${project}.${name}`] = await logIn(cloud, {
       name,
       password,
@@ -207,7 +207,7 @@ test('a token with access rules can refer only to objects that it may GET', asyn
   const users = await call(cloud, 'GET', '/v3/users?name=ann', { token: await adminToken(cloud) });
   const userId = textAt(users, 'users.0.id');
   const credential = async (path: string) => {
-    const made = await call(cloud, 'POST', `/v3/users/${userId}/application_credentials`, {
+    const created = await call(cloud, 'POST', `/v3/users/${userId}/application_credentials`, {
       token: tokens['alpha.ann'] ?? '',
       body: {
         application_credential: {
@@ -217,7 +217,7 @@ test('a token with access rules can refer only to objects that it may GET', asyn
         },
       },
     });
-    const id = textAt(made, 'application_credential.id');
+    const id = textAt(created, 'application_credential.id');
     const method = 'application_credential';
     const answer = await call(cloud, 'POST', '/v3/auth/tokens', {
       body: { auth: { identity: { methods: [method], [method]: { id, secret: 'rules' } } } },

@@ -112,8 +112,11 @@ test('an object becomes an image without a copy, and either can be deleted', asy
     return { status: answer.status, bytes: Buffer.from(await answer.arrayBuffer()) };
   };
   const imported = async (ask: (id: string) => Promise<{ status: number }>) => {
-    const made = await send('POST', '/v2/images', { disk_format: 'raw', container_format: 'bare' });
-    const { id } = JSON.parse(made.bytes.toString()) as { id: string };
+    const created = await send('POST', '/v2/images', {
+      disk_format: 'raw',
+      container_format: 'bare',
+    });
+    const { id } = JSON.parse(created.bytes.toString()) as { id: string };
     expect((await ask(id)).status).toBe(202);
     const status = async () =>
       (JSON.parse((await send('GET', `/v2/images/${id}`)).bytes.toString()) as { status: string })

@@ -6,7 +6,6 @@ export type Step = readonly [command: string, says: RegExp, as?: string];
 
 const nothing = /^$/;
 const gone = /^(?!.*\bNAME\b)/s;
-/** A listing without this name. */
 const without = (name: string) => new RegExp(gone.source.replace('NAME', name), 's');
 const value = '-f value -c';
 const refused = /not implemented|could not be found|not found|No \w+ found/i;

@@ -35,8 +35,8 @@ async function openstack(commands: readonly string[]): Promise<string[]> {
 
 /** Repeats the command until its output matches. */
 async function untilPrints(command: string, wanted: RegExp): Promise<void> {
-  const ask = async () => (await openstack([command]))[0];
-  await until(async () => expect(await ask()).toMatch(wanted));
+  const request = async () => (await openstack([command]))[0];
+  await until(async () => expect(await request()).toMatch(wanted));
 }
 
 /** Logs in on the serial console and runs a command. The URL works only once. */

@@ -45,8 +45,10 @@ interface User {
 }
 
 async function newUser(name: string): Promise<User> {
-  const made = await identity('POST', '/users', admin, { user: { name, password: 's3same-word' } });
-  const { user } = (await made.json()) as { user: { id: string } };
+  const created = await identity('POST', '/users', admin, {
+    user: { name, password: 's3same-word' },
+  });
+  const { user } = (await created.json()) as { user: { id: string } };
   const demo = await idOf('/projects?name=demo', 'projects');
   const role = await idOf('/roles?name=member', 'roles');
   await identity('PUT', `/projects/${demo}/users/${user.id}/roles/${role}`, admin);
@@ -99,13 +101,13 @@ it('S3 and Swift return 503 while their copy of identity data is missing, and th
   const user = await newUser('dan');
   const account = `${cloud.info.endpoints.swift}/AUTH_${user.projectId}`;
   const listContainers = () => fetch(account, { headers: { 'x-auth-token': user.token } });
-  for (const ask of [() => listBuckets(user), listContainers]) {
+  for (const request of [() => listBuckets(user), listContainers]) {
     const failures = new Set<string>();
     const hasRecovered = async () => {
       // Repeats until a request has failed, because the control plane soon rewrites the copy.
       if (failures.size === 0)
         fs.rmSync(join(cloud.data, 'state', 'identity.copy'), { force: true });
-      const { ok, status, headers } = await ask();
+      const { ok, status, headers } = await request();
       if (!ok) failures.add(`${status}, retry after ${headers.get('retry-after')}`);
       return ok && failures.size > 0;
     };

@@ -1,14 +1,10 @@
-/**
- * Times a stack of 100 network resources, a no-op update of it, and many concurrent stacks of ten
- * resources: `node test/conformance/stack-burst.ts [STACKS]`.
- */
+/** Times one large stack and many small ones: `node test/conformance/stack-burst.ts [STACKS]`. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseStat } from '../../bench/processes.ts';
 import type { CloudInfo } from '../support/cloud.ts';
 import { type Client, type Json, openClient, projectScope, World } from './guards/world.ts';
 
-/** Elapsed time, and the CPU time of the cloud's processes. */
 export interface Time {
   readonly ms: number;
   readonly cpuMs: number;

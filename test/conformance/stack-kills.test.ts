@@ -56,7 +56,7 @@ async function counts(): Promise<Record<string, number>> {
 }
 
 /** Resource counts, without those that existed before the first stack. */
-async function made(): Promise<Record<string, number>> {
+async function created(): Promise<Record<string, number>> {
   const now = await counts();
   return Object.fromEntries(
     Object.entries(now)
@@ -142,27 +142,27 @@ test('a stack operation survives a kill at every event', { timeout: 3_600_000 },
   const shown = async () => (await client.call<{ stack: Json }>('GET', path)).stack;
   kills.create = await killedAtEveryEvent(path, async () => undefined);
   expect((await shown()).stack_status_reason).toBe('Stack CREATE completed successfully');
-  expect(await made()).toMatchObject(whole);
-  const ports = (await made()).ports;
+  expect(await created()).toMatchObject(whole);
+  const ports = (await created()).ports;
 
   kills.update = await killedAtEveryEvent(path, () =>
     client.call('PUT', path, { ...body, template: template('two', 'large') }),
   );
   expect((await shown()).stack_status_reason).toBe('Stack UPDATE completed successfully');
-  expect(await made()).toMatchObject({ ...whole, ports });
+  expect(await created()).toMatchObject({ ...whole, ports });
 
   const broken = of('Heat::TestResource', { fail: true }, { depends_on: ['server', 'inner'] });
   kills.rollback = await killedAtEveryEvent(path, () =>
     client.call('PUT', path, { ...body, template: template('three', 'small', { broken }) }),
   );
   expect((await shown()).stack_status).toBe('ROLLBACK_COMPLETE');
-  expect(await made()).toMatchObject({ ...whole, ports });
+  expect(await created()).toMatchObject({ ...whole, ports });
   const { networks } = await client.call<{ networks: Json[] }>('GET', places.networks ?? '');
   expect(networks.map(({ name }) => name)).toEqual(expect.arrayContaining(['two', 'two-0']));
 
   kills.delete = await killedAtEveryEvent(path, () => client.call('DELETE', path));
   expect((await shown()).stack_status).toBe('DELETE_COMPLETE');
-  expect(await made()).toEqual({});
+  expect(await created()).toEqual({});
   process.stdout.write(`killed ${JSON.stringify(kills)}\n`);
   for (const count of Object.values(kills)) expect(count).toBeGreaterThanOrEqual(3);
 });

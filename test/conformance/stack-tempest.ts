@@ -123,7 +123,6 @@ export async function changedTests(
   return folder;
 }
 
-/** One test a line. */
 const written = ({ outcome, seconds, name }: Ended): string =>
   `${outcome}\t${seconds.toFixed(1)}\t${name}\n`;
 

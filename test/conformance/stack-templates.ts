@@ -22,7 +22,6 @@ export interface Given {
   readonly parameters: Readonly<Record<string, Value>>;
 }
 
-/** The existing resources that templates can refer to by name. */
 export interface Ground {
   readonly [constraint: string]: string;
 }
@@ -82,9 +81,7 @@ const valuesByName: readonly (readonly [RegExp, string])[] = [
 const valueFor = (name: string): string =>
   valuesByName.find(([pattern]) => pattern.test(name))?.[1] ?? '';
 
-/**
- * Collects `get_file` targets and nested templates recursively, keyed by URL as the client does.
- */
+/** Collects `get_file` targets and nested templates recursively, by URL as the client does. */
 function withFiles(value: Value, path: string, files: Record<string, string>): Value {
   if (isList(value)) return value.map((one) => withFiles(one, path, files));
   if (!isMap(value)) return value;

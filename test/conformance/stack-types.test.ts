@@ -118,8 +118,8 @@ test.concurrent('a VPC routes its subnets, and a floating IP forwards a port int
   const network = { name: 'outside', 'router:external': true };
   const outside = async () => (await read('/network/v2.0/networks?router:external=true')).networks;
   if ((await outside()).length === 0) {
-    const made = await client.call<Parsed>('POST', '/network/v2.0/networks', { network });
-    const subnet = { network_id: made.network.id, cidr: '192.0.2.0/24', ip_version: 4 };
+    const created = await client.call<Parsed>('POST', '/network/v2.0/networks', { network });
+    const subnet = { network_id: created.network.id, cidr: '192.0.2.0/24', ip_version: 4 };
     await client.call('POST', '/network/v2.0/subnets', { subnet });
   }
   const [{ id: external }] = await outside();
@@ -290,8 +290,10 @@ test.concurrent.each([
 ] as const)(
   "a %s quota restores the project's previous values",
   async (service, base, key, [a, b, c]) => {
-    const made = await client.call<Parsed>('POST', '/v3/projects', { project: { name: service } });
-    const path = `${base}/${made.project.id}`;
+    const created = await client.call<Parsed>('POST', '/v3/projects', {
+      project: { name: service },
+    });
+    const path = `${base}/${created.project.id}`;
     // Another test creates and deletes a volume type, which has its own limits.
     const limits = async () =>
       Object.fromEntries(

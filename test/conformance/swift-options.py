@@ -1,4 +1,4 @@
-"""Options of the `swift` client that the tests beside this do not use, by the client's own main function: one start for all of them."""
+"""The remaining options of the `swift` client, through its main function in one process."""
 import contextlib
 import io
 import os
@@ -36,7 +36,7 @@ swift('upload', 'opts', 'opts', '-m', 'Colour:red', '--segment-threads', '2', *t
 swift('upload', 'opts', 'opts/a', '--skip-container-put', '--ignore-checksum')
 told('Meta Colour: red', 'stat', 'opts', 'opts/b')
 
-# Segments of what is replaced go, unless they are to be left.
+# Replacing an object deletes its segments by default.
 for leave in ((), ('--leave-segments',)):
     for size in ('1000', '1500'):
         swift('upload', 'large', 'opts/sub/c', '--segment-size', size, '--use-slo', *leave)

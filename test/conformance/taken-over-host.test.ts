@@ -31,13 +31,13 @@ afterAll(async () => {
 });
 
 async function makeNetwork(): Promise<string> {
-  const made = await client.call<{ network: { id: string } }>('POST', '/network/v2.0/networks', {
+  const created = await client.call<{ network: { id: string } }>('POST', '/network/v2.0/networks', {
     network: { name: 'one' },
   });
   await client.call('POST', '/network/v2.0/subnets', {
-    subnet: { network_id: made.network.id, ip_version: 4, cidr: '10.78.0.0/24' },
+    subnet: { network_id: created.network.id, ip_version: 4, cidr: '10.78.0.0/24' },
   });
-  return made.network.id;
+  return created.network.id;
 }
 
 async function makeServer(imageRef: string): Promise<string> {
@@ -51,8 +51,8 @@ async function makeServer(imageRef: string): Promise<string> {
       server: { name: 'other', imageRef, flavorRef: flavor.id, networks: [{ uuid: network }] },
     });
   // The image's volume may not be ready yet.
-  const made = await until(create, (one) => one !== undefined);
-  const id = made?.server.id ?? '';
+  const created = await until(create, (one) => one !== undefined);
+  const id = created?.server.id ?? '';
   await until(
     () => shown(id),
     ({ status }) => status === 'ACTIVE',

@@ -1,7 +1,4 @@
-/**
- * Prints the untested options of the installed `openstack` client, with reasons: `node
- * test/coverage/client-options.ts`. It needs no cloud.
- */
+/** `node test/coverage/client-options.ts` prints the untested `openstack` options. */
 import { coverage } from '../conformance/client-options/walk.ts';
 
 const { options, left } = await coverage();

@@ -5,7 +5,6 @@ import { identityRoutes } from '../../cloud/identity/service.ts';
 export interface IdentityOperation {
   readonly name: string;
   readonly state: 'works' | 'refused: 501' | 'missing: 404';
-  /** The policy rule. */
   readonly policy: string;
 }
 

@@ -87,7 +87,6 @@ const absences: readonly (readonly [types: RegExp, reason: string])[] = [
   ],
 ];
 
-/** Unsupported Heat resource types, grouped by reason. */
 export function absentTypeRows(): string[][] {
   const golden = `${import.meta.dirname}/../../cloud/orchestration/types/golden/heat-flags.json`;
   const absent = Object.keys(JSON.parse(readFileSync(golden, 'utf8')).types).filter(

@@ -51,7 +51,6 @@ const notes: Readonly<Record<string, string>> = {
 
 const here = join(import.meta.dirname, '../../proxy/s3/testing/boto3');
 
-/** boto3's name of an operation. */
 function methodName(operation: string): string {
   return operation
     .replace(/([a-z0-9])([A-Z])/g, '$1_$2')

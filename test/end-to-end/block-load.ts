@@ -11,7 +11,6 @@ const contentOf = (version: number): Buffer =>
 
 export class BlockLoad {
   static readonly sizeBytes = blockCount * blockBytes;
-  /** The number of flushed writes. */
   flushed = 0;
   private version = 0;
   private readonly random: Random;

@@ -56,7 +56,7 @@ const create = async (path: string, member: string, values: object): Promise<Jso
 const alerts = () => list('/control/v1/events?type=network.intrusion.alert&limit=1000');
 
 /** The status of a request on a new connection, or the error. */
-function ask(host: string, port: number, { path = '/', localPort = 0 } = {}): Promise<string> {
+function request(host: string, port: number, { path = '/', localPort = 0 } = {}): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, localPort, signal: AbortSignal.timeout(10_000) });
     socket.write(`GET ${path} HTTP/1.0\r\nHost: app\r\n\r\n`);
@@ -149,7 +149,7 @@ test('guests reach each other through them', async () => {
     [relayed.balancer]: 'nc 10.2.0.80 81',
   });
   for (const port of [relayed.web, relayed.balancer])
-    await until(async () => expect(await ask(office.address, port)).toBe('200'), slowly);
+    await until(async () => expect(await request(office.address, port)).toBe('200'), slowly);
 });
 
 test('a firewall rule cuts an open connection within a second', async () => {
@@ -197,7 +197,7 @@ test('a request becomes an alert in the journal within a second', async () => {
   for (let round = 0; round < 5; round++) {
     const { length } = await alerts();
     const askedMs = performance.now();
-    await ask(office.address, relayed.web, { path: '/admin' });
+    await request(office.address, relayed.web, { path: '/admin' });
     await until(async () => expect(await alerts()).toHaveLength(length + 1), { timeoutMs: 20_000 });
     timesMs.push(performance.now() - askedMs);
   }
@@ -247,7 +247,7 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
     ['VPN to balancer', office.address, relayed.balancer],
   ] as const;
   for (const [, host, port] of paths)
-    await until(async () => expect(await ask(host, port)).toBe('200'), slowly);
+    await until(async () => expect(await request(host, port)).toBe('200'), slowly);
   const rule = await insertRule('incoming', { action: 'deny', source_ip_address: '192.0.2.0' });
   const outcomes: Record<string, number> = {};
   let isRunning = true;
@@ -255,7 +255,7 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
     for (let count = 0; isRunning; count++) {
       // Reusing a source port after about half a minute provokes the abort of decision 14.
       const localPort = 61_000 + at * 100 + (count % 64);
-      const [status] = await Promise.all([ask(host, port, { localPort }), sleep(500)]);
+      const [status] = await Promise.all([request(host, port, { localPort }), sleep(500)]);
       outcomes[`${name}: ${status}`] = (outcomes[`${name}: ${status}`] ?? 0) + 1;
     }
   });
@@ -286,7 +286,7 @@ test('the dashboard creates a firewall and a detector, and shows alerts and heal
   }
   await person.row('Detector test').getByRole('link', { name: 'app' }).first().waitFor();
   await lookAt(person, 'detection');
-  expect(await ask(office.address, relayed.web)).not.toBe('200');
+  expect(await request(office.address, relayed.web)).not.toBe('200');
   await person.show('networks');
   await person.link('Detector desk Active').waitFor();
   await lookAt(person, 'functions-topology');
@@ -294,7 +294,7 @@ test('the dashboard creates a firewall and a detector, and shows alerts and heal
   await person.button('Add rule').first().click();
   await person.submit({ 'Port range': '70000' }, /not a port/);
   await person.submit({ 'Port range': '7000-7002' });
-  await until(async () => expect(await ask(office.address, relayed.web)).toBe('200'), slowly);
+  await until(async () => expect(await request(office.address, relayed.web)).toBe('200'), slowly);
   await lookAt(person, 'firewall-rules');
   for (const page of ['firewalls', 'detection']) {
     await person.show(page);
@@ -326,11 +326,11 @@ test('a stack creates a firewall and a port mirror', async () => {
   expect(
     await stack.create(resources({ action: 'reject', protocol: 'tcp', destination_port: '80' })),
   ).toMatch('CREATE_COMPLETE');
-  await until(async () => expect(await ask(app.address, 80)).toMatch('ECONNREFUSED'), {
+  await until(async () => expect(await request(app.address, 80)).toMatch('ECONNREFUSED'), {
     timeoutMs: 30_000,
   });
   expect(await stack.update(resources({ action: 'allow' }))).toMatch('UPDATE_COMPLETE');
-  await until(async () => expect(await ask(app.address, 80)).toBe('200'), slowly);
+  await until(async () => expect(await request(app.address, 80)).toBe('200'), slowly);
   await until(
     async () => expect(await list(`${net}/taas/tap_flows`)).toMatchObject([{ status: 'ACTIVE' }]),
     slowly,

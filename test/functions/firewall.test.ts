@@ -23,8 +23,8 @@ const tcp = (destination_port: number | string, action = 'allow') => ({
 
 async function policyOf(rules: readonly object[]): Promise<string | null> {
   if (rules.length === 0) return null;
-  const made = await net.call('POST', 'fwaas/firewall_rules', { firewall_rules: rules });
-  const firewall_rules = rules.map((_, at) => made.firewall_rules?.[at]?.id);
+  const created = await net.call('POST', 'fwaas/firewall_rules', { firewall_rules: rules });
+  const firewall_rules = rules.map((_, at) => created.firewall_rules?.[at]?.id);
   return net.make('fwaas/firewall_policies', 'firewall_policy', { firewall_rules });
 }
 

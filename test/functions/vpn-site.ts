@@ -59,11 +59,8 @@ export interface Connection {
   readonly psk: string;
   readonly ike?: object;
   readonly esp?: object;
-  /** The name of the local subnet. */
   readonly subnet?: string;
-  /** The peer's network. */
   readonly cidr?: string;
-  /** Further attributes. */
   readonly more?: object;
 }
 

@@ -35,7 +35,7 @@ const make = (path: string, member: string, body: object) =>
 
 const call = (method: string, path: string, body?: object) => callOk(site, method, path, body);
 
-const askServer = (from: Guest) =>
+const queryServer = (from: Guest) =>
   ask(`ip netns exec ${from.namespace}`, addressOf(server.port), 80);
 
 function processesOf(kind: string): { pid: number; name: string; pssMb: number; rssMb: number }[] {
@@ -254,7 +254,7 @@ describe('VPN', { timeout: 180_000 }, () => {
     );
     await peer.wireGuard(String(user.configuration));
     await until(
-      async () => expect(await askServer(office.guest)).toBe(`hello ${user.address}`),
+      async () => expect(await queryServer(office.guest)).toBe(`hello ${user.address}`),
       soon,
     );
     await expectDownload(office, server);
@@ -264,7 +264,7 @@ describe('VPN', { timeout: 180_000 }, () => {
     killDaemon('wireguard', 'wireguard-go');
     await peer.wireGuard(String(user.configuration).replace('10.1.0.0/24', '10.0.0.0/14'));
     await until(
-      async () => expect(await askServer(office.guest)).toBe(`hello ${user.address}`),
+      async () => expect(await queryServer(office.guest)).toBe(`hello ${user.address}`),
       soon,
     );
     expect(await office.guest.reaches(addressOf(other.port))).toBe(false);
@@ -274,7 +274,7 @@ describe('VPN', { timeout: 180_000 }, () => {
       async () => expect(await show(colleague)).toMatchObject({ status: 'ACTIVE' }),
       soon,
     );
-    expect(await askServer(office.guest)).toBeUndefined();
+    expect(await queryServer(office.guest)).toBeUndefined();
     await peer.wireGuard(String(colleague.configuration));
     await until(
       async () => expect(await office.guest.reaches(addressOf(other.port))).toBe(true),

@@ -10,8 +10,8 @@ test('requests reach both members, from each network and through a floating IP',
   onTestFinished(() => site.close());
   await site.populate();
   const insert_headers = { 'X-Forwarded-For': 'true' };
-  const made = await site.create([listener('HTTP', 80, {}, { insert_headers })]);
-  const [vip, floating] = [made.vip_address, await site.float(made)];
+  const created = await site.create([listener('HTTP', 80, {}, { insert_headers })]);
+  const [vip, floating] = [created.vip_address, await site.float(created)];
 
   for (const [address, from] of [
     [vip, 'client'],

@@ -72,12 +72,12 @@ test('functions spread over the members', async () => {
     slowly,
   );
   for (const { id } of await list('routers')) {
-    const made = await api.call<{ remote_user: { configuration: string } }>(
+    const created = await api.call<{ remote_user: { configuration: string } }>(
       'POST',
       '/network/v2.0/vpn/remote-users',
       { remote_user: { router_id: id } },
     );
-    configurations.push(made.remote_user.configuration);
+    configurations.push(created.remote_user.configuration);
     await until(
       async () => expect(await activeHosts()).toHaveLength(configurations.length),
       slowly,

@@ -135,8 +135,8 @@ test('a serial console opens after failovers', async () => {
   const { small, cloud } = guests;
   const wanted = { remote_console: { protocol: 'serial', type: 'serial' } };
   const path = `/compute/v2.1/servers/${small.id}/remote-consoles`;
-  const made = await cloud.api.call<{ remote_console: { url: string } }>('POST', path, wanted);
-  const socket = new WebSocket(made.remote_console.url);
+  const created = await cloud.api.call<{ remote_console: { url: string } }>('POST', path, wanted);
+  const socket = new WebSocket(created.remote_console.url);
   socket.binaryType = 'arraybuffer';
   let heard = '';
   socket.onmessage = ({ data }) => {

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { systemClock } from '#common';
+import { signalPid, startTimeOf } from '#common/system/processes';
 import { fetch } from '#common/testing/http';
 import { withoutClientVariables } from '../../cli/client-variables.ts';
 import { quickly } from '../../common/testing/python-programs.ts';
@@ -57,6 +58,8 @@ const environment = Object.fromEntries(
   Object.entries(withoutClientVariables(process.env)).filter(([name]) => !/_proxy$/i.test(name)),
 );
 
+const alive = (pid: number): boolean => startTimeOf(pid) !== undefined;
+
 const children = new Set<number>();
 /** Running clouds, which are killed at exit in case a failed test did not stop them. */
 const clouds = new Set<TestCloud>();
@@ -68,14 +71,7 @@ process.on('exit', () => {
   }
 });
 
-function killGroup(pid: number): void {
-  try {
-    process.kill(-pid, 'SIGKILL');
-  } catch (error) {
-    // The process has already exited.
-    if (!(error instanceof Error && 'code' in error && error.code === 'ESRCH')) throw error;
-  }
-}
+const killGroup = (pid: number): void => void signalPid(-pid, 'SIGKILL');
 
 /** Runs a program in its own process group. Never throws for its exit code. */
 export async function run(
@@ -239,7 +235,6 @@ export class TestCloud {
     return this.info;
   }
 
-  /** Kills the process, as a power loss would. */
   killNine(): void {
     const planes = fs.globSync('run/*-plane.pid', { cwd: this.data });
     const pids = planes.map((file) => Number(fs.readFileSync(join(this.data, file), 'utf8')));
@@ -272,7 +267,6 @@ export class TestCloud {
     return runOk(launcher, [...args, '--data', this.data], options);
   }
 
-  /** Environment for the `swift` client by TempAuth v1. */
   swiftEnv(): Record<string, string> {
     const { admin, endpoints } = this.info;
     return {
@@ -282,7 +276,6 @@ export class TestCloud {
     };
   }
 
-  /** Environment for aws cli, boto3 and the like. */
   s3Env(): Record<string, string> {
     return {
       AWS_ACCESS_KEY_ID: this.info.s3.access_key,
@@ -325,21 +318,6 @@ export class TestCloud {
     if (url === null || token === null)
       throw new Error(`no session: ${response.status} ${await response.text()}`);
     return { url, token };
-  }
-}
-
-function alive(pid: number): boolean {
-  try {
-    const stat = fs.readFileSync(`/proc/${pid}/stat`, 'utf8');
-    return stat.slice(stat.lastIndexOf(')') + 2, stat.lastIndexOf(')') + 3) !== 'Z';
-  } catch (error) {
-    if (
-      error instanceof Error &&
-      'code' in error &&
-      (error.code === 'ENOENT' || error.code === 'ESRCH')
-    )
-      return false;
-    throw error;
   }
 }
 

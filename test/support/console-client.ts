@@ -4,7 +4,6 @@ import { until } from '#common/testing/until';
 export class ConsoleClient {
   private readonly socket: WebSocket;
   private received = '';
-  /** The connection's close code. */
   readonly closed: Promise<number>;
 
   constructor(address: string) {

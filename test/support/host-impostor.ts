@@ -58,7 +58,6 @@ export class HostImpostor {
     }
   }
 
-  /** Sends one request to OVN's database server. */
   async ovsdb(method: string, params: readonly unknown[]): Promise<unknown> {
     const socket = await this.connect('pileus-ovn/1');
     try {
@@ -101,7 +100,6 @@ export class HostImpostor {
   }
 }
 
-/** Returns a function that reads an exact number of bytes. */
 function reader(socket: TLSSocket): (count: number) => Promise<Buffer> {
   const chunks = socket[Symbol.asyncIterator]();
   let held: Buffer = Buffer.alloc(0);

@@ -5,7 +5,6 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { runOk, scratchFolder } from './cloud.ts';
 
-/** Its only address besides loopback. */
 export const machineAddress = '192.0.2.1';
 
 export type IsolatedMachine = Awaited<ReturnType<typeof startIsolatedMachine>>;

@@ -34,9 +34,7 @@ export interface SearchBounds {
   readonly stepsMax?: number;
 }
 
-/**
- * Undefined if the history is linearizable, else the longest valid order. `undecided` at the limit.
- */
+/** Undefined if linearizable, `undecided` at the limit, and else the longest valid order. */
 export function findViolation(
   history: readonly Operation[],
   first: Value,

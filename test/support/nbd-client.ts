@@ -124,7 +124,6 @@ function header(type: number, offset: number, length: number): Buffer {
   return bytes;
 }
 
-/** Runs `use` on a connection of its own. */
 export async function withNbd<T>(uri: string, use: (disk: NbdClient) => Promise<T>): Promise<T> {
   const disk = await NbdClient.connect(uri);
   try {

@@ -44,7 +44,6 @@ export interface ClientOptions {
   readonly as?: Somebody;
   /** Records the commands. Several clients may share one list. */
   readonly calls?: string[][];
-  /** The working directory. */
   readonly folder?: string;
   /** Additional arguments, such as the versions of other APIs. */
   readonly more?: readonly string[];
@@ -105,9 +104,7 @@ export function untried(commands: Commands, calls: readonly (readonly string[])[
   });
 }
 
-/**
- * The longest matching command, as in the client: `server migrate confirm` before `server migrate`.
- */
+/** The longest match, as in the client: `server migrate confirm` before `server migrate`. */
 function commandIn(commands: Commands, words: readonly string[]): string | undefined {
   for (let length = Math.min(words.length, 8); length > 0; length--) {
     const name = words.slice(0, length).join(' ');
@@ -165,7 +162,6 @@ export class OpenStackClient {
     );
   }
 
-  /** Polls until the list is empty. */
   async emptied(command: string): Promise<void> {
     await until(
       () => this.json(command),
@@ -173,7 +169,6 @@ export class OpenStackClient {
     );
   }
 
-  /** Polls until the resource is deleted. */
   async gone(command: string): Promise<void> {
     await until(
       () => this.run(command),

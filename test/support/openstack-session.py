@@ -1,4 +1,4 @@
-"""The real `openstack` command line in one process: a line of JSON with a command's words in, a line with what it printed out.
+"""The real `openstack` command line in one process: reads each command's arguments as a JSON line, and writes its output as one.
 
 Starting the client costs seconds of CPU, so a test that runs hundreds of commands starts it once. Everything else is as on a
 terminal: the client's own parser, its exit code, its two outputs, and somebody who types the same password whenever one is asked for.
@@ -13,7 +13,7 @@ import sys
 
 from openstackclient import shell
 
-# How results are printed; every command has them.
+# Output format options, which every command has.
 PRINTING = {
     *('-h', '-f', '-c', '--noindent', '--max-width', '--fit-width', '--print-empty'),
     *('--quote', '--sort-column', '--sort-ascending', '--sort-descending', '--format-config-file'),
@@ -31,7 +31,7 @@ TYPED = 'typed-password'
 
 
 class Terminal(io.StringIO):
-    """Nobody pipes data into a command."""
+    """No command reads from a pipe."""
 
     def isatty(self):
         return True
@@ -75,7 +75,7 @@ class Session(shell.OpenStackShell):
             return 1
         if isinstance(code, int):
             return code
-        # What an interpreter does that is to end with something else.
+        # As the interpreter handles an exit with a value that is not a number.
         sys.stderr.write(f'{code}\n')
         return 1
 

@@ -40,7 +40,6 @@ export class S3Client {
       : connectWith();
   }
 
-  /** Closes the pool, if there is one. */
   close(): void {
     if (this.dispatcher instanceof Pool) void this.dispatcher.destroy();
   }

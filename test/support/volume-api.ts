@@ -11,7 +11,6 @@ export interface Answered {
 export class VolumeApi {
   private readonly cloud: Pick<TestCloud, 'info'>;
   readonly token: string;
-  /** The id of the administrator's project. */
   readonly project: string;
 
   static async open(

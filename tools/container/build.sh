@@ -3,7 +3,7 @@
 # the name of the first. No container engine has to run.
 #
 # It is Debian with the package of tools/debian and what that recommends. --objects leaves the latter out: objects and volumes alone,
-# in a fourth of the space. Its first process is tini, which clears away what daemons and guests leave when they end.
+# in a fourth of the space. Its first process is tini, which reaps exited daemons and guests.
 #
 # Needs: root, and Debian's mmdebstrap and umoci. Environment: PILEUS_DEB names a package that was built before.
 set -euo pipefail
@@ -41,7 +41,7 @@ step "writing the image"
 [ -e "$OUT/index.json" ] || { mkdir "$WORK/new" && umoci init --layout "$WORK/new/image" && mv "$WORK"/new/image/* "$OUT/"; }
 umoci new --image "$OUT:$VERSION" 2>/dev/null || { umoci rm --image "$OUT:$VERSION" && umoci new --image "$OUT:$VERSION"; }
 quietly umoci insert --image "$OUT:$VERSION" "$WORK/root" /
-# SIGTERM ends the cloud in order. Its data is what outlives the container.
+# SIGTERM stops the cloud cleanly. Only its data outlives the container.
 umoci config --image "$OUT:$VERSION" \
   --config.entrypoint /usr/bin/tini --config.entrypoint -- --config.entrypoint /usr/bin/pileus \
   --config.cmd up --config.cmd --foreground --config.cmd --host --config.cmd 0.0.0.0 \

@@ -11,11 +11,11 @@ umask 022
 [ $# = 2 ] || { echo "usage: unpack.sh FOLDER RELEASE" >&2; exit 1; }
 from=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Origin: Debian' 'Component: main' | sed -n 1p)
 [ -n "$from" ] || { echo "unpack.sh: apt has no Debian package lists: run apt-get update" >&2; exit 1; }
-# What the program calls beside its engines.
+# Other programs that Pileus runs.
 tools=iproute2,nftables,ethtool,procps,kmod,util-linux,openssl,libstdc++6,libatomic1
 mmdebstrap --quiet --variant=extract --include=qemu-system-x86,qemu-utils,ovn-host,ovn-central,openvswitch-switch,$tools \
   "$2" "$1.partial" "deb $from $2 main"
-# Made by scripts of the packages, which have not run.
+# Normally created by the packages' install scripts, which have not run.
 ln -s bash "$1.partial/usr/bin/sh"
 ln -s ../lib/openvswitch-switch/ovs-vswitchd "$1.partial/usr/sbin/ovs-vswitchd"
 mv "$1.partial" "$1"

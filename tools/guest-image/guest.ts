@@ -70,7 +70,6 @@ export class Guest {
     await this.#answer(/root@[^:]+:~# /);
   }
 
-  /** Runs a shell command on the serial console and returns what it printed. */
   async shell(command: string): Promise<string> {
     // The markers are split, so that the echoed command does not match them.
     this.#process.stdin?.write(`echo BEG''IN; ${command}; echo "EN""D $?"\n`);

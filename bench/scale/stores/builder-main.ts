@@ -1,7 +1,4 @@
-/**
- * A child process of `built-store.ts` that does one task. Each store gets a process, and so a
- * LevelDB compaction thread, of its own.
- */
+/** One build task per process, so that each store has its own LevelDB compaction thread. */
 import {
   type Bucket,
   type BucketQuery,

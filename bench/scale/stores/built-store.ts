@@ -25,7 +25,6 @@ import { blobBody, bucketName, devicesOf, type StoreSpec } from './dataset.ts';
 import type { Bucket } from './fill-store.ts';
 import { sendRequests } from './s3-requests.ts';
 
-/** What a run of the benchmark passes to each of its parts. */
 export interface Run {
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;

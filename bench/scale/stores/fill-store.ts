@@ -78,7 +78,6 @@ const etags = new Map<Buffer, string>();
 const largeWriteBufferBytes = 32 * 1024 * 1024;
 const defaults = defaultsOf(storageNodeSettings);
 
-/** The buckets that the cloud created before it was stopped. */
 export async function readBuckets({ data, spec, account }: BucketQuery): Promise<Bucket[]> {
   const folder = dataFolder(data);
   const hasher = hasherOf(folder);

@@ -15,7 +15,6 @@ const sampleEveryMs = 100;
 
 export const noPeaks = (): Peaks => ({ memoryBytes: 0, residentBytes: 0, descriptors: 0 });
 
-/** Updates `peaks` with the cloud's usage while `work` runs. */
 export async function watchPeaks<T>(
   cloud: BenchCloud,
   peaks: Peaks,

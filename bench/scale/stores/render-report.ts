@@ -9,9 +9,7 @@ export interface ScaleResult {
   readonly rows: readonly ComparedRow[];
   readonly calculated: readonly CalculatedRow[];
   readonly disk_reads: readonly DiskReadsRow[];
-  /** What the figures cover. */
   readonly notes: readonly string[];
-  /** False if any limit is missed. */
   readonly met: boolean;
 }
 

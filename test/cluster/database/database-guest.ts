@@ -90,7 +90,6 @@ export class DatabaseGuest {
     return this.committed;
   }
 
-  /** Saves the output of the kernel and the database. */
   keepConsole(folder: string): void {
     fs.writeFileSync(join(folder, 'guest.log'), this.guest.console);
   }

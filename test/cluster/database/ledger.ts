@@ -22,7 +22,6 @@ ANALYZE accounts;
 /** The count equals the maximum if no entry is missing. */
 export const entriesQuery = "SELECT count(*) || ' ' || coalesce(max(n), 0) FROM entries";
 
-/** Counts the accounts whose balance differs from their entries. */
 export const wrongAccountsQuery = `
 SELECT count(*) FROM accounts FULL JOIN (
   SELECT ${touchedBy} AS id, sum(n) AS balance FROM entries, ${each} GROUP BY 1

@@ -1,7 +1,7 @@
 /** Swift and S3 requests to one API node, with a deadline. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Agent, request } from 'undici';
+import { systemClock, unlessLate } from '#common';
 import { fetch } from '#common/testing/http';
 import type { CloudInfo } from '../../support/cloud.ts';
 import { type S3Answer, type S3Call, S3Client } from '../../support/s3-client.ts';
@@ -25,17 +25,9 @@ export class StormEndpoint {
   }
 
   async askS3(call: S3Call): Promise<S3Answer> {
-    const waiting = new AbortController();
-    try {
-      return await Promise.race([
-        this.s3.send(call),
-        sleep(answerMsMax, undefined, { signal: waiting.signal }).then(() => {
-          throw new Error('no answer in time');
-        }),
-      ]);
-    } finally {
-      waiting.abort();
-    }
+    const answer = await unlessLate(systemClock, answerMsMax, this.s3.send(call));
+    if (answer === undefined) throw new Error('no answer in time');
+    return answer;
   }
 
   async askSwift(call: S3Call): Promise<S3Answer> {

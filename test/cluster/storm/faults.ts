@@ -11,7 +11,6 @@ import type { KeptObjects } from './kept-objects.ts';
 import { runOn, type StormMachine, type StormMachines } from './storm-machines.ts';
 
 export interface Fault {
-  /** The affected machine or disk, with details. */
   readonly where: string;
   /** Performs the operator's part of the recovery. Repair may take longer. */
   end(): Promise<void>;
@@ -68,9 +67,7 @@ function oneOf(machines: readonly Machine[], random: Random): Machine {
   return machines[random.below(machines.length)] as Machine;
 }
 
-/**
- * These faults lose acknowledged data on a device, so all other replicas must be complete first.
- */
+/** These faults lose data on a device, so all other replicas must be complete first. */
 export const losing: ReadonlySet<string> = new Set(['disk replaced', 'disk read-only']);
 
 export const faults: Readonly<Record<string, Strike>> = {

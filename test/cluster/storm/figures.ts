@@ -1,6 +1,5 @@
 /** Success rates and latencies by request kind and active fault, and recovery times. */
 
-/** The status recorded for a request without a response. */
 export const unanswered = 0;
 
 interface Tally {

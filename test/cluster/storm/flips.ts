@@ -9,10 +9,7 @@ export interface Flip {
   readonly at: number;
 }
 
-/**
- * Flips a byte after `marker` in the latest file that has it, which holds the live copy. Undefined
- * if no file has it.
- */
+/** Flips a byte after `marker` in the latest file with it (the live copy), if there is one. */
 export async function flipWithin(folder: string, marker: string): Promise<Flip | undefined> {
   for (const file of filesIn(folder).reverse()) {
     // Yields to the clients, whose requests are timed in this process.

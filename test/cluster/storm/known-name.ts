@@ -57,7 +57,6 @@ export class KnownName {
     return write === this.settled;
   }
 
-  /** Like `admits`, for a read that finds no object. */
   admitsAbsence(): boolean {
     if (!this.isThere) return true;
     const deletion = this.possible.findLast((write) => this.lengths.get(write) === deleted);

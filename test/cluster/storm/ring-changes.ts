@@ -1,7 +1,4 @@
-/**
- * A cycle of ring changes during a storm: add a machine, drain and refill another device, and
- * remove the new machine. The controller may be killed at any point.
- */
+/** Keeps changing the ring during a storm, and tolerates a killed controller at any point. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

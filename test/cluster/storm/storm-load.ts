@@ -1,7 +1,4 @@
-/**
- * Swift and S3 clients with disjoint names and a model of each name's valid contents. A violation
- * is reported with the name's history.
- */
+/** Swift and S3 clients with disjoint names, checked against a model of each name's history. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '#common';
 import type { S3Answer } from '../../support/s3-client.ts';

@@ -84,7 +84,6 @@ export class StormMachines {
     process.kill(pid, signal);
   }
 
-  /** Kills the process, as a power loss would. */
   async kill(machine: Machine): Promise<void> {
     this.signal(machine, 'SIGKILL');
     await until(() => findRunning(dataOf(this.folder, machine)) === undefined);
@@ -108,7 +107,6 @@ export class StormMachines {
   }
 }
 
-/** Runs a program in the machine's namespaces. */
 export function runOn(machine: Machine, program: string, ...args: string[]): void {
   const all = ['netns', 'exec', machine.namespace, program, ...args];
   const { status, stderr } = spawnSync('ip', all, { encoding: 'utf8' });

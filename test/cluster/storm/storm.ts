@@ -20,7 +20,6 @@ export interface StormOptions {
   readonly random: Random;
   /** Keys of `faults`. */
   readonly kinds: readonly string[];
-  /** The interval between the starts of two faults. */
   readonly everyMs: number;
   readonly forMs: number;
   /** True after a violation. Further faults would only hide its cause. */

@@ -2,7 +2,6 @@
 
 export interface Reason {
   readonly which: RegExp;
-  /** A readable description of the match. */
   readonly what: string;
   readonly why: string;
 }

@@ -69,7 +69,6 @@ export interface Printed {
   readonly stderr: string;
 }
 
-/** The command line for the client. */
 export const asked = ({ command, says }: Step): string =>
   says instanceof RegExp ? command : `${command} -f json`;
 
@@ -111,7 +110,6 @@ const answerIn = (stdout: string): Json => JSON.parse(stdout.slice(stdout.search
 
 const first = (values: readonly string[]): string => values.find((text) => text !== '') ?? '';
 
-/** Substitutes the saved values for each `$name`. */
 export function filled(step: Step, named: ReadonlyMap<string, string>): Step {
   const fill = (text: string) =>
     text.replace(/\\?\$(\w+)/g, (all, name: string) => named.get(name) ?? all);

@@ -36,7 +36,6 @@ export class Person {
   private readonly cloud: Pick<TestCloud, 'info'>;
   private effort = { clicks: 0, fields: 0 };
   private byKeys = false;
-  /** Pending requests. */
   private readonly awaited = new Set<Request>();
 
   private constructor(browser: Browser, page: Page, cloud: Pick<TestCloud, 'info'>) {
@@ -90,7 +89,6 @@ export class Person {
     return this.page.getByRole('button', { name, exact: typeof name === 'string' });
   }
 
-  /** A link of the sidebar. */
   nav(name: string): Locator {
     return this.page.getByRole('navigation').getByRole('link', { name, exact: true });
   }
@@ -231,7 +229,6 @@ export class Person {
     }
   }
 
-  /** The accessibility rules that the page violates. */
   async broken(rules?: readonly string[]): Promise<string[]> {
     await this.page.evaluate('for (const one of document.getAnimations()) one.finish()');
     if (!(await this.page.evaluate("'axe' in globalThis"))) await this.page.evaluate(axe);

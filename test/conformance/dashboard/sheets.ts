@@ -1,7 +1,4 @@
-/**
- * Contact sheets of every page in every state. States that are slow to create, such as 2,000 disks
- * or a failed service, are produced by intercepting responses.
- */
+/** Contact sheets of every page. States that are slow to create use intercepted responses. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BrowserContext, chromium, type Page, type Route } from 'playwright-core';
@@ -15,7 +12,6 @@ interface View {
   readonly width: 1280 | 390;
   readonly scheme: 'light' | 'dark';
   readonly language: 'en' | 'de' | 'ar';
-  /** Intercepts requests to the cloud. */
   readonly answers?: (route: Route) => Promise<void>;
   /** Whether the picture is taken while the page is still loading. */
   readonly isWaiting?: boolean;

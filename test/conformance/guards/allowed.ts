@@ -27,7 +27,7 @@ export const allowed: readonly Allowance[] = [
   },
   {
     what: /^GET \/network\/v2.0\/(floatingips|qos\/policies)\/:\w+\/\w+$/,
-    why: "a list below another's thing is as empty as below none",
+    why: "a list below another project's resource is empty, as for a missing one",
   },
   {
     what: /^GET \/(volume\/v3\/:project_id\/(extensions|resource_filters)|compute\/v2.1\/os-quota-sets\/:project_id\/defaults)$/,
@@ -43,18 +43,18 @@ export const allowed: readonly Allowance[] = [
   },
   {
     what: /^(POST|PUT) \/network\/v2.0\/rbac-policies(\/:id)? with references$/,
-    why: 'whoever shares a network names the project',
+    why: 'sharing a network requires the ID of the target project',
   },
   {
     what: /^POST \/volume\/v3\/(:project_id\/)?volumes\/:volume_id\/action$/,
     who: ['reader'],
     says: /^200 {"metadata":/,
-    why: 'os-show_image_metadata only looks',
+    why: 'os-show_image_metadata only reads',
   },
   {
     what: /^POST \/(network\/v2.0\/floatingips|key-manager\/v1\/containers|compute\/v2.1\/servers) with references$/,
     says: /^400/,
-    why: 'what is named is of the wrong kind there, whoever has it',
+    why: 'the reference has the wrong type there, regardless of its owner',
   },
   {
     what: /^POST \/key-manager\/v1\/secrets\/:secret_id\/consumers with references$/,
@@ -62,7 +62,7 @@ export const allowed: readonly Allowance[] = [
   },
   {
     what: /^POST \/image\/v2\/images\/:image_id\/members with references$/,
-    why: 'whoever shares an image names the project, which may accept it or not',
+    why: 'sharing an image requires the ID of the project, which may decline it',
   },
   {
     what: /^POST \/compute\/v2.1\/os-keypairs$/,
@@ -85,12 +85,12 @@ export const allowed: readonly Allowance[] = [
   {
     what: /^(POST|DELETE) \/metric\/v1\/((search\/)?resource\/:resource_type|aggregation\/resource\/.+)( with references)?$/,
     says: /^200 (\[\]|{"deleted":0})/,
-    why: "they look among one's own resources, and find nothing",
+    why: "they search only the caller's resources",
   },
   {
     what: /^(GET|POST) \/metric\/prometheus\/(metrics|api\/v1\/(?!write))/,
     who: ['reader', 'other member'],
-    why: 'they show what is its own to each project',
+    why: 'each project sees only its own entries',
   },
   {
     what: /^POST \/metric\/(v1\/prometheus|prometheus\/api\/v1)\/write$/,
@@ -101,7 +101,7 @@ export const allowed: readonly Allowance[] = [
   {
     what: /^POST \/metric\/v1\/(search|aggregat)/,
     who: ['reader'],
-    why: 'they only ask',
+    why: 'these requests only read',
   },
   {
     what: /^POST \/rating\/v1\/(estimates|rating\/quote)/,
@@ -115,22 +115,22 @@ export const allowed: readonly Allowance[] = [
   {
     what: /^POST \/alarming\/v2\/query\/alarms/,
     who: ['reader'],
-    why: 'they only ask',
+    why: 'these requests only read',
   },
   {
     what: /^POST \/alarming\/v2\/query\/alarms/,
     says: /^200 \[\]/,
-    why: "they look among one's own alarms, and find nothing",
+    why: "they search only the caller's alarms",
   },
   {
     what: /^GET \/metric\/v1\/aggregation\/metric$/,
     says: /^200 \[\]/,
-    why: 'of no metrics nothing is computed',
+    why: 'no metric matches, so the result is empty',
   },
   {
     what: /^POST \/metric\/v1\/batch\/(resources\/)?metrics\/measures( with references)?$/,
     says: /^400 .*Unknown metrics/,
-    why: "others' metrics are as unknown as those that are not there",
+    why: "other projects' metrics appear to be missing",
   },
   {
     what: /^(POST|PATCH) \/metric\/v1\/resource\/:resource_type(\/:resource_id)?( with references)?$/,
@@ -147,20 +147,20 @@ export const allowed: readonly Allowance[] = [
   {
     what: /^(POST|PUT) \/orchestration\/v1\/:project_id\/software_deployments(\/:deployment_id)? with references$/,
     says: /^400/,
-    why: "another project's config is not found, which Heat says with a 400",
+    why: "another project's config is not found, which Heat reports with a 400",
   },
   {
     what: /^POST \/load-balancer\/v2\/lbaas\/loadbalancers( with references)?$/,
     says: /^400 .*Subnet \S+ not found/,
-    why: "another project's subnet is not found, which Octavia says with a 400",
+    why: "another project's subnet is not found, which Octavia reports with a 400",
   },
   {
     what: /^S3 DeleteObjects$/,
-    why: 'the answer says of each key that it was refused',
+    why: 'the response lists each key as refused',
   },
   {
     what: /^Swift (POST|PUT) \w+ (bulk-delete|extract-archive=tar)$/,
-    why: 'the answer begins before the work, and says of each name that it was refused',
+    why: 'the streamed response lists each name as refused',
   },
   {
     what: /^S3 CreateBucket$/,
@@ -188,7 +188,7 @@ export interface OpenLists {
 /** Lists that other users may request. Their content is still checked. */
 const openLists: readonly OpenLists[] = [
   {
-    why: 'they show what is its own to each project',
+    why: 'each project sees only its own entries',
     lists: {
       '/image/v2': 'images metadefs/namespaces info/usage',
       '/network/v2.0':
@@ -217,7 +217,7 @@ const openLists: readonly OpenLists[] = [
     },
   },
   {
-    why: "they show what is each user's own",
+    why: 'each user sees only their own entries',
     lists: {
       '/v3':
         'auth/catalog auth/projects auth/domains auth/system OS-FEDERATION/projects OS-FEDERATION/domains credentials',
@@ -230,7 +230,7 @@ const openLists: readonly OpenLists[] = [
     lists: { '/v3': 'domains projects users groups roles role_assignments' },
   },
   {
-    why: 'the same for all: what there is to choose from, and what words mean',
+    why: 'catalogs and definitions that are the same for all',
     lists: {
       '/v3': 'regions registered_limits limits limits/model',
       '/image/v2':

@@ -102,7 +102,6 @@ const documents: Readonly<Record<string, string>> = {
   PutObjectLegalHold: '<LegalHold><Status>ON</Status></LegalHold>',
 };
 
-/** The bucket's state as its owner sees it. */
 export async function found(client: Client, box: Box): Promise<string> {
   const paths = [`/${box.bucket}`, `/${box.bucket}/${object}`, `/${box.bucket}?acl=`];
   const answers = await Promise.all(

@@ -18,7 +18,6 @@ export const settings = [
 export interface Result {
   readonly asked: number;
   readonly problems: readonly string[];
-  /** Exceptions that were not needed. */
   readonly unused: readonly string[];
 }
 

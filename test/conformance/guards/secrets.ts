@@ -13,7 +13,6 @@ export interface Search {
   readonly reader: string;
   readonly places: readonly Place[];
   readonly dashboard: string;
-  /** The cloud's data folder. */
   readonly data: string;
 }
 

@@ -24,7 +24,6 @@ export interface Probe {
   readonly place: string;
   readonly caller: Caller;
   readonly call: Call;
-  /** An unauthenticated caller must get 401. */
   readonly only401: boolean;
   /** The caller is allowed to make this request. */
   readonly isOpen: boolean;
@@ -148,7 +147,6 @@ const idsOf = ({ ids }: Team): RegExp =>
 
 export interface Outcome {
   readonly findings: readonly Finding[];
-  /** Exceptions that were not needed. */
   readonly unused: readonly Allowance[];
 }
 
@@ -207,7 +205,6 @@ function judge(probe: Probe, { status, text }: Answer, hidden: RegExp): string |
   return isUnclear && !isOpen ? violation : undefined;
 }
 
-/** The team's view of each of its resources. */
 export async function seen(
   client: Client,
   routes: readonly Place[],

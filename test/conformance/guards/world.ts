@@ -89,7 +89,6 @@ export class World {
   readonly client: Client;
   private readonly admin: CloudInfo['admin'];
   private root = '';
-  /** Resources that all projects share. */
   private shared: Ids = {};
 
   constructor(client: Client, { admin }: CloudInfo) {
@@ -174,7 +173,6 @@ export class World {
     return String(headers['x-subject-token']);
   }
 
-  /** The token's user. */
   async owner(token: string): Promise<{ readonly id: string }> {
     const headers = { 'x-subject-token': token };
     const { json } = await this.make({ method: 'GET', path: '/v3/auth/tokens', headers });
@@ -211,7 +209,6 @@ export class World {
     return { name, projectId, userId, token, ids: { ...ids, ...ofStack } };
   }
 
-  /** Waits until the resource's creation has finished. */
   private async settled(path: string, member: string, token: string): Promise<void> {
     const statusIn = ({ json }: Answer) =>
       String((json[member] as Json | undefined)?.status).toLowerCase();

@@ -79,18 +79,15 @@ describe.each([
   beforeAll(async () => {
     machine = await startIsolatedMachine(`${machineAddress} ${names.join(' ')}`);
     const parts = { clock: systemClock, random: systemRandom };
-    const authority = await createAuthority({ cluster: 'public', ...parts });
-    const pair = await issueCertificate({ authority, name: 'proxy', hosts: names, ...parts });
+    const ca = await createAuthority({ cluster: 'public', ...parts });
+    const pair = await issueCertificate({ authority: ca, name: 'proxy', hosts: names, ...parts });
     machine.file('private/pileus.pem', `${pair.certificate}\n`);
     machine.file('private/pileus.pem.key', pair.key);
     const printed = blocks('yaml')
       .slice(0, settingBlocks)
       .map((text) => parse(text).api);
     const settings = {
-      api: Object.assign(
-        { publicCaFile: machine.file('ca.pem', authority.certificate) },
-        ...printed,
-      ),
+      api: Object.assign({ publicCaFile: machine.file('ca.pem', ca.certificate) }, ...printed),
       cloud: { processes, workers: 2 },
       identity: { passwordCostLog2: 10 },
       image: { guest: false },
@@ -100,14 +97,14 @@ describe.each([
     machine.file('data/settings.yaml', stringify(settings));
     machine.file('conf.d/pileus.conf', blocks('nginx').join(''));
     machine.file('haproxy', blocks('haproxy').join(''));
-    const said =
+    const output =
       await machine.sh(`mount --bind private /etc/ssl/private; mount --bind conf.d /etc/nginx/conf.d
       for folder in /run /var/log/nginx /var/lib/nginx /etc/nginx/sites-enabled; do mount -t tmpfs none $folder; done
       nft -f ${machine.file('firewall', firewall(user))}
       ${launcher} up --data data 2>&1
       ${start} >proxy.log 2>&1 || { cat proxy.log; false; }
       head -c 20M /dev/urandom >large; head -c 64K large >small`);
-    expect(said).not.toMatch(/warning|:808[0-3]/);
+    expect(output).not.toMatch(/warning|:808[0-3]/);
     token = await sh('openstack token issue -f value -c id');
   });
   afterEach(async () => expect(await takeBypassed()).toBe(0));
@@ -199,10 +196,10 @@ describe.each([
   test('OpenTofu creates and destroys resources, with its state in S3', async () => {
     machine.file('main.tf', terraform);
     const { program, env } = await installOpenTofu('openstack', machine.folder);
-    const said =
+    const output =
       await sh(`${aws} s3 mb s3://state; export TF_CLI_CONFIG_FILE=${env.TF_CLI_CONFIG_FILE}
       for command in init 'apply -auto-approve' 'destroy -auto-approve'; do ${program} $command -no-color; done`);
-    expect(said).toMatch(/2 added.*2 destroyed/s);
+    expect(output).toMatch(/2 added.*2 destroyed/s);
   });
 
   test('the dashboard has a secure cookie and live updates', async () => {

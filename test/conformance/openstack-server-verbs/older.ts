@@ -45,9 +45,9 @@ export function olderCalls(of: Of): void {
     expect((await call('DELETE', `/os-floating-ips/${ip.id}`)).status).toBe(202);
 
     const groups = '/os-security-groups';
-    const said = { name: 'old', description: 'd' };
-    const { security_group: group } = (await call('POST', groups, { security_group: said })).body;
-    expect(group).toMatchObject({ ...said, rules: [] });
+    const output = { name: 'old', description: 'd' };
+    const { security_group: group } = (await call('POST', groups, { security_group: output })).body;
+    expect(group).toMatchObject({ ...output, rules: [] });
     const renamed = { security_group: { name: 'older', description: 'd' } };
     expect((await call('PUT', `${groups}/${group.id}`, renamed)).status).toBe(200);
     const { security_groups: all } = (await call('GET', groups)).body;

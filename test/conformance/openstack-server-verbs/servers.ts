@@ -5,7 +5,6 @@ import { at, type Of } from './clients.ts';
 
 const show = 'server show uno';
 
-/** Each action with the resulting status. */
 const states = [
   ...[['stop', 'SHUTOFF'] as const, ['start', 'ACTIVE'] as const],
   ...[['pause', 'PAUSED'] as const, ['unpause', 'ACTIVE'] as const],

@@ -1,6 +1,6 @@
-"""Every method of openstacksdk's `openstack.block_storage.v3` proxy on a running cloud, and what came of it.
+"""Every method of openstacksdk's `openstack.block_storage.v3` proxy on a running cloud.
 
-A method that the installed SDK has and nobody called here is an error. The cloud is named by the environment.
+An untested method of the installed SDK is an error. The environment selects the cloud.
 """
 import openstack
 from openstack import exceptions, proxy
@@ -35,7 +35,7 @@ def refused(call, *args, **kwargs):
 
 
 def made(resource, wait=60):
-    # Asked once before: the SDK believes the status that it was told last.
+    # Refresh first, because the SDK trusts the last status that it received.
     now = resource.fetch(api.real)
     return api.wait_for_status(now, interval=0.2, wait=wait)
 
@@ -193,7 +193,7 @@ def images():
     # One at a time.
     assert 'uploading' in refused(api.create_image, 'silver', small, True, 'bare', 'raw', True, 60)
     golden = connection.image.find_image('golden').id
-    # Its sums are those of every byte, and a busy machine takes its time for them.
+    # The checksums cover every byte, which is slow on a busy machine.
     made(small, wait=300)
     assert connection.image.get_image(golden).size == 2**30
     connection.image.delete_image(golden)
@@ -238,4 +238,4 @@ own = {
     if not name.startswith('_') and name not in dir(proxy.Proxy)
 }
 left = sorted(own - api.called)
-assert not left, f'nobody called {left}'
+assert not left, f'untested methods: {left}'

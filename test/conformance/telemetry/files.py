@@ -1,4 +1,4 @@
-"""Runs files of HTTP tests by gabbi and prints what became of each test, a line of JSON each.
+"""Runs gabbi files and prints each test's outcome as a line of JSON.
 
     python3 files.py PORT FOLDER FILE…
 
@@ -47,7 +47,7 @@ core.StringResponseHandler.action = find_text
 
 
 class Result(unittest.TestResult):
-    """Tells of each test as soon as it has ended."""
+    """Reports each test as soon as it finishes."""
 
     def __init__(self, name):
         super().__init__()
@@ -55,7 +55,7 @@ class Result(unittest.TestResult):
         self.told = set()
 
     def tell(self, test, outcome, why=''):
-        # One that passes though it should not is told as passed afterwards, too.
+        # An unexpected success is also reported as a success afterwards.
         if test in self.told:
             return
         self.told.add(test)
@@ -88,7 +88,7 @@ class Result(unittest.TestResult):
 for name in names:
     with open(os.path.join(folder, f'{name}.yaml'), encoding='utf-8') as file:
         text = file.read()
-    # The files know users by their names alone; here they are of a project, too.
+    # The files give only user names, but users here also need a project.
     text = re.sub(r'(\bcreator(?:: "?|=))(foobar|foobaz|jd|pasta)\b', r'\1\2:files', text)
     suite = suitemaker.test_suite_from_dict(
         loader=unittest.defaultTestLoader,

@@ -8,11 +8,9 @@ export interface TempestResult {
   readonly skipped: number;
   /** The failed tests, each with its error message. */
   readonly failed: readonly string[];
-  /** The outcome of each test, by name. */
   readonly outcomes: ReadonlyMap<string, string>;
 }
 
-/** A finished test. */
 export interface Ended {
   readonly name: string;
   readonly outcome: 'ok' | 'FAILED' | 'SKIPPED';
@@ -90,7 +88,6 @@ export interface Course {
   /** The location of plugins that are not installed. */
   readonly pythonPath?: string;
   readonly concurrency?: number;
-  /** Names of tests to exclude. */
   readonly except?: readonly string[];
   readonly ended?: (test: Ended) => void;
 }

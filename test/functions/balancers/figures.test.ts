@@ -67,8 +67,8 @@ describe('load balancers between guests', () => {
         vip_address: addresses[protocol],
         listeners,
       };
-      const made = await guests.call('POST', `${lbaas}/loadbalancers`, { loadbalancer });
-      [id, pool] = [made.id, made.pools[0].id];
+      const created = await guests.call('POST', `${lbaas}/loadbalancers`, { loadbalancer });
+      [id, pool] = [created.id, created.pools[0].id];
       await until(async () => seen.some(({ name }) => name === 'a'), Boolean, {
         timeoutMs: 60_000,
       });

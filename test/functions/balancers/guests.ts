@@ -115,9 +115,7 @@ export class Guests {
     });
   }
 
-  /**
-   * Opens connections in turn during `work`, without waiting for lost packets. Times are relative.
-   */
+  /** Opens connections in turn during `work`, without waiting for lost packets. Relative times. */
   async traffic(
     to: Destination,
     work: (seen: readonly Attempt[]) => Promise<unknown>,

@@ -41,37 +41,37 @@ describe('a load balancer', { timeout: 300_000 }, () => {
   }
 
   test('forwards TCP in OVN from everywhere, and drains without cutting connections', async () => {
-    const made = await site.create([
+    const created = await site.create([
       listener('TCP', 80, { members: [member('a')], healthmonitor: monitor('TCP') }),
     ]);
     const [vip, floating, members] = [
-      made.vip_address,
-      await site.float(made),
-      `pools/${made.pools[0].id}/members`,
+      created.vip_address,
+      await site.float(created),
+      `pools/${created.pools[0].id}/members`,
     ];
     for (const from of ['client', 'a', 'b']) await answeredBy('a', vip, from);
     for (const from of ['h1', 'client']) await answeredBy('a', floating, from);
     expect(await site.curl(vip)).toContain(addresses.client);
     const open = [connect('client', vip), connect('h1', floating)];
-    for (const ask of open) await ask();
+    for (const request of open) await request();
     await site.api.ok('PUT', members, {
       members: [member('a', { weight: 0 }), member('b'), member('client')],
     });
-    await healthBecomes('DRAINING,ONLINE,ERROR', made.pools[0]);
+    await healthBecomes('DRAINING,ONLINE,ERROR', created.pools[0]);
     await answeredBy('b', vip);
     await answeredBy('b', floating, 'h1');
-    for (const ask of open) await ask();
+    for (const request of open) await request();
     expect(functions()).toEqual([]);
-    await site.api.ok('PUT', `listeners/${made.listeners[0].id}`, {
+    await site.api.ok('PUT', `listeners/${created.listeners[0].id}`, {
       listener: { connection_limit: 100 },
     });
-    await site.settled(made);
+    await site.settled(created);
     await until(async () => expect(await site.curl(vip)).toMatch(/^b .*\.\d{1,2}\n/), soon);
-    for (const ask of open) await ask();
+    for (const request of open) await request();
   });
 
   test('applies weights, backups, source hashing and allowed CIDRs in OVN', async () => {
-    const made = await site.create([
+    const created = await site.create([
       listener('TCP', 80, {}, { allowed_cidrs: ['10.2.0.0/24', '192.0.2.0/25'] }),
       listener('TCP', 81, { lb_algorithm: 'SOURCE_IP' }, { allowed_cidrs: ['172.24.4.1/32'] }),
       listener('TCP', 82, {
@@ -80,7 +80,7 @@ describe('a load balancer', { timeout: 300_000 }, () => {
       }),
       listener('TCP', 83, { members: [member('a', { weight: 9 }), member('b')] }),
     ]);
-    const [vip, floating] = [made.vip_address, await site.float(made)];
+    const [vip, floating] = [created.vip_address, await site.float(created)];
     await until(
       async () => expect(await site.answering(`${floating}:81`, 'h1')).toHaveLength(1),
       soon,
@@ -104,18 +104,18 @@ describe('a load balancer', { timeout: 300_000 }, () => {
         healthmonitor,
         members: names.map((name) => member(name, { protocol_port: 5353, ...more })),
       });
-    const made = await site.create([
+    const created = await site.create([
       udp(70, monitor('UDP-CONNECT'), ['a', 'client']),
       udp(71, monitor('HTTP', { url_path: '/health' }), ['a', 'b'], { monitor_port: 80 }),
     ]);
     const repliesMatch = (port: number, replies: RegExp) => {
-      const script = `for n in {1..16}; do exec 3<>/dev/udp/${made.vip_address}/${port}; echo >&3; read -t 1 -n 1 -u 3 || exit; echo -n $REPLY; done`;
+      const script = `for n in {1..16}; do exec 3<>/dev/udp/${created.vip_address}/${port}; echo >&3; read -t 1 -n 1 -u 3 || exit; echo -n $REPLY; done`;
       return until(
         async () => expect(await site.run('client', 'bash', '-c', script)).toMatch(replies),
         soon,
       );
     };
-    await healthBecomes('ONLINE,ERROR', made.pools[0]);
+    await healthBecomes('ONLINE,ERROR', created.pools[0]);
     await repliesMatch(70, /^a{16}$/);
     await repliesMatch(71, /ab|ba/);
     fs.writeFileSync(file('a.sick'), '');
@@ -146,17 +146,17 @@ describe('a load balancer', { timeout: 300_000 }, () => {
 
   test('does not reach a network that it is not attached to', async () => {
     const members = [member('a'), member('c')];
-    const made = await site.create(
+    const created = await site.create(
       [listener('HTTP', 80, { members, healthmonitor: monitor('TCP') })],
       { vip_subnet_id: site.hosts.id('c subnet') },
     );
-    await healthBecomes('ERROR,ONLINE', made.pools[0]);
-    await answeredBy('c', made.vip_address, 'c');
+    await healthBecomes('ERROR,ONLINE', created.pools[0]);
+    await answeredBy('c', created.vip_address, 'c');
   });
 
   test('proxies HTTP with headers, cookies, the PROXY protocol and statistics', async () => {
     const members = [member('a'), member('b', { subnet_id: site.hosts.id('b subnet') })];
-    const made = await site.create([
+    const created = await site.create([
       listener(
         'HTTP',
         80,
@@ -174,7 +174,7 @@ describe('a load balancer', { timeout: 300_000 }, () => {
       listener('HTTP', 83, { session_persistence: { type: 'APP_COOKIE', cookie_name: "se'ss#$" } }),
       listener('HTTP', 84, { session_persistence: { type: 'SOURCE_IP' } }),
     ]);
-    const vip = made.vip_address;
+    const vip = created.vip_address;
     await answeredBy('ab', `${vip}:81`);
     expect(await site.curl(`${vip}/headers`)).toContain(
       `for: ${addresses.client}\nx-forwarded-port: 80\nx-forwarded-proto: http\n`,
@@ -185,10 +185,10 @@ describe('a load balancer', { timeout: 300_000 }, () => {
     for (const port of [82, 83, 84])
       expect(await site.answering(`${vip}:${port}`, 'client', '-b', '')).toHaveLength(1);
     await answeredBy('ab', `${vip}:83`);
-    await site.api.ok('DELETE', `listeners/${made.listeners[1].id}`);
-    await site.settled(made);
+    await site.api.ok('DELETE', `listeners/${created.listeners[1].id}`);
+    await site.settled(created);
     await answeredBy('b', `${vip}:83`, 'client', '-b', "se'ss#$=b");
-    const statistics = () => site.api.ok('GET', `listeners/${made.listeners[2].id}/stats`);
+    const statistics = () => site.api.ok('GET', `listeners/${created.listeners[2].id}/stats`);
     await until(
       async () =>
         expect(await statistics()).toMatchObject({ total_connections: 24, active_connections: 0 }),
@@ -196,18 +196,18 @@ describe('a load balancer', { timeout: 300_000 }, () => {
     );
     expect((await statistics()).bytes_out).toBeGreaterThan(2_400);
     await site.hosts.restart(async () => expect(await site.answering(vip)).toBe('ab'));
-    await site.settled(made);
-    expect((await site.api.call(admin, 'PUT', `loadbalancers/${made.id}/failover`)).status).toBe(
+    await site.settled(created);
+    expect((await site.api.call(admin, 'PUT', `loadbalancers/${created.id}/failover`)).status).toBe(
       202,
     );
-    await site.settled(made);
+    await site.settled(created);
     await answeredBy('ab', vip);
     expect(await statistics()).toMatchObject({ total_connections: 24 });
   });
 
   test('monitors members, and remembers a failed one across a reload', async () => {
     const secure = [member('a', { monitor_port: 443 }), member('b')];
-    const made = await site.create([
+    const created = await site.create([
       listener('HTTP', 80, {
         healthmonitor: monitor('HTTP', {
           url_path: '/health?"\'#\\$a%[b]',
@@ -223,17 +223,17 @@ describe('a load balancer', { timeout: 300_000 }, () => {
       listener('HTTP', 83, { healthmonitor: monitor('TLS-HELLO'), members: secure }),
     ]);
     fs.writeFileSync(file('b.sick'), '');
-    for (const one of made.pools) await healthBecomes('ONLINE,ERROR', one);
-    await site.api.ok('PUT', `listeners/${made.listeners[0].id}`, {
+    for (const one of created.pools) await healthBecomes('ONLINE,ERROR', one);
+    await site.api.ok('PUT', `listeners/${created.listeners[0].id}`, {
       listener: { timeout_client_data: 9_000 },
     });
-    await site.settled(made);
-    expect(await site.answering(`${made.vip_address}:81`)).toBe('a');
-    expect(await site.api.ok('GET', `loadbalancers/${made.id}`)).toMatchObject({
+    await site.settled(created);
+    expect(await site.answering(`${created.vip_address}:81`)).toBe('a');
+    expect(await site.api.ok('GET', `loadbalancers/${created.id}`)).toMatchObject({
       operating_status: 'DEGRADED',
     });
     fs.rmSync(file('b.sick'));
-    await answeredBy('ab', made.vip_address);
+    await answeredBy('ab', created.vip_address);
   });
 
   test('follows L7 policies, and takes every special character literally', async () => {
@@ -321,9 +321,9 @@ describe('a load balancer', { timeout: 300_000 }, () => {
       type: 'certificate',
       secret_refs,
     });
-    const encrypted = (authority: string) => ({
+    const encrypted = (ca: string) => ({
       tls_enabled: true,
-      ca_tls_container_ref: authority,
+      ca_tls_container_ref: ca,
       members: [member('a', { protocol_port: 443 })],
     });
     const listeners = [
@@ -344,8 +344,8 @@ describe('a load balancer', { timeout: 300_000 }, () => {
     expect(
       (await site.api.call(bob, 'POST', 'loadbalancers', { loadbalancer: { listeners } })).text,
     ).toContain('you may not read it');
-    const made = await site.create(listeners);
-    const path = `listeners/${made.listeners[0].id}`;
+    const created = await site.create(listeners);
+    const path = `listeners/${created.listeners[0].id}`;
     expect(
       (
         await site.api.call(alice, 'PUT', path, {
@@ -355,14 +355,14 @@ describe('a load balancer', { timeout: 300_000 }, () => {
     ).toContain('no unencrypted private key');
     await site.api.ok('DELETE', new URL(bundle).pathname);
     await site.api.ok('PUT', path, { listener: { tls_versions: ['TLSv1.3'] } });
-    await site.settled(made);
+    await site.settled(created);
     const get = (name: string, port: number, ...args: string[]) =>
       site.curl(
         '-i',
         '--cacert',
         `${name}.crt`,
         '--connect-to',
-        `::${made.vip_address}:`,
+        `::${created.vip_address}:`,
         ...args,
         `https://${name}.test:${port}/headers`,
       );
@@ -372,6 +372,6 @@ describe('a load balancer', { timeout: 300_000 }, () => {
     expect(await get('one', 444, '--cert', 'two.crt', '--key', 'two.key')).toContain(
       'x-ssl-client-cn: two.test',
     );
-    expect(await site.curl('-m', '9', made.vip_address)).toContain('503');
+    expect(await site.curl('-m', '9', created.vip_address)).toContain('503');
   });
 });

@@ -33,7 +33,6 @@ export class CloudApi {
     return JSON.parse(text || '{}') as T;
   }
 
-  /** Creates a Neutron resource. */
   async create(kind: string, values: object): Promise<Record<string, string>> {
     const path = `/network/v2.0/${kind.replaceAll('_', '-')}s`;
     const created = await this.call<Record<string, Record<string, string>>>('POST', path, {

@@ -1,7 +1,4 @@
-/**
- * A server that commits to PostgreSQL twice a second, and reports each commit on its console. The
- * reports are followed across hosts and restarts.
- */
+/** A server that commits to PostgreSQL twice a second, tracked across hosts and restarts. */
 
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -107,12 +107,12 @@ test('an edit on any member reaches the others', async () => {
 test('a storage node renews its certificate', async () => {
   const { token } = await call(folder(2), 'node-add', { name: 'shelf', zone: 9, region: 2 });
   await m(4).pileus(['join', token]);
-  const [authority, own] = [findPair(folder(1), 'authority'), findPair(folder(4), 'shelf')];
-  assert(authority !== undefined && own !== undefined, 'both have certificates');
+  const [ca, own] = [findPair(folder(1), 'authority'), findPair(folder(4), 'shelf')];
+  assert(ca !== undefined && own !== undefined, 'both have certificates');
   const path = folder(4).path('secrets', 'shelf.pem');
   fs.writeFileSync(
     path,
-    await renewCertificate(own.certificate, { authority, clock, random, validDays: 9 }),
+    await renewCertificate(own.certificate, { authority: ca, clock, random, validDays: 9 }),
   );
   await m(4).sh(
     `setsid ${launcher} run storage --config ${join(m(4).data, 'node.yaml')} >/dev/null 2>&1 &`,

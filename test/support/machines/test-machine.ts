@@ -131,9 +131,7 @@ export class TestMachine extends SimulatedMachine {
     this.signal('SIGCONT');
   }
 
-  /**
-   * Drops its IP packets, or those of some peers. ARP still passes, as with a bad firewall rule.
-   */
+  /** Drops its IP packets, or those of some peers. ARP passes, as with a bad firewall rule. */
   async cut(direction: Cut = 'both', peers: readonly TestMachine[] = []): Promise<void> {
     const only = (field: string) =>
       peers.length === 0 ? '' : `ip ${field} { ${peers.map((peer) => peer.address).join(', ')} }`;
