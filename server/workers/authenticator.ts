@@ -31,7 +31,7 @@ export function followIdentity(
 } {
   const follower = new IdentityFollower({
     ...identityFiles(folder),
-    source: () => source,
+    source,
     random,
     log,
     disk: systemDisk,

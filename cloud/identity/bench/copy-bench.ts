@@ -58,7 +58,7 @@ const newFollower = () =>
     log: silentLogger,
     verifiedMax: 10_000,
     isShared: false,
-    source: () => cloud.identity.source,
+    source: cloud.identity.source,
   });
 const follower = newFollower();
 const copy = { disk: systemDisk, path, changed: () => follower.changed() };

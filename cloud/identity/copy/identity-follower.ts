@@ -19,8 +19,8 @@ export type ObjectIdentity = Pick<
 >;
 
 export interface FollowerOptions extends CopyReaderOptions {
-  /** It may throw, and its calls may fail or hang. */
-  readonly source: () => IdentitySource;
+  /** Its calls may fail or hang. */
+  readonly source: IdentitySource;
   /** Other API nodes share the database, so an unknown key or token may be newer than the copy. */
   readonly isShared: boolean;
   /** On a cluster the file itself may be stale, so it is used only while this lease is current. */
@@ -151,7 +151,7 @@ export class IdentityFollower implements ObjectIdentity {
     if (this.isRepairing) return;
     this.isRepairing = true;
     try {
-      await this.options.source().publishIdentity('repair');
+      await this.options.source.publishIdentity('repair');
       this.endLease();
     } catch (error) {
       // A later request retries, and the control plane repairs the file at its next start.
@@ -168,7 +168,7 @@ export class IdentityFollower implements ObjectIdentity {
   private async requestUpdate(): Promise<void> {
     if (this.overdue > 0) return;
     const { source, clock, log } = this.options;
-    const request = (async () => source().publishIdentity('update'))().then(
+    const request = source.publishIdentity('update').then(
       () => this.endLease(),
       (error: unknown) => log.debug({ err: error }, 'the copy of identity was not updated'),
     );
@@ -180,7 +180,7 @@ export class IdentityFollower implements ObjectIdentity {
   }
 
   private async callSource<T>(call: (source: IdentitySource) => Promise<T>): Promise<T> {
-    const answer = call(this.options.source());
+    const answer = call(this.options.source);
     const limitMs = this.options.lease?.() === undefined ? answerMs : memberAnswerMs;
     if (await unlessLate(this.options.clock, limitMs, Promise.allSettled([answer]))) return answer;
     throw new Failure(

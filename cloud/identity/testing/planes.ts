@@ -103,11 +103,11 @@ export class Planes {
       random: systemRandom,
       log: silentLogger,
       isShared: this.database.engine === 'postgres',
-      source: () => ({
+      source: {
         publishIdentity: (how) => overLink(how, (source) => source.publishIdentity(how)),
         logIn: (...args) => overLink('logIn', (source) => source.logIn(...args)),
         validateLentToken: (token) => overLink('lent', (source) => source.validateLentToken(token)),
-      }),
+      },
     });
   }
 

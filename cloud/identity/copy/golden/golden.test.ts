@@ -16,6 +16,7 @@ test('version 1 is read', async () => {
   const disk = new MemoryDisk();
   await replaceWhole(disk, '/copy', read('identity-copy-1.bin'));
   await replaceWhole(disk, '/key', Buffer.from(golden.sealingKey, 'hex'));
+  const unneeded = async () => expect.unreachable('the control plane is not needed');
   const follower = new IdentityFollower({
     disk,
     path: '/copy',
@@ -25,7 +26,7 @@ test('version 1 is read', async () => {
     clock: new VirtualClock(golden.nowUs),
     random: systemRandom,
     log: silentLogger,
-    source: () => expect.unreachable('the control plane is not needed'),
+    source: { publishIdentity: unneeded, logIn: unneeded, validateLentToken: unneeded },
   });
   const request = { service: 'object-store', method: 'GET', path: '/v1/AUTH_p/c' };
   const found: Record<string, string | null> = {};
