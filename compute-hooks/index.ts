@@ -12,7 +12,7 @@ export { type Compute, type ComputeOptions, createCompute } from './hosts/comput
 export { hostSummaries } from './hosts/hosts.ts';
 export type { MeasuredServer } from './hosts/measured-servers.ts';
 export { type Member, type Members, membersOf } from './hosts/members.ts';
-export type { DeploymentsFor, GuestSignal } from './metadata/signals.ts';
+export type { DeploymentsFor, GuestSignal, TakeSignal } from './metadata/signals.ts';
 export { computeMigrations } from './migrations/index.ts';
 export type {
   BootImages,

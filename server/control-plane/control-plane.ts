@@ -140,11 +140,6 @@ export async function openServices(
   const services = new Services(parts, opened);
   const mirrors = () => services.get('volume').mirrors();
   const regionCalls = await openControlSide({ identity, data, mirrors }, opened);
-  // Refused while orchestration is not running, so that the sender retries: a stack may be waiting.
-  controller.onSignal(async (signal) => services.get('orchestration').takeSignal(signal));
-  controller.onDeploymentsAsked(async (guest) =>
-    services.find('orchestration')?.deploymentsFor(guest),
-  );
   await services.open();
   // Before `up` returns, since the next command that users type reads these files.
   await access.write();

@@ -34,7 +34,6 @@ import { createQuotas, type Quotas } from '#cloud/quotas';
 import { openState, type State, type StateOptions } from '#cloud/state';
 import { listUsage, withLabels } from '#cloud/usage';
 import { Failure, type Logger, systemClock, systemDisk, type Undo } from '#common';
-import { createSignalRouter, type SignalRouter } from '#compute-hooks/signal-router';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
 import type { RoleContext } from '../process/context.ts';
@@ -50,7 +49,7 @@ export type ListenOptions = Pick<
   readonly ofControl: Pick<ControlParts, 'call' | 'emptying' | 'findContainers'>;
 };
 
-export interface Controller extends SignalRouter {
+export interface Controller {
   readonly state: State;
   readonly operations: Operations;
   readonly quotas: Quotas;
@@ -251,7 +250,6 @@ export async function openController(
       serve: (request, response) => started().serve(request, response),
       upgrade: (request, socket, head) => started().upgrade(request, socket, head),
     },
-    ...createSignalRouter(state, events),
     onAnswered: (listener) => listeners.push(listener),
     onOperation: (observer) => observers.push(observer),
   };

@@ -8,9 +8,11 @@ import {
   type Compute,
   type ComputeHost,
   createCompute,
+  type DeploymentsFor,
   type Hypervisor,
   type ServerVolumes,
   type ServiceCalls,
+  type TakeSignal,
 } from '#compute-hooks';
 import { type DataFolder, guestsFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
@@ -21,12 +23,11 @@ import type { Controller } from '../controller.ts';
 import { usableSpace } from '../usable-space.ts';
 
 export interface ComputeParts
-  extends Pick<
-    Controller,
-    'state' | 'operations' | 'quotas' | 'identity' | 'takeSignal' | 'deploymentsFor'
-  > {
+  extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'identity'> {
   /** The hosts that run in this process. */
   readonly localHosts: readonly string[];
+  readonly takeSignal: TakeSignal;
+  readonly deploymentsFor: DeploymentsFor;
   readonly folder: DataFolder;
   readonly gateway: GatewayCalls;
   readonly images: Images;

@@ -6,15 +6,14 @@ import type { Readings as Measures } from '#cloud/metering';
 import { metadataAddress } from '#cloud/orchestration';
 import { Failure, isFailure, messageOf, systemClock, type Undo } from '#common';
 import { isTransientStatus } from '#common/http/retry-after';
+import type { TakeSignal } from '#compute-hooks';
 import type { Endpoints } from '#membership/endpoints';
 import type { RoleContext } from '../../process/context.ts';
 import type { Controller } from '../controller.ts';
 
 export interface AlarmParts
-  extends Pick<
-    Controller,
-    'state' | 'operations' | 'quotas' | 'events' | 'identity' | 'ask' | 'takeSignal'
-  > {
+  extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'events' | 'identity' | 'ask'> {
+  readonly takeSignal: TakeSignal;
   readonly endpoints: Endpoints;
   readonly readings: Measures;
 }

@@ -1,12 +1,13 @@
 /** The alarm service (Aodh). */
 import { openAlarms } from '../metering/alarms.ts';
 import type { OpenService } from './service.ts';
+import { signalsToStacks } from './signals.ts';
 
 export const open: OpenService<'alarming'> = async (parts) => {
   const { controller, data, services, context, opened } = parts;
   const { readings } = services.get('metric');
   const alarms = openAlarms(
-    { ...controller, endpoints: data.endpoints, readings },
+    { ...controller, endpoints: data.endpoints, readings, takeSignal: signalsToStacks(parts) },
     context,
     opened,
   );

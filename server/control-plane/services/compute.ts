@@ -9,6 +9,7 @@ import { openCompute } from '../compute/compute.ts';
 import { hostStatus, missingRequirementsOf } from '../compute/server-requirements.ts';
 import { serviceCalls } from '../compute/service-calls.ts';
 import type { OpenService } from './service.ts';
+import { signalsToStacks } from './signals.ts';
 
 export const open: OpenService<'compute'> = async (parts) => {
   const { controller, data, folder, services, context, opened } = parts;
@@ -25,6 +26,8 @@ export const open: OpenService<'compute'> = async (parts) => {
       ...controller,
       folder,
       localHosts,
+      takeSignal: signalsToStacks(parts),
+      deploymentsFor: async (guest) => services.find('orchestration')?.deploymentsFor(guest),
       gateway,
       images,
       networks,

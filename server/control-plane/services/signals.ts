@@ -1,0 +1,15 @@
+/** The route of signals from the compute and alarm services to orchestration. */
+import type { TakeSignal } from '#compute-hooks';
+import { signalRouter } from '#compute-hooks/signal-router';
+import type { ServiceParts } from './service.ts';
+
+/**
+ * Stacks create servers and servers signal stacks, so orchestration is looked up for each signal.
+ * While it is not running the signal is refused, so that the sender retries.
+ */
+export const signalsToStacks = ({ controller, services }: ServiceParts): TakeSignal =>
+  signalRouter({
+    state: controller.state,
+    events: controller.events,
+    deliver: async (signal) => services.get('orchestration').takeSignal(signal),
+  });
