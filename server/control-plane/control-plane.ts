@@ -1,5 +1,6 @@
 /** The control plane: the database, identity, the OpenStack services, their API port and the dashboard. */
 
+import type { ApiServer } from '#cloud/identity';
 import { followStoredBytes } from '#cloud/usage';
 import { systemClock, type Undo } from '#common';
 import type { Only } from '#membership/endpoints';
@@ -64,10 +65,9 @@ export interface OpenedIdentity extends IdentityParts {
 /** The services are open. `listen` and `startWork` follow in this order. */
 export interface OpenedControlPlane {
   readonly control: ControlPlane;
-  readonly api: Controller['api'];
   info(): Promise<CloudInfo>;
   /** Operations continue; the hosts' port, the API and the dashboard listen. */
-  listen(): Promise<void>;
+  listen(): Promise<ApiServer>;
   /** The services' work that needs the API. */
   startWork(): Promise<void>;
 }
@@ -182,10 +182,9 @@ export async function openServices(
       stored: (account) => services.find('dashboard')?.stored(account),
       status: () => services.status(),
     },
-    api: controller.api,
     info: () => access.info(),
     listen: async () => {
-      await services.listen('beforeApi');
+      await services.listenBeforeApi();
       const api = await controller.listen({
         ...addressOf(place, 'identity'),
         ...secure,
@@ -212,7 +211,8 @@ export async function openServices(
         },
       });
       opened.add(() => api.close());
-      await services.listen('afterApi');
+      await services.listenAfterApi(api);
+      return api;
     },
     startWork: () => services.startWork(),
   };

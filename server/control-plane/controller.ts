@@ -65,10 +65,10 @@ export interface Controller {
   readonly policies: Readonly<Record<string, PolicyRules>>;
   /** Starts answering for identity and what else is named; the rest of the program must be ready. */
   listen(at: ListenOptions): Promise<ApiServer>;
-  /** Asks one of these services from within the process, once it listens. */
+  /** Calls a service of this process. Fails with `services-starting` before `listen`. */
   readonly ask: AskNeighbour;
-  /** For other listeners of this process, once it listens. */
-  readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'askFor'>;
+  /** Like `ask`, on behalf of a client. */
+  readonly askFor: ApiServer['askFor'];
   /** Hears of every request that was no mere question, once it was answered. */
   onAnswered(listener: (record: AuditRecord) => void): void;
   /** Hears of every operation that starts or ends. */
@@ -182,6 +182,7 @@ export async function openController(
   const sealer = new Sealer(sealingKey, random);
   const creations = new Creations({ state, owner, sealer, clock: systemClock, random, log });
   const authenticate = authenticatorFor(identity);
+  // A true cycle: the server mounts the services, and they call each other through the server.
   let server: ApiServer | undefined;
   const started = (): ApiServer => {
     if (server === undefined)
@@ -245,11 +246,7 @@ export async function openController(
       return server;
     },
     ask,
-    api: {
-      askFor: async (request) => started().askFor(request),
-      serve: (request, response) => started().serve(request, response),
-      upgrade: (request, socket, head) => started().upgrade(request, socket, head),
-    },
+    askFor: async (request) => started().askFor(request),
     onAnswered: (listener) => listeners.push(listener),
     onOperation: (observer) => observers.push(observer),
   };

@@ -4,10 +4,11 @@ import { trustedProxiesOf } from '#cloud/api/settings';
 import { Bundler } from '#cloud/dashboard/bundle';
 import { Downloads } from '#cloud/dashboard/downloads';
 import { type DashboardListener, listenDashboard } from '#cloud/dashboard/listener';
-import { Live } from '#cloud/dashboard/live';
+import type { Live } from '#cloud/dashboard/live';
 import { SessionCookies, sessionSealer } from '#cloud/dashboard/session';
 import { followSignOns } from '#cloud/dashboard/sign-ons';
 import { SingleSignOn } from '#cloud/dashboard/single-sign-on';
+import type { ApiServer } from '#cloud/identity';
 import { type Address, clientOf, originOf, type ServerTls, systemClock } from '#common';
 import type { Only } from '#membership/endpoints';
 import type { RoleContext } from '../process/context.ts';
@@ -23,20 +24,15 @@ export interface DashboardOptions {
   readonly salt: Buffer;
   /** The file that names other ways to log in. */
   readonly signOnsPath: string;
-  /** Calls back for each account in which something was stored. */
-  readonly followStores: (hear: (account: string) => void) => void;
+  readonly api: ApiServer;
+  readonly live: Live;
 }
 
 export function dashboardOf(
-  controller: Pick<Controller, 'api' | 'events' | 'authenticate' | 'identity' | 'onAnswered'>,
-  { settings, random, log: parent }: RoleContext,
-  { address, socketPath, tls, only, s3Endpoint, salt, signOnsPath, followStores }: DashboardOptions,
+  { authenticate, identity }: Pick<Controller, 'authenticate' | 'identity'>,
+  { settings, random, log }: RoleContext,
+  { address, socketPath, tls, only, s3Endpoint, salt, signOnsPath, api, live }: DashboardOptions,
 ): Promise<DashboardListener> {
-  const log = parent.child({ room: 'dashboard' });
-  const { api, events, authenticate, identity } = controller;
-  const live = new Live({ events, authenticate, clock: systemClock, log });
-  controller.onAnswered((record) => live.answered(record));
-  followStores((account) => live.stored(account));
   const publicUrl = URL.parse(settings.api.publicDashboardUrl);
   // A browser that connects directly, as through an SSH tunnel, keeps its own origin.
   const dashboardOrigin = (request: IncomingMessage): string => {

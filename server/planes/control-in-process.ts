@@ -1,5 +1,6 @@
 /** One life of a control plane that shares the data plane's process. */
-import { createMetrics, systemClock, Undo } from '#common';
+import type { ApiServer } from '#cloud/identity';
+import { createMetrics, pollUntil, systemClock, Undo } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
@@ -74,20 +75,27 @@ export class ControlInProcess implements ControlLife {
     const { takeHost, stored, ...control } = plane.control;
     const hosts = await receiveHosts(socketsOf(folder).hosts, takeHost);
     opened.add(() => hosts.close());
-    this.api = {
-      upgrade: plane.api.upgrade,
-      request: (request, response) => {
-        this.requests += 1;
-        response.once('close', () => this.requests--);
-        plane.api.serve(request, response);
-      },
-    };
     return {
       control: { ...control, metrics: () => context.metrics.metrics() },
       stored: async (accounts) => accounts.forEach(stored),
       info: plane.info,
-      listen: () => this.unlessStopping(plane.listen),
+      listen: () =>
+        this.unlessStopping(async () => {
+          this.api = this.counted(await plane.listen());
+        }),
       startWork: () => this.unlessStopping(plane.startWork),
+    };
+  }
+
+  /** Counts the requests in flight, which an orderly stop waits for. */
+  private counted(api: ApiServer): HttpTarget {
+    return {
+      upgrade: (request, socket, head) => api.upgrade(request, socket, head),
+      request: (request, response) => {
+        this.requests += 1;
+        response.once('close', () => this.requests--);
+        api.serve(request, response);
+      },
     };
   }
 
@@ -98,8 +106,10 @@ export class ControlInProcess implements ControlLife {
   private async close(graceMs: number): Promise<void> {
     const { log } = this.context;
     await Promise.allSettled([this.step]);
-    const endMs = systemClock.monotonicMs() + graceMs;
-    while (this.requests > 0 && systemClock.monotonicMs() < endMs) await systemClock.sleep(20);
+    await pollUntil(
+      { clock: systemClock, everyMs: 20, limitMs: graceMs },
+      () => this.requests === 0,
+    );
     this.waitsFor = 'its services';
     await this.opened.run().catch((error: unknown) => {
       log.error({ err: error }, 'the control plane did not close cleanly');

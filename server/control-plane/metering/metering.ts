@@ -9,13 +9,13 @@ import type { Controller } from '../controller.ts';
 import { cloudMonitors, type MonitorParts } from './monitors.ts';
 
 export interface MeteringParts
-  extends Pick<Controller, 'state' | 'quotas' | 'identity' | 'api' | 'operations'> {
+  extends Pick<Controller, 'state' | 'quotas' | 'identity' | 'askFor' | 'operations'> {
   readonly tables: Rows;
 }
 
 export function openMetering(parts: MeteringParts, context: RoleContext, opened: Undo): Metering {
-  const { state, quotas, identity, tables, api } = parts;
-  const tokenFor = tokensByCredential((request) => api.askFor(request));
+  const { state, quotas, identity, tables, askFor } = parts;
+  const tokenFor = tokensByCredential(askFor);
   const authenticate = authenticatorOf(identity);
   const metering = createMetering({
     state,

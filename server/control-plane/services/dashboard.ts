@@ -1,5 +1,7 @@
 /** The dashboard's listener. */
 
+import { Live } from '#cloud/dashboard/live';
+import { systemClock } from '#common';
 import { socketsOf } from '#membership/folder/sockets';
 import { addressOf } from '#membership/ports';
 import { dashboardOf } from '../dashboard.ts';
@@ -7,26 +9,31 @@ import type { OpenService } from './service.ts';
 
 export const open: OpenService<'dashboard'> = async (parts) => {
   const { controller, data, folder, place, salt, context } = parts;
-  // Nobody follows before the dashboard listens.
-  let hearStored = (_account: string): void => {};
+  const { events, authenticate } = controller;
+  const log = context.log.child({ room: 'dashboard' });
+  const live = new Live({ events, authenticate, clock: systemClock, log });
+  controller.onAnswered((record) => live.answered(record));
   return {
-    provides: { stored: (account) => hearStored(account) },
+    provides: { stored: (account) => live.stored(account) },
     listen: {
-      afterApi: async (opened) => {
+      afterApi: async (opened, api) => {
         // The port is part of the cookie's name, which must not change in a failover.
         const [first = place] = (await parts.member?.members()) ?? [];
-        const dashboard = await dashboardOf(controller, context, {
-          address: addressOf(first, 'dashboard'),
-          socketPath: parts.member && socketsOf(folder).dashboard,
-          salt,
-          only: parts.only,
-          s3Endpoint: data.endpoints.s3,
-          ...(data.tls === undefined ? {} : { tls: data.tls.tls }),
-          signOnsPath: folder.path('single-sign-on.yaml'),
-          followStores: (hear) => {
-            hearStored = hear;
+        const dashboard = await dashboardOf(
+          controller,
+          { ...context, log },
+          {
+            address: addressOf(first, 'dashboard'),
+            socketPath: parts.member && socketsOf(folder).dashboard,
+            salt,
+            only: parts.only,
+            s3Endpoint: data.endpoints.s3,
+            ...(data.tls === undefined ? {} : { tls: data.tls.tls }),
+            signOnsPath: folder.path('single-sign-on.yaml'),
+            api,
+            live,
           },
-        });
+        );
         opened.add(() => dashboard.close());
       },
     },

@@ -1,6 +1,7 @@
 /** What the function that opens a service gets, and what it returns. */
 import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
 import type { BareMetal } from '#cloud/baremetal';
+import type { ApiServer } from '#cloud/identity';
 import type { Images } from '#cloud/image';
 import type { Metering, Monitor } from '#cloud/metering';
 import type { Networks, OutsideWatch } from '#cloud/network';
@@ -79,7 +80,7 @@ export interface OpenedService<Name extends ServiceName> {
   /** Opens its own port: before operations continue and the API listens, or after that. */
   readonly listen?: {
     readonly beforeApi?: (opened: Undo) => Promise<void>;
-    readonly afterApi?: (opened: Undo) => Promise<void>;
+    readonly afterApi?: (opened: Undo, api: ApiServer) => Promise<void>;
   };
   /** Called when the API listens. */
   startWork?(): Promise<void>;

@@ -7,6 +7,7 @@
 
 import assert from 'node:assert/strict';
 import type { UnavailableService } from '#cloud/api';
+import type { ApiServer } from '#cloud/identity';
 import { Failure, isFailure, messageOf, Undo } from '#common';
 import type { ServiceLine } from '#membership/status/cloud-status';
 import { outageText, publicOutageText } from '#membership/status/service-problems';
@@ -80,10 +81,15 @@ export class Services implements OtherServices {
   }
 
   /** Opens the services' own ports. Invariant: no service needs one that has a port, since it can still fail here. */
-  async listen(when: 'beforeApi' | 'afterApi'): Promise<void> {
+  async listenBeforeApi(): Promise<void> {
+    for (const [name, { listen }] of this.running)
+      if (listen?.beforeApi !== undefined) await this.attempt(name, listen.beforeApi);
+  }
+
+  async listenAfterApi(api: ApiServer): Promise<void> {
     for (const [name, { listen }] of this.running) {
-      const step = listen?.[when];
-      if (step !== undefined) await this.attempt(name, step);
+      const step = listen?.afterApi;
+      if (step !== undefined) await this.attempt(name, (own) => step(own, api));
     }
   }
 
