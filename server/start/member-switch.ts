@@ -4,7 +4,7 @@
  * The member's code is loaded only when it is needed.
  */
 import type { TLSSocket } from 'node:tls';
-import { ensureFree, Forwarder, Gauge, type HttpRoute, messageOf, Undo } from '#common';
+import { ensureFree, Failure, Forwarder, Gauge, type HttpRoute, messageOf, Undo } from '#common';
 import { socketsOf } from '#membership/folder/sockets';
 import type { MemberHooks, MemberSlot } from '#membership/members/member-slot';
 import { addressOf, isWildcard } from '#membership/ports';
@@ -28,6 +28,7 @@ export class MemberSwitch implements MemberSlot {
   /** Closes after the data plane, whose volumes write their last checkpoints to other members. */
   private readonly connections = new Undo();
   private readonly started = Promise.withResolvers<OpenedDataPlane>();
+  private isClosing = false;
   private becoming: Promise<RunningMember> | undefined;
 
   constructor(local: LocalControlPlane, context: RoleContext, opened: Undo) {
@@ -87,8 +88,12 @@ export class MemberSwitch implements MemberSlot {
 
   /** Machines that asked to join earlier have waited for this. */
   acceptJoins(plane: OpenedDataPlane): void {
-    // It closes first, so that calls that wait for a controller end.
-    this.opened.add(() => this.current?.close());
+    // The member closes first, which ends the calls that wait for a controller.
+    this.opened.add(async () => {
+      this.isClosing = true;
+      await Promise.allSettled([this.becoming]);
+      await this.current?.close();
+    });
     this.started.resolve(plane);
   }
 
@@ -98,14 +103,21 @@ export class MemberSwitch implements MemberSlot {
     await serveJoin(socket, {
       folder: plane.folder,
       log: this.context.log,
-      admit: async (application, ownHost) => {
-        if (this.current !== undefined) return this.current.admit(application);
-        this.becoming ??= this.becomeMember(plane, ownHost).finally(() => {
-          this.becoming = undefined;
-        });
-        return (await this.becoming).admit(application);
-      },
+      admit: async (application, ownHost) =>
+        (await this.ensureMember(plane, ownHost)).admit(application),
     });
+  }
+
+  /** `current` is set before its roles run, so a second applicant waits for `becoming` too. */
+  private async ensureMember(plane: OpenedDataPlane, ownHost: string): Promise<RunningMember> {
+    const member = this.becoming ?? this.current;
+    if (member !== undefined) return await member;
+    if (this.isClosing)
+      throw new Failure('closed', 'closed', 'The machine is stopping. Join again when it is up');
+    this.becoming = this.becomeMember(plane, ownHost).finally(() => {
+      this.becoming = undefined;
+    });
+    return await this.becoming;
   }
 
   /** Objects and volumes are served throughout. API requests wait for the control plane's restart. */

@@ -67,6 +67,8 @@ export async function startPlanes(
     context: { clusterId: context.clusterId, name: controlPlaneName, settings: context.settings },
   };
   controlProcess.allowOpening(() => members.current?.controlInput(input) ?? input);
+  // From here the control plane uses the data plane, so a failed start must stop it first.
+  opened.add(() => controlProcess.close());
   plane.listenersTls?.tls.follow(
     (pair) => void controlProcess.find('opened')?.replaceCertificate?.(pair),
   );
@@ -79,7 +81,7 @@ export async function startPlanes(
     context,
     opened,
   );
-  // Again, so that the control plane stops before what it uses.
+  // Likewise, its services use these listeners.
   opened.add(() => controlProcess.close());
 
   // 5. The services open, their operations continue, and the API and the dashboard answer.
