@@ -9,6 +9,7 @@ import {
   listenFailure,
   type Metrics,
   noteListener,
+  printable,
   systemClock,
   type TrustedProxies,
   unlessLate,
@@ -88,7 +89,7 @@ export function adminRoutes({
       return reply.code(serving ? 200 : 503).send({ healthy: false, degraded: serving, problems });
     }
     const { healthy, degraded } = now;
-    const problems = isTrusted(request) ? now.problems : withoutDetails(now);
+    const problems = isTrusted(request) ? now.problems : publicProblems(now);
     // A load balancer must keep a node whose requests succeed.
     return reply
       .code((serving ?? (healthy || degraded)) ? 200 : 503)
@@ -97,23 +98,23 @@ export function adminRoutes({
   return app;
 }
 
-/** Errors of background work can name users' buckets and objects, and the errors of services and processes can name files. Serial numbers are left out too. */
-function withoutDetails(status: CloudStatus): string[] {
+/**
+ * The problems without the values that only operators may see: errors of background work can name
+ * buckets and objects, errors of services and processes can name files, and disks have serials.
+ */
+function publicProblems(status: CloudStatus): string[] {
   const { failingWork, services, processes, devices } = status;
-  const locations = new Map(devices.map((device) => [device.name, locationOf(device)]));
-  const problems = status.problems.map((problem) => {
-    const name = /^(?:on \S+ )?device (d\d+) /.exec(problem)?.[1];
-    return problem.replace(locations.get(name ?? '') ?? '', '');
-  });
   const lastError = 'see `pileus status`';
-  const hidden = new Map(
-    failingWork.map((work) => [workProblem(work), workProblem({ ...work, lastError })]),
+  const redactions = new Map<string, string>();
+  for (const work of failingWork)
+    redactions.set(workProblem(work), workProblem({ ...work, lastError }));
+  for (const line of downServices(services))
+    redactions.set(outageText(line), publicOutageText(line));
+  for (const { lastEnd } of processes) if (lastEnd) redactions.set(lastEnd, `ended (${lastError})`);
+  for (const device of devices) redactions.set(printable(locationOf(device)), '');
+  return status.problems.map((problem) =>
+    [...redactions].reduce((text, [value, shown]) => text.replace(value, () => shown), problem),
   );
-  for (const line of downServices(services)) hidden.set(outageText(line), publicOutageText(line));
-  const ends = processes.flatMap(({ lastEnd }) => lastEnd ?? []);
-  const withoutEnds = (problem: string) =>
-    ends.reduce((text, end) => text.replace(end, `ended (${lastError})`), problem);
-  return problems.map((problem) => hidden.get(problem) ?? withoutEnds(problem));
 }
 
 /** From this machine, by whichever of its addresses. */
