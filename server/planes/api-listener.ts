@@ -14,6 +14,7 @@ import {
   systemClock,
   systemNet,
   type TrustedProxies,
+  unlessLate,
 } from '#common';
 import type { HttpRoute, HttpTarget } from '#common/http/forwarding';
 import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
@@ -103,10 +104,9 @@ export function refuse(response: ServerResponse, code: 502 | 503, message: strin
 }
 
 export async function closeServer(server: Server, closeMs: number): Promise<void> {
-  const closed = new Promise((resolve) => server.close(resolve));
+  const closed = new Promise<true>((resolve) => server.close(() => resolve(true)));
   const limit = systemClock.after(closeMs, () => server.closeAllConnections());
   // A connection whose request ends later would stay open as an idle one.
-  while ((await Promise.race([closed, systemClock.sleep(20).then(() => 'open')])) === 'open')
-    server.closeIdleConnections();
+  while ((await unlessLate(systemClock, 20, closed)) === undefined) server.closeIdleConnections();
   limit.cancel();
 }

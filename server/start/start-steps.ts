@@ -1,8 +1,7 @@
 /** What a start is doing, in lines of standard error: `up` shows the last one of the process that it waits for. systemd is told when it is over. */
-import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { messageOf } from '#common/failure';
 import { ifThere } from '#common/if-there';
+import { tryToolSync } from '#common/system/tools';
 
 const mark = 'starting: ';
 
@@ -25,9 +24,13 @@ export function tellReady(): void {
   const { NOTIFY_SOCKET: socket } = process.env;
   delete process.env.NOTIFY_SOCKET;
   if (socket === undefined) return;
-  const env = { ...process.env, NOTIFY_SOCKET: socket };
-  const options = { env, encoding: 'utf8', timeout: tellMsMax } as const;
-  const { status, error, stderr } = spawnSync('systemd-notify', ['--ready'], options);
-  if (status !== 0)
-    process.stderr.write(`cannot notify systemd of readiness: ${messageOf(error ?? stderr)}\n`);
+  const options = {
+    inheritsEnvironment: true,
+    env: { NOTIFY_SOCKET: socket },
+    timeoutMs: tellMsMax,
+  };
+  const { failure } = tryToolSync(['systemd-notify', '--ready'], options);
+  if (failure !== undefined)
+    process.stderr.write(`cannot notify systemd of readiness: ${failure.message}
+`);
 }

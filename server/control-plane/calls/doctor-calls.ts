@@ -1,5 +1,11 @@
 /** The control call with which `pileus doctor` collects doubtful documents from the services. */
-import { type Clock, type DoubtfulDocument, type DoubtfulSource, messageOf } from '#common';
+import {
+  type Clock,
+  type DoubtfulDocument,
+  type DoubtfulSource,
+  messageOf,
+  unlessLate,
+} from '#common';
 import type { DoubtfulDocuments } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
@@ -35,12 +41,12 @@ async function scan(
     }
     return undefined;
   };
-  const late = Promise.withResolvers<string>();
-  const timer = clock.after(scanMsMax, () =>
-    late.resolve(`the scan took more than ${scanMsMax / 1_000} seconds`),
-  );
-  const incomplete = await Promise.race([collect().catch(messageOf), late.promise]);
-  timer.cancel();
+  const scanning = collect()
+    .catch(messageOf)
+    .then((incomplete) => ({ incomplete }));
+  const { incomplete } = (await unlessLate(clock, scanMsMax, scanning)) ?? {
+    incomplete: `the scan took more than ${scanMsMax / 1_000} seconds`,
+  };
   stop.abort();
   return { kind, documents: found, ...(incomplete === undefined ? {} : { incomplete }) };
 }
