@@ -1,5 +1,5 @@
 /** Keeps the control plane running between `start` and `stop`, and knows what it can be asked at each moment. */
-import { Failure, isFailure, messageOf } from '#common';
+import { backoffMs, Failure, isFailure, messageOf } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
 import type { ControlPlaneProcess, Stage } from '#membership/members/member-parts';
 import type { ProcessLine } from '#membership/status/cloud-status';
@@ -34,7 +34,8 @@ export interface ProcessParts extends ChildParts {
 const unresponsiveMs = 5_000;
 /** One that lived so long, and did not fail to start, is restarted at once. */
 const steadyMs = 5_000;
-const pauseMsMax = 15_000;
+/** Less `firstMs`, this gives pauses of 0, 250, 750 and up to 15,000 ms. */
+const restartBackoff = { firstMs: 250, maxMs: 15_250 };
 /** For requests that were let in just before a planned stop, and are still on their way. */
 const arrivalMs = 500;
 
@@ -168,7 +169,7 @@ export class ControlProcess implements ControlPlaneProcess {
 
   private async run(signal: AbortSignal): Promise<void> {
     const { log, retriesFirstStart } = this.parts;
-    for (let pauseMs = 0; !signal.aborted; this.restarts++) {
+    for (let quickEnds = 0; !signal.aborted; this.restarts++) {
       const { end, failure, livedMs } = await this.live();
       if (signal.aborted) return;
       this.lastEnd = end;
@@ -177,7 +178,8 @@ export class ControlProcess implements ControlPlaneProcess {
           failure ?? new Failure('unreachable', 'start-failed', `The control plane ${end}`),
         );
       const wasSteady = failure === undefined && livedMs >= steadyMs;
-      pauseMs = wasSteady ? 0 : Math.min(pauseMsMax, 2 * pauseMs + 250);
+      quickEnds = wasSteady ? 0 : quickEnds + 1;
+      const pauseMs = backoffMs(quickEnds, restartBackoff) - restartBackoff.firstMs;
       log.error({ err: failure, pauseMs }, `the control plane ${end}; restarting it`);
       await this.nextChange(pauseMs);
     }

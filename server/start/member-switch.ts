@@ -113,7 +113,7 @@ export class MemberSwitch implements MemberSlot {
     const member = this.becoming ?? this.current;
     if (member !== undefined) return await member;
     if (this.isClosing)
-      throw new Failure('closed', 'closed', 'The machine is stopping. Join again when it is up');
+      throw new Failure('closed', 'stopping', 'The machine is stopping. Join again when it is up');
     this.becoming = this.becomeMember(plane, ownHost).finally(() => {
       this.becoming = undefined;
     });
