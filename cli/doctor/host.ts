@@ -2,11 +2,11 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { firewallProblems } from '#cloud/network';
+import { networkBar } from '#cloud/network/machine/requirements';
 import { isFailure, systemCodeOf } from '#common';
 import { installAdvice } from '#common/system/distribution';
 import { kvmProblem } from '#compute-hooks';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { networkBar } from '#server/host/network-host';
 import type { Finding } from './findings.ts';
 
 export async function firewallFindings(role: 'gateway' | 'compute'): Promise<Finding[]> {

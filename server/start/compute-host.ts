@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { type NetworkHost, openNetworkHost, physicalNetworksOf } from '#cloud/network';
+import { prepareNetworkHost } from '#cloud/network/machine/requirements';
 import {
   createLogger,
   Failure,
@@ -36,7 +37,6 @@ import { abilities, releaseMismatch, releaseOf, version } from '#membership/vers
 import { type CallHandler, isProtocolRefused, serveCalls, type TlsIdentity } from '#wire';
 import { guestSockets, letGuestsIn } from '../host/guest-sockets.ts';
 import { openHypervisor } from '../host/hypervisor.ts';
-import { prepareNetworkHost } from '../host/network-host.ts';
 import { stopGuests } from '../host/stop-guests.ts';
 import { serveControl } from '../operator/server.ts';
 import { firstSignal } from './first-signal.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { networkBar } from '../../host/network-host.ts';
+import { networkBar } from '#cloud/network/machine/requirements';
 import { networkProblems, networkRepairs, networkStatus } from './network-calls.ts';
 
 const drift = {

@@ -1,8 +1,8 @@
 /** How networks are: for `pileus network status`, as lines of `pileus status`, and as metrics. */
 import type { Networks } from '#cloud/network';
+import { networkBar } from '#cloud/network/machine/requirements';
 import { Counter, Gauge, type Metrics } from '#common';
 import { comingPackages } from '#common/system/packages';
-import { networkBar } from '../../host/network-host.ts';
 import type { NetworkStatus } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { Settings } from '../../settings.ts';

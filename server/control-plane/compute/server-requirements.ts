@@ -10,6 +10,7 @@ import {
   isGuestBuilt,
 } from '#cloud/image/guest-image';
 import type { Networks } from '#cloud/network';
+import { hasNetworkPrograms, networkBar } from '#cloud/network/machine/requirements';
 import type { Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { installAdvice } from '#common/system/distribution';
@@ -19,7 +20,6 @@ import type { MissingRequirement } from '#membership/status/cloud-status';
 import type { ControlStatus } from '#membership/status/status-parts';
 import { packagesResource } from '../../host/host-packages.ts';
 import { isQemuMissing } from '../../host/hypervisor.ts';
-import { hasNetworkPrograms, networkBar } from '../../host/network-host.ts';
 import type { Settings } from '../../settings.ts';
 
 export interface RequirementParts {

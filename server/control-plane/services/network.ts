@@ -1,11 +1,11 @@
 /** The network service (Neutron). */
 import { floatingNow, OutsideWatch } from '#cloud/network';
+import { networkBar } from '#cloud/network/machine/requirements';
 import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
-import { networkBar } from '../../host/network-host.ts';
 import { networkCalls, networkProblems, networkRepairs } from '../calls/network-calls.ts';
-import { openNetworks } from '../compute/network.ts';
 import { refusedNetworks } from '../compute/server-requirements.ts';
+import { openNetworks } from '../networks/open-networks.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'network'> = async (parts) => {

@@ -1,16 +1,17 @@
 /** The network service, and the external network `public` that a new cloud begins with. */
 
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import {
   createNetworks,
-  ensureNamespace,
   firstFreeRange,
   meshOverhead,
   type Networks,
   physicalNetworksOf,
 } from '#cloud/network';
+import { chooseRange, rangeTaken, refuseTakenRange } from '#cloud/network/machine/external-range';
+import { linkNamespaces } from '#cloud/network/machine/link-namespaces';
+import { claimRange } from '#cloud/network/machine/range-claims';
+import { networkBar, prepareNetworkHost } from '#cloud/network/machine/requirements';
 import { type MasterKeys, PayloadCipher } from '#cloud/secret';
 import { systemClock, systemNet, type Undo } from '#common';
 import { installPackages } from '#common/system/packages';
@@ -26,14 +27,7 @@ import {
   uplinkOf,
 } from '#membership/hosts/registry';
 import type { Place } from '#membership/ports';
-import {
-  addressesOfMachine,
-  guestPortsOf,
-  rangeTaken,
-  refuseTakenRange,
-} from '../../host/external-range.ts';
-import { networkBar, prepareNetworkHost } from '../../host/network-host.ts';
-import { claimRange } from '../../host/range-claims.ts';
+import { guestPortsOf } from '../../host/guest-ports.ts';
 import type { RoleContext } from '../../process/context.ts';
 import { meterNetworks } from '../calls/network-calls.ts';
 import type { Controller } from '../controller.ts';
@@ -109,17 +103,6 @@ async function connectMembers(
   });
 }
 
-/** The next range that neither an interface of this machine nor another cloud on it has. */
-async function chooseRange(wanted: string, claims: Undo | undefined): Promise<string> {
-  const taken = addressesOfMachine();
-  for (;;) {
-    const range = firstFreeRange(wanted, taken);
-    if (claims === undefined || (await claimRange(systemNet, { range, kind: 'chosen' }, claims)))
-      return range;
-    taken.push(range);
-  }
-}
-
 /** This machine, with daemons in the data folder; and a second host, where the machine is to play one, by a wire. */
 async function connect(
   networks: Networks,
@@ -171,26 +154,7 @@ async function connect(
           throw rangeTaken(range);
         carried = range;
       }
-      if (!alone) await joinHosts([playedTag(tag, 0), playedTag(tag, 1)]);
+      if (!alone) await linkNamespaces(`pn-${playedTag(tag, 0)}`, `pn-${playedTag(tag, 1)}`);
     },
   });
-}
-
-const execFileAsync = promisify(execFile);
-
-/** A wire between the namespaces of two hosts, made when it is not there. */
-async function joinHosts(tags: readonly [string, string]): Promise<void> {
-  const ip = (...args: string[]) => execFileAsync('ip', args);
-  const [one, two] = tags.map((tag) => `pn-${tag}`) as [string, string];
-  for (const namespace of [one, two]) {
-    if (await ensureNamespace(namespace)) await ip('-n', namespace, 'link', 'set', 'lo', 'up');
-  }
-  const { stdout } = await ip('-n', one, '-br', 'link');
-  if (/^up0[@ ]/m.test(stdout)) return;
-  await ip('link', 'add', 'up0', 'netns', one, 'type', 'veth', 'peer', 'name', 'up1', 'netns', two);
-  for (const [namespace, device] of [
-    [one, 'up0'],
-    [two, 'up1'],
-  ] as const)
-    await execFileAsync('ip', ['netns', 'exec', namespace, 'ethtool', '-K', device, 'tx', 'off']);
 }

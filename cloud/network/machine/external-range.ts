@@ -1,0 +1,44 @@
+/** A machine's part in the network `public`: whether its range is free, and which of its ports guests may reach. */
+import * as os from 'node:os';
+import { Failure, systemNet, type Undo } from '#common';
+import { firstFreeRange } from '../addresses/free-range.ts';
+import { claimRange } from './range-claims.ts';
+
+/** Two clouds with one range would answer for each other's floating addresses: the second is told, and carries no networks. */
+export function refuseTakenRange(leg: string | undefined, own: readonly string[]): void {
+  if (leg === undefined) return;
+  const range = firstFreeRange(leg, []);
+  if (firstFreeRange(leg, addressesOfMachine(own)) !== range) throw rangeTaken(range);
+}
+
+export const rangeTaken = (range: string): Failure =>
+  new Failure(
+    'conflict',
+    'external-range-taken',
+    `The range ${range} of the network \`public\` is already in use on this machine, possibly by another cloud`,
+    {
+      facts: {
+        advice:
+          'stop the other cloud, or replace the subnet of `public` with another range (network.externalRange sets it at the first start)',
+      },
+    },
+  );
+
+function addressesOfMachine(except: readonly string[] = []): string[] {
+  return Object.entries(os.networkInterfaces()).flatMap(([device, addresses]) =>
+    except.includes(device)
+      ? []
+      : (addresses ?? []).flatMap(({ cidr }) => (cidr === null ? [] : [cidr])),
+  );
+}
+
+/** The next range that neither an interface of this machine nor another cloud on it has. */
+export async function chooseRange(wanted: string, claims: Undo | undefined): Promise<string> {
+  const taken = addressesOfMachine();
+  for (;;) {
+    const range = firstFreeRange(wanted, taken);
+    if (claims === undefined || (await claimRange(systemNet, { range, kind: 'chosen' }, claims)))
+      return range;
+    taken.push(range);
+  }
+}

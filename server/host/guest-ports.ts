@@ -1,0 +1,15 @@
+/** The ports of this machine that guests may reach. */
+import { portOf } from '#membership/ports';
+
+/** What the cloud serves to everybody who has credentials: `api` in the setting. */
+const publicServices = ['swift', 's3', 'identity'] as const;
+
+export function guestPortsOf(setting: string, portBase: number): readonly number[] | 'all' {
+  if (setting === 'all') return setting;
+  return setting
+    .split(',')
+    .filter((part) => part !== '')
+    .flatMap((part) =>
+      part === 'api' ? publicServices.map((service) => portOf(portBase, service)) : Number(part),
+    );
+}
