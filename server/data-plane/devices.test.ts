@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { createMetrics, silentLogger, systemRandom } from '#common';
 import { saveMap } from '#membership/cluster-map';
+import { closeDevices } from '#membership/disks/close-devices';
 import { dataFolder } from '#membership/folder/data-folder';
+import { ensureMap } from '#membership/ring/first-map';
 import { targetOf } from '#membership/ring/ring-plan';
 import { readSettings } from '../settings.ts';
-import { closeDevices, ensureMap, openDevices } from './devices.ts';
+import { openDevices } from './devices.ts';
 
 const root = fs.mkdtempSync(join(tmpdir(), 'pileus-devices-'));
 afterAll(() => fs.rmSync(root, { recursive: true }));

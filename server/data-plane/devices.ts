@@ -1,13 +1,11 @@
 /** The devices of one machine and the ring over all devices. */
 
 import { createHash } from 'node:crypto';
-import * as fs from 'node:fs';
 import {
   Failure,
   type FailureKind,
   isFailure,
   joinPath,
-  KeyedLocks,
   type Logger,
   type Metrics,
   type Random,
@@ -15,17 +13,16 @@ import {
   soleThread,
   systemClock,
   systemDisk,
-  unlessLate,
 } from '#common';
 import { checkDescriptors } from '#common/system/open-files';
-import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
+import { type ClusterMap, loadMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
+import { closeDevices } from '#membership/disks/close-devices';
+import { DiskMarks } from '#membership/disks/disk-marks';
 import { checkMounted, recordMount } from '#membership/disks/expected-mounts';
 import type { OwnDevice } from '#membership/disks/own-devices';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { copyMap, disksInUse } from '#membership/map-copies';
-import { writeDevicesInUse } from '#membership/ring/devices-in-use';
-import { buildRing, decodeRingFile, parseRingSpec, type RingSpec } from '#ring';
+import { disksInUse } from '#membership/map-copies';
 import {
   awaitDevices,
   type DeviceStores,
@@ -36,43 +33,6 @@ import {
 } from '#storage-node';
 import type { Settings } from '../settings.ts';
 import { createStores, isReplicated, openStore } from '../workers/create-stores.ts';
-
-/** A cluster on one machine: each device a zone of its own, so that replicas never share one. */
-function embeddedSpec(
-  settings: Settings,
-  { replicas: chosenReplicas, region = 1 }: RingChoice,
-): RingSpec {
-  const length = Math.max(settings.cloud.devices, chosenReplicas ?? 0);
-  const devices = Array.from({ length }, (_, at) => ({
-    id: at,
-    region,
-    zone: at + 1,
-    ip: '127.0.0.1',
-    port: 6200,
-    device: deviceName(at),
-    weight: 100,
-  }));
-  const replicas = chosenReplicas ?? Math.min(settings.cloud.replicas, settings.cloud.devices);
-  return parseRingSpec({ part_power: settings.cloud.partPower, replicas, overload: 0, devices });
-}
-
-/** The map of the data folder, made at first start; a folder of before there were maps has a ring. */
-export async function ensureMap(
-  folder: DataFolder,
-  clusterId: string,
-  settings: Settings,
-  choice: RingChoice = {},
-): Promise<ClusterMap> {
-  const known = loadMap(folder);
-  if (known !== undefined) return known;
-  const path = folder.path('ring', 'storage.ring.gz');
-  const ring = fs.existsSync(path)
-    ? decodeRingFile(fs.readFileSync(path))
-    : buildRing(embeddedSpec(settings, choice)).ring;
-  const map = { clusterId, epoch: 1, ring, nodes: [] };
-  saveMap(folder, map);
-  return map;
-}
 
 export interface DeviceContext {
   readonly clusterId: string;
@@ -92,7 +52,7 @@ export async function openDevices(
   ids: readonly number[],
   context: DeviceContext,
 ): Promise<Map<number, OwnDevice>> {
-  const marks = new Marks(folder, context, await disksInUse(folder, context.clusterId));
+  const marks = new DiskMarks(folder, context, await disksInUse(folder, context.clusterId));
   const stores = context.workers?.stores ?? createStores(soleThread(), folder, context);
   const devices = new Map<number, OwnDevice>();
   const attempts = await Promise.all(
@@ -141,53 +101,11 @@ function absentMaxOf(map: ClusterMap | undefined, ids: readonly number[]): numbe
   return Math.min(ids.length - 1, Math.floor((map.ring.replicaCount - 1) / 2));
 }
 
-const writingMarks = new KeyedLocks();
-
-/** Which disk is in each device's place. */
-class Marks {
-  private readonly folder: DataFolder;
-  private readonly context: DeviceContext;
-  private readonly known: Map<string, string>;
-  private readonly unwritten = new Map<string, string>();
-
-  constructor(folder: DataFolder, context: DeviceContext, known: ReadonlyMap<string, string>) {
-    this.folder = folder;
-    this.context = context;
-    this.known = new Map(known);
-  }
-
-  get(name: string): string | undefined {
-    return this.known.get(name);
-  }
-
-  /** Records a new disk durably, before it serves. Devices that open together share a write. */
-  async record(name: string, mark: string): Promise<void> {
-    if (this.known.get(name) !== mark) this.unwritten.set(name, mark);
-    this.known.set(name, mark);
-    if (this.unwritten.has(name)) await this.write(() => this.unwritten.has(name));
-  }
-
-  /** Also gives the devices their copies of the map. */
-  write(isNeeded = () => true): Promise<void> {
-    const { folder, context, unwritten } = this;
-    return writingMarks.within(folder.root, async () => {
-      if (!isNeeded()) return;
-      const inUse = await disksInUse(folder, context.clusterId);
-      const names = [...unwritten.keys()];
-      const marks = new Map([...inUse, ...unwritten]);
-      const map = loadMap(folder);
-      if (map !== undefined) await copyMap(folder, map, context.log, marks);
-      await writeDevicesInUse(folder, marks);
-      for (const name of names) unwritten.delete(name);
-    });
-  }
-}
-
 interface Attempt {
   readonly folder: DataFolder;
   readonly device: number;
   readonly stores: DeviceStores;
-  readonly marks: Marks;
+  readonly marks: DiskMarks;
   readonly log: Logger;
   readonly isRetry: boolean;
 }
@@ -239,27 +157,4 @@ function identityOf(clusterId: string, id: number): string {
     .slice(0, 32);
 }
 
-const closeMsMax = 15_000;
-
-async function closeInTime(id: number, device: OwnDevice): Promise<void> {
-  const closed = device.close().then(() => true);
-  if ((await unlessLate(systemClock, closeMsMax, closed)) === true) return;
-  const message = `Device ${deviceName(id)} did not close within ${closeMsMax / 1000} s. Check its disk and the kernel log`;
-  throw new Failure('unreachable', 'disk-error', message);
-}
-
-export async function closeDevices(devices: ReadonlyMap<number, OwnDevice>): Promise<void> {
-  const outcomes = await Promise.allSettled([...devices].map(([id, one]) => closeInTime(id, one)));
-  const failed = outcomes.filter((outcome) => outcome.status === 'rejected');
-  if (failed.length > 0)
-    throw new AggregateError(
-      failed.map((outcome) => outcome.reason),
-      'Some devices did not close cleanly',
-    );
-}
-
-/** The options of a first start. */
-interface RingChoice {
-  readonly replicas?: number;
-  readonly region?: number | undefined;
-}
+export { ensureMap } from '#membership/ring/first-map';

@@ -12,6 +12,7 @@ import {
 } from '#common';
 import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
+import { closeDevices } from '#membership/disks/close-devices';
 import { OwnDevices } from '#membership/disks/own-devices';
 import type { Only } from '#membership/endpoints';
 import {
@@ -33,9 +34,10 @@ import { Membership, noSuchDevice } from '#membership/membership';
 import { connectNodes, openControllerCertificate } from '#membership/nodes/node-connections';
 import type { Place } from '#membership/ports';
 import { findMemberId } from '#membership/record/member-id';
+import { ensureMap } from '#membership/ring/first-map';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { readFirstStart } from '../control-plane/first-start.ts';
-import { closeDevices, ensureMap, openDevices } from '../data-plane/devices.ts';
+import { openDevices } from '../data-plane/devices.ts';
 import type { CloudInfo } from '../operator/answers.ts';
 import { localControlPlane } from '../planes/local-control-plane.ts';
 import { firstProcessName, type RoleContext } from '../process/context.ts';

@@ -16,6 +16,7 @@ import {
 } from '#common';
 import { watchIdleMemory } from '#common/system/idle-memory';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
+import { closeDevices } from '#membership/disks/close-devices';
 import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
 import { Membership } from '#membership/membership';
 import { ApiNodeStartup } from '#membership/nodes/api-node-startup';
@@ -27,7 +28,6 @@ import { addressOf, portOf } from '#membership/ports';
 import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
 import { decodeRingFile } from '#ring';
 import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
-import { closeDevices } from '../data-plane/devices.ts';
 import type { RoleContext } from '../process/context.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
 import { processJobs, startWorkers } from '../workers/worker-threads.ts';
