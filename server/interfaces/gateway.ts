@@ -1,8 +1,8 @@
 /** The block gateway, as the rest of the process uses it. */
 import type { Duplex } from 'node:stream';
-import type { KeyStore, NbdServer, VolumesOfGateway } from '#block-gateway';
+import type { NbdServer, VolumesOfGateway } from '#block-gateway';
 import type { Iscsi } from '#block-gateway/iscsi';
-import type { Differences } from '#cloud/operations';
+import type { FileKeys } from '#membership/folder/volume-keys';
 import type { addressOf } from '#membership/ports';
 import type { TlsIdentity } from '#wire';
 
@@ -29,13 +29,4 @@ export interface Gateway extends Pick<NbdServer, 'accept'> {
     place: Parameters<typeof addressOf>[0],
     certificates: TlsIdentity,
   ): Promise<{ close(): Promise<void> }>;
-}
-
-export interface FileKeys extends KeyStore {
-  /** Makes a key of this name as a file, when there is none: for volumes that operators make. */
-  ensure(keyId: string): Promise<void>;
-  /** Copies the key files that the store does not have yet. */
-  copyFiles(): Promise<void>;
-  /** Keys that the store has and the folder lacks. */
-  compare(): Differences;
 }

@@ -16,12 +16,12 @@ import { type Iscsi, openIscsi } from '#block-gateway/iscsi';
 import type { Cluster } from '#cluster';
 import { openKeptMemory, systemClock, systemDisk, systemNet, type Undo } from '#common';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/data-folder';
+import { type KeySources, volumeKeys } from '#membership/folder/volume-keys';
 import { addressOf } from '#membership/ports';
 import { findMemberId } from '#membership/record/member-id';
 import { hostSocketOf, letGuestsIn } from '../../host/guest-sockets.ts';
 import type { FindMember, Gateway } from '../../interfaces/gateway.ts';
 import type { RoleContext } from '../../process/context.ts';
-import { type KeySources, volumeKeys } from './volume-keys.ts';
 
 export interface GatewayParts {
   readonly folder: DataFolder;

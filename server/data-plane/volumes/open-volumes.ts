@@ -2,6 +2,7 @@
 
 import { StoredKeys, type StoredKeysParts } from '#cloud/secret/stored-keys';
 import { isFailure, type Undo } from '#common';
+import type { KeySources } from '#membership/folder/volume-keys';
 import type { Gateway } from '../../interfaces/gateway.ts';
 import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';
 import type { RoleContext } from '../../process/context.ts';
@@ -11,7 +12,6 @@ import type { Storage } from '../storage.ts';
 import { blobHolds } from './blob-holds.ts';
 import { clusterTraits } from './cluster-traits.ts';
 import { openGateway } from './gateway.ts';
-import type { KeySources } from './volume-keys.ts';
 
 export async function openVolumes(
   parts: DataPlaneParts & Storage & Objects,

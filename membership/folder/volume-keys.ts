@@ -3,10 +3,11 @@
  * files of the folder `secrets`. Both kinds have an encrypted copy in the store. A data key is encrypted by AES-256-GCM: nonce (12 bytes), tag (16), text, as base64.
  */
 import * as fs from 'node:fs';
+import type { KeyStore } from '#block-gateway';
+import type { Differences } from '#cloud/operations';
 import type { StoredKeys } from '#cloud/secret/stored-keys';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
-import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/data-folder';
-import type { FileKeys } from '../../interfaces/gateway.ts';
+import { type DataFolder, ensureSecret, randomSecret } from './data-folder.ts';
 
 const keyBytes = 32;
 const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;
@@ -22,6 +23,15 @@ export interface KeySources {
   readonly copies: StoredKeys;
   /** A new key file takes seconds to reach the other members, so they use its copy meanwhile. */
   readonly isMember?: () => boolean;
+}
+
+export interface FileKeys extends KeyStore {
+  /** Makes a key of this name as a file, when there is none: for volumes that operators make. */
+  ensure(keyId: string): Promise<void>;
+  /** Copies the key files that the store does not have yet. */
+  copyFiles(): Promise<void>;
+  /** Keys that the store has and the folder lacks. */
+  compare(): Differences;
 }
 
 const filePrefix = 'volume-key-';
