@@ -1,6 +1,6 @@
 /**
- * A guest boots in QEMU from a clone of an image's volume by NBD; it gets a second disk, its own disk grows under it, snapshots are taken while it writes,
- * and a clone of the snapshot boots and has what the guest had synced. The guest is the project's own (`tools/guest-image`).
+ * A QEMU guest (`tools/guest-image`) boots from a clone over NBD, gets a second volume and a larger
+ * root, and is snapshotted under load. A clone of the snapshot has all synced data.
  */
 // @needs root guest
 
@@ -56,7 +56,7 @@ class Guest {
     await this.hear(/:~# /);
   }
 
-  /** What a command prints. */
+  /** Returns the command's output. */
   async run(command: string): Promise<string> {
     this.printed = '';
     this.child.stdin?.write(`${command}; echo en""d-$?\n`);
@@ -104,7 +104,9 @@ describe('a guest on volumes', () => {
     await world.close();
   });
 
-  it('boots from a clone, takes a disk, grows, and lives on in a snapshot', async ({ signal }) => {
+  it('boots from a clone, gets a second volume, grows, and boots again from a snapshot', async ({
+    signal,
+  }) => {
     const { volumes } = world;
     const project = 'p';
     const from = { file: await ensureGuestImage(signal) };
@@ -128,7 +130,7 @@ describe('a guest on volumes', () => {
     });
     await guest.run('while [ ! -e /sys/block/vdb ]; do sleep 1; done');
     expect(await guest.run('cat /sys/block/vdb/size')).toContain('65536');
-    // The guest leaves disks to whoever attached them.
+    // The guest does not format or mount attached disks by itself.
     await guest.run('while [ ! -e /dev/vdb ]; do sleep 1; done');
     expect(await guest.run('mkfs.ext4 -q /dev/vdb && mount /dev/vdb /mnt && df /mnt')).toContain(
       '/mnt',
@@ -141,7 +143,7 @@ describe('a guest on volumes', () => {
 
     const larger = disk.sizeBytes + 64 * mib;
     await volumes.extend(disk.id, larger);
-    // The protocol has no word for a new size: QEMU hears of it when it connects again.
+    // NBD cannot announce a new size, so QEMU sees it when it reconnects.
     await volumes.reconnect(disk.id);
     await guest.run('echo 3 > /proc/sys/vm/drop_caches; ls -lR /etc > /dev/null');
     await guest.ask('block_resize', { 'node-name': 'disk0', size: larger });

@@ -1,4 +1,4 @@
-/** An empty QEMU machine with a BMC: sushy-tools in front of libvirt. Its only NIC is a tap, which stands for its VLAN. */
+/** An empty QEMU machine with sushy-tools as its BMC. A tap device represents its VLAN. */
 
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
