@@ -6,12 +6,12 @@ import {
   type StoredBytes,
   type VolumeService,
 } from '#block-gateway';
+import { type ReadPart, readVolume, snapshotBytes } from '#block-gateway/volume-bytes';
 import type { Rows, Tables } from '#cluster';
 import type { SparseBytes } from '#common/system/sparse';
 import type { Container, ObjectService } from '#objects';
 import { type Identity, mayReadObject, type ObjectReader } from '#proxy';
 import type { Gateway } from './gateway.ts';
-import { type ReadPart, readVolume, snapshotBytes } from './volume-bytes.ts';
 
 export type ObjectStore = ReturnType<typeof objectCalls>;
 

@@ -2,8 +2,8 @@ import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { withoutHoles } from '#common/system/sparse';
-import type { Gateway } from './gateway.ts';
 import { readVolume } from './volume-bytes.ts';
+import type { VolumesOfGateway } from './volumes/volumes.ts';
 
 test('any bytes of a volume are read, by sectors', async () => {
   const content = seededRandom(1).bytes(3 * 2 ** 20 + 512);
@@ -33,7 +33,7 @@ test('any bytes of a volume are read, by sectors', async () => {
     [2 ** 20 + 7, 2 ** 21],
   ] as const) {
     const parts: Buffer[] = [];
-    const read = readVolume(volumes as unknown as Gateway['volumes'], 'v', { offset, length });
+    const read = readVolume(volumes as unknown as VolumesOfGateway, 'v', { offset, length });
     for await (const part of withoutHoles(read)) parts.push(part);
     const found = Buffer.concat(parts);
     expect(found.equals(content.subarray(offset, offset + length)), `${offset}`).toBe(true);

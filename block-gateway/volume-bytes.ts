@@ -1,9 +1,9 @@
 /** A volume that is only read, or a snapshot, as a stream of bytes. */
 
-import type { StoredBytes } from '#block-gateway';
 import { Failure } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
-import type { Gateway } from './gateway.ts';
+import type { StoredBytes } from './volumes/stored-bytes.ts';
+import type { VolumesOfGateway } from './volumes/volumes.ts';
 
 const readBytes = 1024 * 1024;
 const sectorBytes = 512;
@@ -17,7 +17,7 @@ export interface ReadPart {
 
 /** Any bytes of it, though volumes are read by sectors. Leaving the iteration lets go of it. */
 export async function* readVolume(
-  volumes: Gateway['volumes'],
+  volumes: VolumesOfGateway,
   id: string,
   { snapshot, offset, length }: ReadPart,
 ): SparseBytes {
@@ -45,7 +45,7 @@ export async function* readVolume(
 
 /** For a volume that is to share nothing with the one that the snapshot is of: its bytes are written again. */
 export async function snapshotBytes(
-  volumes: Gateway['volumes'],
+  volumes: VolumesOfGateway,
   id: string,
   snapshot: string,
 ): Promise<StoredBytes> {
