@@ -1,7 +1,7 @@
 /** The main thread's index processes, one for each disk. A process starts when a store needs it, also after a crash. */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { type Clock, Failure, type Logger } from '#common';
+import { backoffMs, type Clock, Failure, type Logger } from '#common';
 
 const main = new URL('./index-main.ts', import.meta.url);
 
@@ -14,8 +14,7 @@ const flags = [
 ];
 /** For cold lookups, scans, and batches that LevelDB holds back during a compaction. */
 const poolThreads = 16;
-const restartPauseMsMin = 500;
-const restartPauseMsMax = 30_000;
+const restartBackoff = { firstMs: 500, maxMs: 30_000 };
 /** A process that ran for so long starts again at once. */
 const steadyMs = 60_000;
 
@@ -28,7 +27,7 @@ export interface IndexProcessParts {
 interface Disk {
   readonly socket: string;
   running: Promise<string> | undefined;
-  pauseMs: number;
+  quickEnds: number;
   notBeforeMs: number;
 }
 
@@ -46,7 +45,7 @@ export class IndexProcesses {
     const disk = this.disks.get(name) ?? {
       socket: socketOf(this.disks.size),
       running: undefined,
-      pauseMs: 0,
+      quickEnds: 0,
       notBeforeMs: 0,
     };
     this.disks.set(name, disk);
@@ -68,9 +67,10 @@ export class IndexProcesses {
         hasEnded = true;
         disk.running = undefined;
         const nowMs = clock.monotonicMs();
-        if (nowMs - beganMs >= steadyMs) disk.pauseMs = 0;
-        disk.notBeforeMs = nowMs + disk.pauseMs;
-        disk.pauseMs = Math.min(Math.max(restartPauseMsMin, 2 * disk.pauseMs), restartPauseMsMax);
+        if (nowMs - beganMs >= steadyMs) disk.quickEnds = 0;
+        disk.notBeforeMs =
+          nowMs + (disk.quickEnds === 0 ? 0 : backoffMs(disk.quickEnds - 1, restartBackoff));
+        disk.quickEnds += 1;
         reject(notRunning(folder, how));
         if (child.exitCode !== 0) log.error({ folder }, `the index process of a disk ${how}`);
       };
