@@ -1,0 +1,2 @@
+/** Moved. */
+export * from '#block-gateway/volume-bytes';
