@@ -5,7 +5,7 @@ import { serversNow } from '#compute-hooks';
 import { startRecovery } from '#membership/hosts/members/recovery-work';
 import { prepareHost } from '../../host/host-packages.ts';
 import { guestCalls } from '../../host/stop-guests.ts';
-import { openCompute } from '../compute/compute.ts';
+import { openCompute } from '../compute/open-compute.ts';
 import { hostStatus, missingRequirementsOf } from '../compute/server-requirements.ts';
 import { serviceCalls } from '../compute/service-calls.ts';
 import type { OpenService } from './service.ts';

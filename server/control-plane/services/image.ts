@@ -4,7 +4,7 @@ import { registerGuest } from '#cloud/image/guest-image';
 import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
 import { imageCalls } from '../calls/image-calls.ts';
-import { openImages } from '../images/image.ts';
+import { openImages } from '../images/open-images.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'image'> = async (parts) => {

@@ -1,5 +1,5 @@
 /** The metering service (Gnocchi and PromQL). */
-import { openMetering, startMeasuring } from '../metering/metering.ts';
+import { openMetering, startMeasuring } from '../metering/open-metering.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'metric'> = async (parts) => {

@@ -1,6 +1,6 @@
 /** The orchestration service (Heat). */
 import { stackCalls } from '../calls/stack-calls.ts';
-import { openStacks } from '../stacks/stacks.ts';
+import { openStacks } from '../stacks/open-stacks.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'orchestration'> = async (parts) => {
