@@ -6,9 +6,8 @@ import { admit, nodeCalls } from '#membership/nodes/node-calls';
 import { repairingNodes } from '#membership/nodes/repair-calls';
 import { addressOf } from '#membership/ports';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { ensureClusterCa, keepRenewed, nbdCertificates } from '#membership/tls/certificates';
+import { ensureClusterCa } from '#membership/tls/certificates';
 import { renewalOf } from '#membership/tls/node-certificate';
-import type { TlsIdentity } from '#wire';
 import type { Gateway } from '../interfaces/gateway.ts';
 import type { ControlCalls } from '../interfaces/plane-interfaces.ts';
 import type { RoleContext } from '../process/context.ts';
@@ -22,8 +21,6 @@ interface ClusterPortParts extends DataPlaneParts, Storage {
 
 export interface ClusterPort {
   readonly listener: HostsListener;
-  /** NBD uses them too. They are renewed in place. */
-  readonly certificates: TlsIdentity;
   /** The calls that invite, list and remove machines. */
   readonly calls: ControlCalls;
 }
@@ -40,13 +37,11 @@ export async function openClusterPort(
   const address = addressOf(parts.place, 'hosts');
   const shareFiles = async () => members?.hooks()?.shareFiles();
   const nodeParts = { ...parts, random, clusterId, address, shareFiles };
-  const renew = () => nbdCertificates(folder, random, clusterId);
-  const certificates = keepRenewed(await renew(), { renew, log }, opened);
   const listener = new HostsListener({
     ...parts,
     log,
     address,
-    tls: certificates,
+    tls: parts.certificates,
     renew: async (old) => renewalOf(old, await ensureClusterCa(folder, random, clusterId), random),
     nodes: {
       isNode: (certificate) => links.isNode(certificate),
@@ -55,5 +50,5 @@ export async function openClusterPort(
     },
   });
   const calls = { ...nodeCalls(nodeParts), ...(members && inviteCalls(nodeParts)) };
-  return { listener, certificates, calls };
+  return { listener, calls };
 }

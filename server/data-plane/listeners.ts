@@ -26,7 +26,7 @@ export async function listenForVolumes(
   { log }: RoleContext,
   opened: Undo,
 ): Promise<void> {
-  const nbd = await gateway.listen(place, clusterPort.certificates);
+  const nbd = await gateway.listen(place);
   opened.add(() => nbd.close());
   opened.add(() => clusterPort.listener.close());
   // The control plane tries again, and reports a failure as that of its service `hosts`.

@@ -5,8 +5,10 @@ import { DeviceIds } from '#membership/device-ids';
 import { Links } from '#membership/nodes/links';
 import { changeIn } from '#membership/ring/change-file';
 import { RingChange } from '#membership/ring/ring-change';
+import { keepRenewed, nbdCertificates } from '#membership/tls/certificates';
 import { type CodingPolicy, parseCodingPolicies } from '#objects';
 import type { Replicator } from '#replicator';
+import type { TlsIdentity } from '#wire';
 import type { RoleContext } from '../process/context.ts';
 import { openCluster } from '../workers/object-api.ts';
 import { ObjectWorkers } from '../workers/object-workers.ts';
@@ -19,6 +21,8 @@ export interface Storage {
   readonly replicator: Replicator;
   /** The connections of storage nodes and API nodes. */
   readonly links: Links;
+  /** The server certificate of the cluster port and NBD. It is renewed in place. */
+  readonly certificates: TlsIdentity;
   readonly change: RingChange;
   readonly deviceIds: DeviceIds;
   readonly policies: readonly CodingPolicy[];
@@ -50,7 +54,9 @@ export async function openStorage(
     log,
     partitionsMax: settings.cloud.waveMovesMax,
   });
+  const renew = () => nbdCertificates(folder, context.random, context.clusterId);
   return {
+    certificates: keepRenewed(await renew(), { renew, log }, opened),
     cluster,
     workers,
     replicator,

@@ -4,7 +4,6 @@ import type { NbdServer, VolumesOfGateway } from '#block-gateway';
 import type { Iscsi } from '#block-gateway/iscsi';
 import type { FileKeys } from '#membership/folder/volume-keys';
 import type { addressOf } from '#membership/ports';
-import type { TlsIdentity } from '#wire';
 
 export type FindMember = (gateway: string) => string | undefined;
 
@@ -25,8 +24,5 @@ export interface Gateway extends Pick<NbdServer, 'accept'> {
   follow(): Promise<void>;
   /** Serves an attachment over iSCSI, for as long as the attachment exists. */
   readonly exportIscsi: Iscsi['ensure'];
-  listen(
-    place: Parameters<typeof addressOf>[0],
-    certificates: TlsIdentity,
-  ): Promise<{ close(): Promise<void> }>;
+  listen(place: Parameters<typeof addressOf>[0]): Promise<{ close(): Promise<void> }>;
 }

@@ -8,7 +8,6 @@ import {
   createNbdServer,
   createNbdTls,
   createVolumes,
-  type NbdServer,
   type VolumeExportsOptions,
   volumeExports,
 } from '#block-gateway';
@@ -19,6 +18,7 @@ import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/
 import { type KeySources, volumeKeys } from '#membership/folder/volume-keys';
 import { addressOf } from '#membership/ports';
 import { findMemberId } from '#membership/record/member-id';
+import type { TlsIdentity } from '#wire';
 import { hostSocketOf, letGuestsIn } from '../../host/guest-sockets.ts';
 import type { FindMember, Gateway } from '../../interfaces/gateway.ts';
 import type { RoleContext } from '../../process/context.ts';
@@ -27,6 +27,7 @@ export interface GatewayParts {
   readonly folder: DataFolder;
   readonly cluster: Cluster;
   readonly keySources: KeySources;
+  readonly certificates: TlsIdentity;
   readonly holds: BlobHolds;
   readonly traits: ClusterTraits;
   /** Whether a compute host may open a disk. */
@@ -44,7 +45,7 @@ function memoryBytes(): number {
 }
 
 export async function openGateway(
-  { folder, cluster, keySources, holds, traits, isDiskAt }: GatewayParts,
+  { folder, cluster, keySources, holds, traits, isDiskAt, certificates }: GatewayParts,
   context: RoleContext,
   opened: Undo,
 ): Promise<Gateway> {
@@ -53,6 +54,7 @@ export async function openGateway(
   const log = context.log.child({ room: 'gateway' });
   const common = { clock: systemClock, log };
   await systemDisk.makeDirectory(folder.path('gateway'));
+  // `noteRouting` sets these two, because a single machine can become a member while it runs.
   let findMember: FindMember | undefined;
   let isMember = findMemberId(folder) !== undefined;
   // A member's clients wait until it can reach the holders of their volumes.
@@ -78,21 +80,31 @@ export async function openGateway(
     ...common,
   });
   opened.add(() => volumes.close());
+  const server = createNbdServer({
+    metrics,
+    exports: volumeExports(volumes, {
+      openExports: settings.openExports,
+      ready: routing?.promise,
+      // A member holds all keys anyway, and its guests must not depend on the controller.
+      trustsLocalGuests: () => isMember,
+      isAt: isDiskAt,
+    }),
+    tls: createNbdTls({ certificates, pskOf: (identity) => volumes.attachments.pskOf(identity) }),
+    settings,
+    net: systemNet,
+    ...common,
+  });
+  opened.add(() => server.close());
+  const { accept } = server;
   const socketPath = folder.path('run', 'nbd.sock');
-  const admitted = new Set<string>();
-  let server: NbdServer | undefined;
-  const iscsi = Promise.withResolvers<Iscsi>();
-  const accept: Gateway['accept'] = (stream, ...rest) => {
-    if (server === undefined) stream.destroy();
-    else server.accept(stream, ...rest);
-  };
   const socketOf = (host: string) => hostSocketOf(folder, host);
-  const listenFor = async (host: string) => {
-    if (server === undefined) return;
-    fs.rmSync(socketOf(host), { force: true });
-    await server.listen({ path: socketOf(host) }, { host });
-    letGuestsIn(socketOf(host));
+  const listenAt = (path: string, client?: { readonly host: string }) => {
+    fs.rmSync(path, { force: true });
+    return server.listen({ path }, client);
   };
+  const admitted = new Set<string>();
+  // The controller of a cluster can call `exportIscsi` while this member is still starting.
+  const iscsi = Promise.withResolvers<Iscsi>();
   return {
     volumes,
     keys,
@@ -101,7 +113,8 @@ export async function openGateway(
     admit: async (host) => {
       if (admitted.has(host)) return;
       admitted.add(host);
-      await listenFor(host);
+      await listenAt(socketOf(host), { host });
+      letGuestsIn(socketOf(host));
     },
     accept,
     serveHost: (host, stream) => accept(stream, { local: false, remote: true, host }),
@@ -113,32 +126,12 @@ export async function openGateway(
     // A ring change must not wait for uploads.
     follow: async () => void volumes.defaultDurability.apply(),
     exportIscsi: async (volume, attachment) => (await iscsi.promise).ensure(volume, attachment),
-    async listen(place, certificates) {
-      const pskOf = (identity: string) => volumes.attachments.pskOf(identity);
-      const { openExports } = settings;
-      server = createNbdServer({
-        metrics,
-        exports: volumeExports(volumes, {
-          openExports,
-          ready: routing?.promise,
-          // A member holds all keys anyway, and its guests must not depend on the controller.
-          trustsLocalGuests: () => isMember,
-          isAt: isDiskAt,
-        }),
-        tls: createNbdTls({ certificates, pskOf }),
-        settings,
-        net: systemNet,
-        ...common,
-      });
+    async listen(place) {
       await server.listen(addressOf(place, 'nbd'));
-      fs.rmSync(socketPath, { force: true });
-      await server.listen({ path: socketPath });
-      for (const host of admitted) await listenFor(host);
+      await listenAt(socketPath);
       void volumes.closeLeft();
-      const portal = {
-        host: place.host,
-        port: settings.iscsiPort || addressOf(place, 'iscsi').port,
-      };
+      const port = settings.iscsiPort || addressOf(place, 'iscsi').port;
+      const portal = { host: place.host, port };
       const targets = await openIscsi({
         folder: folder.path('iscsi'),
         portal,
@@ -147,7 +140,7 @@ export async function openGateway(
         log,
       });
       iscsi.resolve(targets);
-      return { close: () => targets.close().finally(() => server?.close()) };
+      return { close: () => targets.close().finally(() => server.close()) };
     },
   };
 }

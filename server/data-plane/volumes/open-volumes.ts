@@ -23,6 +23,7 @@ export async function openVolumes(
   const gatewayParts = {
     folder,
     cluster,
+    certificates: parts.certificates,
     keySources: keySourcesOf(store, control),
     holds: blobHolds(parts.objects, control.serviceProject),
     traits: clusterTraits(membership),
