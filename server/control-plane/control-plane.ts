@@ -144,7 +144,7 @@ export async function openServices(
   // Before `up` returns, since the next command that users type reads these files.
   await access.write();
   if (parts.preparesMachine) opened.add(access.follow());
-  const doubtful = {
+  const documentScans = {
     ...services.joined('doubtful'),
     'S3 policies and lifecycle rules': (signal: AbortSignal) =>
       data.doubtfulS3Documents(() => identity.projectIds(), signal),
@@ -157,7 +157,7 @@ export async function openServices(
     'largest-buckets': largestBuckets({ identity, objects, clock: systemClock }),
     ...services.calls(),
     ...regionCalls,
-    ...doctorCalls(doubtful, systemClock),
+    ...doctorCalls(documentScans, systemClock),
   };
   const secure = tls === undefined ? {} : { tls: tls.tls };
   return {
@@ -205,7 +205,7 @@ export async function openServices(
           call: (name, args) => dispatch({ ...calls, ...data.calls }, name, args),
           emptying: {
             plan: async (host) => services.get('compute').emptying.plan(host),
-            begin: async (host, asker) => services.get('compute').emptying.begin(host, asker),
+            begin: async (host, caller) => services.get('compute').emptying.begin(host, caller),
           },
           findContainers: containerFinder({ identity, objects }),
         },

@@ -80,7 +80,7 @@ export interface ControllerParts {
   readonly database?: Partial<StateOptions> | undefined;
   readonly firstKey?: FirstStart['key'];
   readonly catalog: readonly CatalogEntry[];
-  readonly catalogOrigin?: ((asked: URL) => Promise<string>) | undefined;
+  readonly catalogOrigin?: ((url: URL) => Promise<string>) | undefined;
   /** Tells the data plane that its copy of identity has changed. */
   readonly identityChanged: () => Promise<void>;
   readonly replicateIdentity?: (() => Promise<void>) | undefined;

@@ -47,9 +47,9 @@ function byScheme(text: string): UrlObject | undefined {
 
 function swiftPath(path: string): UrlObject | undefined {
   const [, account, bucket, object] = /^\/v1\/([^/]+)\/([^/]+)\/(.+)$/.exec(path) ?? [];
-  const found = named(decoded(bucket), decoded(object));
+  const target = named(decoded(bucket), decoded(object));
   const of = decoded(account);
-  return found === undefined || of === undefined ? undefined : { ...found, account: of };
+  return target === undefined || of === undefined ? undefined : { ...target, account: of };
 }
 
 function bucketPath(path: string): UrlObject | undefined {

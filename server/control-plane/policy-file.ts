@@ -11,7 +11,10 @@ const Policies = Type.Record(Type.String(), Type.Record(Type.String(), Type.Stri
 /** Nothing when there is no such file. Whether the rules exist and parse is said by the services. */
 export function readPolicies(path: string): Readonly<Record<string, PolicyRules>> {
   if (!fs.existsSync(path)) return {};
-  return readYamlFile(path, { code: 'bad-policy', read: (found) => policiesIn(found ?? {}, path) });
+  return readYamlFile(path, {
+    code: 'bad-policy',
+    read: (document) => policiesIn(document ?? {}, path),
+  });
 }
 
 function policiesIn(document: unknown, path: string): Readonly<Record<string, PolicyRules>> {

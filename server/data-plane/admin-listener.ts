@@ -122,7 +122,7 @@ const isHere = ({ remoteAddress, localAddress }: Record<string, string | undefin
   remoteAddress !== undefined &&
   (remoteAddress === localAddress || /^(::ffff:)?127\.|^::1$/.test(remoteAddress));
 
-function isSame(shown: string, wanted: string): boolean {
-  const [one, other] = [Buffer.from(shown), Buffer.from(wanted)];
+function isSame(shown: string, expected: string): boolean {
+  const [one, other] = [Buffer.from(shown), Buffer.from(expected)];
   return one.length === other.length && timingSafeEqual(one, other);
 }

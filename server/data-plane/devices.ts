@@ -121,7 +121,7 @@ async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeD
   }
   await systemDisk.makeDirectory(path);
   const hasPeers = isReplicated(loadMap(folder));
-  const place = {
+  const location = {
     device,
     store: 0,
     folder: path,
@@ -132,7 +132,7 @@ async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeD
     newMark: randomHex(context.random, 16),
     ...(mark === undefined || mark === '' ? {} : { mark }),
   };
-  const first = await openStore(folder, { ...place, ...stores.watch }, context);
+  const first = await openStore(folder, { ...location, ...stores.watch }, context);
   try {
     await marks.record(name, first.identity.mark);
     await recordMount(folder, name);

@@ -64,8 +64,8 @@ const beyondStorage: readonly string[] = [
 /** The endpoints of the enabled services. */
 export function publishedEndpoints(endpoints: Endpoints, only: Only): PublishedEndpoints {
   if (only === 'all') return endpoints;
-  const kept = Object.entries(endpoints).filter(([name]) => !beyondStorage.includes(name));
-  return Object.fromEntries(kept) as PublishedEndpoints;
+  const offered = Object.entries(endpoints).filter(([name]) => !beyondStorage.includes(name));
+  return Object.fromEntries(offered) as PublishedEndpoints;
 }
 
 /**
@@ -83,7 +83,7 @@ export function catalogOriginOf(
   own: Endpoints,
   { api, state }: Pick<Settings, 'api' | 'state'>,
   member: ControllerMember | undefined,
-): ((asked: URL) => Promise<string>) | undefined {
+): ((requested: URL) => Promise<string>) | undefined {
   if (api.publicUrl !== '' || api.publicHost !== '' || member?.sharedAddress !== undefined)
     return undefined;
   if (member === undefined) return state.url === '' ? undefined : async () => own.api;

@@ -38,15 +38,15 @@ async function answer(
   call: Call,
   log: Logger,
 ): Promise<void> {
-  const say = (line: ControlLine) => response.write(`${JSON.stringify(line)}\n`);
+  const send = (line: ControlLine) => response.write(`${JSON.stringify(line)}\n`);
   response.writeHead(200, { 'content-type': 'application/x-ndjson' });
   try {
     const name = (request.url ?? '').slice(1);
     const args = await readArguments(request);
-    say({ result: (await call(name, args, (progress) => say({ progress }))) ?? null });
+    send({ result: (await call(name, args, (progress) => send({ progress }))) ?? null });
   } catch (error) {
     if (!isFailure(error)) log.error({ err: error }, 'control call failed');
-    say({ failure: describe(error) });
+    send({ failure: describe(error) });
   }
   response.end();
 }

@@ -44,8 +44,8 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
       'The control plane exited before it answered. The request may have taken effect: check the resource before you retry';
     const forward = (to: HttpTarget) =>
       to.request(request, response, () => refuse(response, 502, lost));
-    const found = route().find();
-    if (found !== undefined) return forward(found);
+    const target = route().find();
+    if (target !== undefined) return forward(target);
     // A close looks like a half-close, and a client that has given up may have repeated the request.
     const hasLeft = () => !request.socket.readable;
     const giveUp = () => refuse(response, 503, unavailable);

@@ -36,7 +36,7 @@ export class ControlChild implements ControlLife {
   private readonly parts: ChildParts;
   private readonly child: ChildProcess;
   private timer: Timer;
-  private isAsked = true;
+  private isPingPending = true;
   private killedFor: string | undefined;
 
   constructor(parts: ChildParts) {
@@ -63,7 +63,7 @@ export class ControlChild implements ControlLife {
       onError: (error) => log.warn({ err: error }, 'a background call to the control plane failed'),
     });
     this.root = link.root<ControlRoot>();
-    this.heard(this.root);
+    this.awaitReply(this.root);
     this.timer = clock.after(pingMs, () => this.tick());
     this.ended = endOf(child).then((how) => {
       this.timer.cancel();
@@ -96,15 +96,15 @@ export class ControlChild implements ControlLife {
   private tick(): void {
     const { clock, stallMsMax } = this.parts;
     this.timer = clock.after(pingMs, () => this.tick());
-    if (this.isAsked) this.silentMs += pingMs;
-    else this.heard(this.root.then((root) => root.ping()));
+    if (this.isPingPending) this.silentMs += pingMs;
+    else this.awaitReply(this.root.then((root) => root.ping()));
     if (this.silentMs >= stallMsMax) this.kill(`it did not respond for ${stallMsMax / 1000} s`);
   }
 
-  private heard(answer: Promise<unknown>): void {
-    this.isAsked = true;
+  private awaitReply(answer: Promise<unknown>): void {
+    this.isPingPending = true;
     const answered = () => {
-      this.isAsked = false;
+      this.isPingPending = false;
       this.silentMs = 0;
     };
     // A ping fails only when the process has ended, which `ended` reports.

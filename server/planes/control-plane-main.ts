@@ -133,7 +133,10 @@ dieWithParent(Number(parent));
 process.on('SIGTERM', stop);
 // A terminal sends it to the whole group; the data plane stops this process in its turn.
 process.on('SIGINT', () => undefined);
-const served: ControlRoot = { ping: async () => {}, open: (given) => inTurn(() => open(given)) };
+const served: ControlRoot = {
+  ping: async () => {},
+  open: (handover) => inTurn(() => open(handover)),
+};
 const link = new Link(new Socket({ fd: linkDescriptor }), {
   peer: 'data plane',
   root: async () => served,

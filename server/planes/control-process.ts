@@ -53,7 +53,7 @@ export class ControlProcess implements ControlPlaneProcess {
   private readonly waiting = new Set<() => void>();
   private running: Promise<void> = Promise.resolve();
   /** Undefined while it is stopped or stopping. */
-  private wanted: AbortController | undefined;
+  private enabled: AbortController | undefined;
   private child: ControlLife | undefined;
   private served: ServedControlPlane | undefined;
   private isListening = false;
@@ -74,18 +74,18 @@ export class ControlProcess implements ControlPlaneProcess {
 
   /** May come before `allowOpening`: the process loads its program while the data plane opens. */
   start(): void {
-    if (this.wanted !== undefined || this.closing.signal.aborted) return;
-    this.wanted = new AbortController();
+    if (this.enabled !== undefined || this.closing.signal.aborted) return;
+    this.enabled = new AbortController();
     this.failedStarts = 0;
-    const { signal } = this.wanted;
+    const { signal } = this.enabled;
     this.running = this.running.then(() => this.run(signal));
   }
 
   /** Requests wait from now on. */
   async stop(how: 'orderly' | 'kill'): Promise<void> {
     const { running, child } = this;
-    this.wanted?.abort();
-    this.wanted = undefined;
+    this.enabled?.abort();
+    this.enabled = undefined;
     this.changed();
     if (how === 'orderly' && this.isListening && !this.closing.signal.aborted)
       await this.parts.clock.sleep(arrivalMs);
@@ -109,7 +109,7 @@ export class ControlProcess implements ControlPlaneProcess {
   }
 
   find(stage: Stage): ServedControlPlane | undefined {
-    const isThere = stage === 'opened' || (this.isListening && this.wanted !== undefined);
+    const isThere = stage === 'opened' || (this.isListening && this.enabled !== undefined);
     return isThere && !this.isUnresponsive ? this.served : undefined;
   }
 
@@ -150,7 +150,7 @@ export class ControlProcess implements ControlPlaneProcess {
   problem(): string {
     const { child, lastEnd, parts } = this;
     if (this.closing.signal.aborted) return 'control plane is stopping';
-    if (this.wanted === undefined) return 'control plane is restarting';
+    if (this.enabled === undefined) return 'control plane is restarting';
     if (this.isListening)
       return `control plane (pid ${child?.pid}) is not responding; it is restarted after ${parts.stallMsMax / 1000} s of that`;
     return lastEnd === undefined
@@ -206,11 +206,11 @@ export class ControlProcess implements ControlPlaneProcess {
 
   private async open(child: ControlLife): Promise<void> {
     const handover = await Promise.race([this.handover.promise, child.ended]);
-    if (typeof handover === 'string' || this.wanted === undefined) return;
+    if (typeof handover === 'string' || this.enabled === undefined) return;
     const openServices = await child.open(handover());
     this.firstIdentity.resolve();
     const objectApi = await Promise.race([this.objectApi.promise, child.ended]);
-    if (typeof objectApi === 'string' || this.wanted === undefined) return;
+    if (typeof objectApi === 'string' || this.enabled === undefined) return;
     const served = await openServices(objectApi);
     if (this.child !== child) return;
     this.served = served;

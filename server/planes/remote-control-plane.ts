@@ -18,8 +18,8 @@ export function remoteControlPlane(
 ): ControlPlane {
   const now = async () => (await child.get('opened', 0)).control;
   const soon = async () => (await child.get('opened', controlWaitMs)).control;
-  const report = <T>(ask: (control: Awaited<ReturnType<typeof now>>) => Promise<T>) =>
-    unlessAway(child.find('listening')?.control, ask);
+  const report = <T>(query: (control: Awaited<ReturnType<typeof now>>) => Promise<T>) =>
+    unlessAway(child.find('listening')?.control, query);
   let serviceProject: string | undefined;
   return {
     call: async (...call) => (await child.get('listening', controlWaitMs)).control.call(...call),
@@ -50,11 +50,11 @@ export function remoteControlPlane(
 /** Undefined when the control plane is not there, ends, or takes too long. */
 async function unlessAway<Control, T>(
   control: Control | undefined,
-  ask: (control: Control) => Promise<T>,
+  query: (control: Control) => Promise<T>,
 ): Promise<T | undefined> {
   if (control === undefined) return undefined;
   try {
-    return await unlessLate(systemClock, reportMsMax, ask(control));
+    return await unlessLate(systemClock, reportMsMax, query(control));
   } catch (error) {
     if (isFailure(error) && error.code === 'process-ended') return undefined;
     throw error;

@@ -78,12 +78,12 @@ export async function openCloud(
   void prepareChecksums(settings.cloud, log);
   const opened = new Undo();
   try {
-    const found = findCluster(folder);
-    const place = placeOf(found, choice);
-    const only = onlyOf(found, choice);
-    const cluster = found ?? firstCluster(components.random, place);
+    const existing = findCluster(folder);
+    const place = placeOf(existing, choice);
+    const only = onlyOf(existing, choice);
+    const cluster = existing ?? firstCluster(components.random, place);
     // Before anything else is made: a first start that dies half-way is continued by the next one.
-    remember(folder, cluster, found ?? place, only);
+    remember(folder, cluster, existing ?? place, only);
     const isMember = findMemberId(folder) !== undefined;
     const self = isMember
       ? (await import('#membership/members/member-core')).prepareMember(folder, log, readSettings)

@@ -43,12 +43,12 @@ import { firstSignal } from './first-signal.ts';
 import type { HostConfig } from './host-config.ts';
 import { tellReady } from './start-steps.ts';
 
-const againMs = 1_000;
+const reconnectMs = 1_000;
 const connectMs = 5_000;
 
 export async function runComputeHost(
   config: HostConfig,
-  say: (line: string) => void,
+  print: (line: string) => void,
 ): Promise<void> {
   const folder = dataFolder(config.data);
   await claimWhenFree(folder);
@@ -57,7 +57,7 @@ export async function runComputeHost(
   const host = new ComputeRole(config);
   try {
     await host.open(opened);
-    say(`${config.name} is ready`);
+    print(`${config.name} is ready`);
     tellReady();
     await stopped;
   } finally {
@@ -242,7 +242,7 @@ class ComputeRole {
         outage.failed(error);
       }
       if (!isGreeted) this.members.next();
-      await systemClock.sleep(againMs);
+      await systemClock.sleep(reconnectMs);
     }
   }
 }

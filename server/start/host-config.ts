@@ -36,7 +36,7 @@ export interface HostConfig extends Omit<Static<typeof HostConfig>, 'settings'> 
 }
 
 export function readHostConfig(path: string): HostConfig {
-  return readYamlFile(path, { code: 'bad-settings', read: (found) => configIn(found, path) });
+  return readYamlFile(path, { code: 'bad-settings', read: (document) => configIn(document, path) });
 }
 
 function configIn(document: unknown, path: string): HostConfig {

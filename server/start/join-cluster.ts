@@ -112,15 +112,15 @@ async function ownAddress(invitation: Invitation): Promise<string> {
 }
 
 async function apply(invitation: Invitation, application: Application): Promise<Welcome> {
-  const asking = new Asking(await connectTrusted(invitation, alpn.memberJoin), {
+  const client = new Asking(await connectTrusted(invitation, alpn.memberJoin), {
     clock: systemClock,
   });
   try {
-    const welcome = await asking.call('join', application);
+    const welcome = await client.call('join', application);
     if (Value.Check(Welcome, welcome)) return welcome;
     const message = 'The cluster sent an invalid join response. Install its version of Pileus';
     throw new Failure('invalid', 'bad-welcome', message);
   } finally {
-    asking.close();
+    client.close();
   }
 }

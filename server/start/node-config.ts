@@ -51,7 +51,7 @@ export interface NodeConfig extends Omit<Written, 'settings' | 'nodes'> {
 }
 
 export function readNodeConfig(path: string): NodeConfig {
-  return readYamlFile(path, { code: 'bad-settings', read: (found) => configIn(found, path) });
+  return readYamlFile(path, { code: 'bad-settings', read: (document) => configIn(document, path) });
 }
 
 function configIn(document: unknown, path: string): NodeConfig {

@@ -37,7 +37,7 @@ import { prepareChecksums } from './prepare-checksums.ts';
 import { tellReady } from './start-steps.ts';
 import { openNode } from './storage-node.ts';
 
-type Say = (line: string) => void;
+type Print = (line: string) => void;
 
 function read(path: string): Buffer {
   try {
@@ -90,7 +90,7 @@ function contextOf(config: NodeConfig): RoleContext {
 /** Runs a role until a signal arrives, or until `refusal` is aborted, which fails the process. */
 async function live(
   config: NodeConfig,
-  say: Say,
+  print: Print,
   open: (opened: Undo, refusal: AbortController) => Promise<void>,
 ): Promise<void> {
   const folder = dataFolder(config.data);
@@ -101,7 +101,7 @@ async function live(
   const refused = once(refusal.signal, 'abort');
   try {
     await open(opened, refusal);
-    say(`${config.name} is ready`);
+    print(`${config.name} is ready`);
     tellReady();
     const idleMemory = watchIdleMemory(systemClock);
     opened.add(() => idleMemory.close());
@@ -119,8 +119,8 @@ const workOf = (context: RoleContext) => ({
   jobs: () => processJobs(context, context.name),
 });
 
-export function runStorage(config: NodeConfig, say: Say): Promise<void> {
-  return live(config, say, async (opened, refusal) => {
+export function runStorage(config: NodeConfig, print: Print): Promise<void> {
+  return live(config, print, async (opened, refusal) => {
     const folder = dataFolder(config.data);
     const machine = { folder, devices: Math.max(1, config.devices.length) };
     const context = await startWorkers(contextOf(config), machine, opened);
@@ -182,8 +182,8 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
   });
 }
 
-export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
-  return live(config, say, async (opened, refusal) => {
+export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
+  return live(config, print, async (opened, refusal) => {
     // A storage process should neither load these nor keep them in memory.
     const { startPlanes } = await import('./start-planes.ts');
     const { localControlPlane } = await import('../planes/local-control-plane.ts');

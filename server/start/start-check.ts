@@ -39,7 +39,7 @@ export interface StartChoice {
 /** Below this the devices of a new cloud would take nothing. */
 const newFreeBytesMin = 512 * 1024 * 1024;
 /** For logs, indexes and the state. A cloud whose devices are full must start: only a running one can delete. */
-const againFreeBytesMin = 32 * 1024 * 1024;
+const restartFreeBytesMin = 32 * 1024 * 1024;
 
 const essential: readonly Service[] = ['swift', 's3', 'identity', 'nbd', 'admin'];
 /** Without one of these a cloud starts and reports the failed service. They are checked only when the ports are being chosen. */
@@ -114,7 +114,7 @@ export async function checkMachine(
 ): Promise<void> {
   makeFolder(folder);
   const space = await systemDisk.space(folder.root);
-  const freeBytesMin = cluster === undefined ? newFreeBytesMin : againFreeBytesMin;
+  const freeBytesMin = cluster === undefined ? newFreeBytesMin : restartFreeBytesMin;
   if (space.freeBytes < freeBytesMin) {
     const facts = { path: folder.root };
     const message = `The disk is full: ${renderBytes(space.freeBytes)} are free and at least ${renderBytes(freeBytesMin)} are needed. Free some space, or choose another folder with --data`;

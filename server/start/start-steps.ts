@@ -16,7 +16,7 @@ export function lastStep(path: string): string {
   return last?.slice(mark.length) ?? 'loading the program';
 }
 
-const tellMsMax = 10_000;
+const notifyMsMax = 10_000;
 
 /** When systemd started this process, `systemctl start` returns now, and what is typed next finds the cloud. */
 export function tellReady(): void {
@@ -27,7 +27,7 @@ export function tellReady(): void {
   const options = {
     inheritsEnvironment: true,
     env: { NOTIFY_SOCKET: socket },
-    timeoutMs: tellMsMax,
+    timeoutMs: notifyMsMax,
   };
   const { failure } = tryToolSync(['systemd-notify', '--ready'], options);
   if (failure !== undefined)

@@ -49,10 +49,10 @@ export function followIdentity(
   };
 }
 
-export function adaptIdentity(room: ObjectIdentity): Authenticator {
+export function adaptIdentity(source: ObjectIdentity): Authenticator {
   return {
     async authenticatePassword(projectUser, key) {
-      const issued = await room.authenticatePassword(projectUser, key);
+      const issued = await source.authenticatePassword(projectUser, key);
       return (
         issued && {
           token: issued.token,
@@ -61,21 +61,21 @@ export function adaptIdentity(room: ObjectIdentity): Authenticator {
       );
     },
     async validateToken(token, line) {
-      const info = await room.validateToken(token, line && { service: 'object-store', ...line });
+      const info = await source.validateToken(token, line && { service: 'object-store', ...line });
       return info && identityOf(info, info.expiresAtUs);
     },
     async s3Secret(accessKey) {
-      const access = await room.s3Secret(accessKey);
+      const access = await source.s3Secret(accessKey);
       return access && { secret: access.secretKey, identity: identityOf(access, undefined) };
     },
     async findOwner(query) {
-      const owner = await room.findOwner(query);
+      const owner = await source.findOwner(query);
       if (owner === undefined) return undefined;
       const { name: displayName, ...rest } = owner;
       return { ...rest, displayName };
     },
-    isProjectOpen: (id) => room.isProjectOpen(id),
-    onRevoked: (listener) => room.onRevoked(listener),
+    isProjectOpen: (id) => source.isProjectOpen(id),
+    onRevoked: (listener) => source.onRevoked(listener),
   };
 }
 

@@ -5,22 +5,22 @@ import type { MainCalls } from './worker-calls.ts';
 
 export function borrowLease(main: Pick<MainCalls, 'confirmLease'>, clock: Clock): IdentityLease {
   let untilMs = Number.NEGATIVE_INFINITY;
-  let asking: Promise<void> | undefined;
+  let refreshing: Promise<void> | undefined;
   const isCurrent = () => clock.monotonicMs() < untilMs;
-  const ask = async () => {
-    const askedMs = clock.monotonicMs();
-    untilMs = askedMs + (await main.confirmLease());
+  const refresh = async () => {
+    const requestedMs = clock.monotonicMs();
+    untilMs = requestedMs + (await main.confirmLease());
   };
   return {
     isCurrent,
     confirm: async () => {
       // A call that began earlier counts only for the time that it grants.
-      if (asking !== undefined) await asking;
+      if (refreshing !== undefined) await refreshing;
       if (isCurrent()) return;
-      asking ??= ask().finally(() => {
-        asking = undefined;
+      refreshing ??= refresh().finally(() => {
+        refreshing = undefined;
       });
-      await asking;
+      await refreshing;
     },
   };
 }

@@ -35,16 +35,16 @@ export interface DiskAccess {
 }
 
 interface FileSystem {
-  readonly place: number;
+  readonly slot: number;
   readonly inventory: DiskInventory;
   devices: number;
 }
 
 /** File systems of a process, including those that were given up while they hung. */
-const placesMax = 256;
+const slotsMax = 256;
 const tableName = 'pileus disks';
 
-const newTable = () => new SharedArrayBuffer(4 * sharedDiskWords * placesMax);
+const newTable = () => new SharedArrayBuffer(4 * sharedDiskWords * slotsMax);
 
 // The main thread loads this module before it starts the workers, which inherit the table.
 const inherited = getEnvironmentData(tableName);
@@ -65,7 +65,7 @@ export class ProcessDisks {
   // These are used in the main thread only.
   private readonly monitor: DiskMonitor;
   private readonly fileSystems = new Map<string, FileSystem>();
-  private readonly placeOfDevice = new Map<number, number>();
+  private readonly slotOfDevice = new Map<number, number>();
 
   constructor(threads: ThreadCalls, folder: DataFolder, context: ProcessDisks['context']) {
     this.threads = threads;
@@ -80,7 +80,7 @@ export class ProcessDisks {
       clock: systemClock,
       log: context.log.child({ room: 'storage' }),
     });
-    threads.offer('place of disk', (device: number) => this.placeOfDevice.get(device));
+    threads.offer('slot of disk', (device: number) => this.slotOfDevice.get(device));
   }
 
   /** A device's store 0 is opened first, in the main thread. */
@@ -88,8 +88,8 @@ export class ProcessDisks {
     { device, store, folder }: StorePlace,
     openStore: (access: DiskAccess) => Promise<DeviceStore>,
   ): Promise<DeviceStore> {
-    const forget = store === 0 ? await this.monitorDevice(device, folder) : () => {};
-    const calls = this.callsAt(await this.threads.call<number>(0, 'place of disk', [device]));
+    const unmonitor = store === 0 ? await this.monitorDevice(device, folder) : () => {};
+    const calls = this.callsAt(await this.threads.call<number>(0, 'slot of disk', [device]));
     const disk = watchedDisk(systemDisk, calls);
     const name = deviceName(device);
     const turns = this.turns.get(calls) ?? new Turns(this.threadTime);
@@ -102,11 +102,11 @@ export class ProcessDisks {
         describe: () => this.monitor.describe(calls.shared),
         onClosed: (isAbandoned) => {
           if (isAbandoned) disk.fence();
-          forget();
+          unmonitor();
         },
       });
     } catch (error) {
-      forget();
+      unmonitor();
       throw error;
     }
   }
@@ -120,14 +120,14 @@ export class ProcessDisks {
     const { log, settings } = this.context;
     const parts = { clock: systemClock, log, smartIntervalMs: settings.storage.smartIntervalMs };
     const system = this.fileSystems.get(key) ?? {
-      place: this.freePlace(),
+      slot: this.freeSlot(),
       inventory: new DiskInventory(mount, parts),
       devices: 0,
     };
     system.devices += 1;
     this.fileSystems.set(key, system);
-    this.placeOfDevice.set(id, system.place);
-    const calls = this.callsAt(system.place);
+    this.slotOfDevice.set(id, system.slot);
+    const calls = this.callsAt(system.slot);
     const facts = () => system.inventory.facts;
     const disk = { shared: calls.shared, disk: watchedDisk(systemDisk, calls), facts };
     const remove = this.monitor.add(disk, { id, name: deviceName(id), folder });
@@ -140,23 +140,23 @@ export class ProcessDisks {
   }
 
   /** A place is free when no device has it, and no call of an earlier disk still waits. */
-  private freePlace(): number {
-    const taken = new Set([...this.fileSystems.values()].map(({ place }) => place));
-    for (let place = 0; place < placesMax; place++)
-      if (!taken.has(place) && this.callsAt(place).shared.isIdle) return place;
-    const message = `A process can use at most ${placesMax} file systems. Put the device on another node`;
+  private freeSlot(): number {
+    const taken = new Set([...this.fileSystems.values()].map(({ slot }) => slot));
+    for (let slot = 0; slot < slotsMax; slot++)
+      if (!taken.has(slot) && this.callsAt(slot).shared.isIdle) return slot;
+    const message = `A process can use at most ${slotsMax} file systems. Put the device on another node`;
     throw new Failure('busy', 'too-many-open-files', message);
   }
 
-  private callsAt(place: number): DiskCalls {
-    let calls = this.calls.get(place);
+  private callsAt(slot: number): DiskCalls {
+    let calls = this.calls.get(slot);
     if (calls === undefined) {
-      const words = new Int32Array(this.table, 4 * sharedDiskWords * place, sharedDiskWords);
+      const words = new Int32Array(this.table, 4 * sharedDiskWords * slot, sharedDiskWords);
       calls = new DiskCalls(new SharedDisk(words), {
         thread: this.threads.self,
         clock: systemClock,
       });
-      this.calls.set(place, calls);
+      this.calls.set(slot, calls);
     }
     return calls;
   }

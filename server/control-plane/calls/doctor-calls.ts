@@ -31,13 +31,13 @@ async function scan(
   clock: Clock,
 ): Promise<DoubtfulDocuments> {
   const stop = new AbortController();
-  const found: DoubtfulDocument[] = [];
+  const documents: DoubtfulDocument[] = [];
   const collect = async (): Promise<string | undefined> => {
     for await (const document of source(stop.signal)) {
-      if (found.length === doubtfulDocumentsMax)
+      if (documents.length === doubtfulDocumentsMax)
         return `only the first ${doubtfulDocumentsMax} are listed`;
       if (stop.signal.aborted) break;
-      found.push(document);
+      documents.push(document);
     }
     return undefined;
   };
@@ -48,5 +48,5 @@ async function scan(
     incomplete: `the scan took more than ${scanMsMax / 1_000} seconds`,
   };
   stop.abort();
-  return { kind, documents: found, ...(incomplete === undefined ? {} : { incomplete }) };
+  return { kind, documents, ...(incomplete === undefined ? {} : { incomplete }) };
 }

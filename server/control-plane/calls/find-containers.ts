@@ -12,7 +12,7 @@ export interface FindContainersParts {
 }
 
 /** So many names are looked through for a part of them; of more only beginnings are found. */
-const lookedAt = 1_000;
+const scannedMax = 1_000;
 
 export function containerFinder({ objects, identity: room }: FindContainersParts): FindContainers {
   return async ({ token, projectId }, text, limit) => {
@@ -24,13 +24,13 @@ export function containerFinder({ objects, identity: room }: FindContainersParts
     });
     if (identity === undefined) return [];
     if (!(await objects.mayRead(identity, account, undefined))) return [];
-    const wanted = text.toLowerCase();
+    const needle = text.toLowerCase();
     const [beginning, first] = await Promise.all([
       objects.accounts.listContainers(account, { prefix: text, limit }),
-      objects.accounts.listContainers(account, { limit: lookedAt }),
+      objects.accounts.listContainers(account, { limit: scannedMax }),
     ]);
     const names = [...beginning.entries, ...first.entries].flatMap(({ name }) => name ?? []);
-    const found = names.filter((name) => name.toLowerCase().includes(wanted));
-    return [...new Set(found)].slice(0, limit);
+    const matches = names.filter((name) => name.toLowerCase().includes(needle));
+    return [...new Set(matches)].slice(0, limit);
   };
 }

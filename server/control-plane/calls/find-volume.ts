@@ -20,8 +20,8 @@ export async function checkNameFree(parts: VolumeCallParts, name: string): Promi
 }
 
 export async function findVolume(parts: VolumeCallParts, idOrName: string): Promise<VolumeInfo> {
-  const found = await parts.gateway.volumes.find(await projectOf(parts), idOrName);
-  if (found !== undefined) return found;
+  const volume = await parts.gateway.volumes.find(await projectOf(parts), idOrName);
+  if (volume !== undefined) return volume;
   throw new Failure(
     'missing',
     'no-such-volume',

@@ -17,9 +17,9 @@ const accountIn = async ({ identity, admin }: FirstBucketParts) =>
 /** An interrupted first start may have created some of them already. */
 export async function createBuckets(parts: FirstBucketParts, names: readonly string[]) {
   for (const name of names) {
-    const wanted = { account: await accountIn(parts), name, globalName: true, exclusive: true };
+    const spec = { account: await accountIn(parts), name, globalName: true, exclusive: true };
     try {
-      await parts.objects.containers.create(wanted);
+      await parts.objects.containers.create(spec);
     } catch (error) {
       if (!isFailure(error, 'conflict') || error.code !== 'container-exists') throw error;
     }

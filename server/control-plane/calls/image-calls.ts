@@ -21,9 +21,9 @@ export function imageCalls(images: LocalImages, parts: ImageCallParts): Handlers
       const guest = await unregistered(images, parts.operations);
       return guest === undefined ? lines : [...lines, guest];
     },
-    'image-create': async ({ name, file, url, format, ...wanted }, report) => {
+    'image-create': async ({ name, file, url, format, ...spec }, report) => {
       const owner = (await parts.identity.projectId('admin')) ?? null;
-      const visibility = wanted.public === true ? ('public' as const) : ('shared' as const);
+      const visibility = spec.public === true ? ('public' as const) : ('shared' as const);
       const image = { name, owner, visibility };
       if (url !== undefined) {
         if (format === undefined)

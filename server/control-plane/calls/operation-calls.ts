@@ -41,20 +41,20 @@ export function operationCalls(
     },
     'operation-cancel': async (args) => operationView(await operations.cancel(args.id)),
     'event-list': async ({ after, type, limit = usual }) => {
-      const found = await events.list({ after, type, limit });
-      const cursor = found.at(-1)?.cursor ?? after ?? (await events.end());
-      return { events: found.map(eventView), cursor };
+      const page = await events.list({ after, type, limit });
+      const cursor = page.at(-1)?.cursor ?? after ?? (await events.end());
+      return { events: page.map(eventView), cursor };
     },
     'event-end': async () => ({ cursor: await events.end() }),
-    'audit-list': async (wanted) => {
+    'audit-list': async (query) => {
       const records = await audit.list({
-        userId: wanted.user,
-        projectId: wanted.project,
-        service: wanted.service,
-        action: wanted.action,
-        failed: wanted.failed,
-        sinceUs: timeOfText(wanted.since),
-        limit: wanted.limit ?? usual,
+        userId: query.user,
+        projectId: query.project,
+        service: query.service,
+        action: query.action,
+        failed: query.failed,
+        sinceUs: timeOfText(query.since),
+        limit: query.limit ?? usual,
       });
       return records.map(auditView);
     },

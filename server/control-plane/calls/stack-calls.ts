@@ -3,8 +3,8 @@ import type { StackExplanation } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
 export const stackCalls = (stacks: StackOperators): Handlers<'stack-'> => ({
-  'stack-plan': async ({ stack, ...wanted }) => {
-    return (await stacks.plan(stack, wanted)).map(
+  'stack-plan': async ({ stack, ...request }) => {
+    return (await stacks.plan(stack, request)).map(
       ({ name, type, effect, changes, reason, ...harm }) => ({
         resource: name,
         type,
@@ -22,13 +22,13 @@ export const stackCalls = (stacks: StackOperators): Handlers<'stack-'> => ({
     );
   },
   'stack-files': (args) => stacks.fileNames(args.stack),
-  'stack-replay': async ({ stack, group, days, ...wanted }) => {
-    return await stacks.replay(stack, group, days, wanted);
+  'stack-replay': async ({ stack, group, days, ...request }) => {
+    return await stacks.replay(stack, group, days, request);
   },
   'stack-explain': async (args): Promise<StackExplanation> => {
-    const { resources, ...said } = await stacks.explain(args.stack);
+    const { resources, ...explanation } = await stacks.explain(args.stack);
     return {
-      ...said,
+      ...explanation,
       resources: resources.map(({ waitsFor, forSeconds, reason, ...one }) => ({
         ...one,
         waits_for: waitsFor,

@@ -12,23 +12,25 @@ export function userCalls(
     'user-password': async ({ name, password }) => {
       await access.setPassword(name, password);
     },
-    'user-create': async (wanted) => {
-      const made = await identity.createUser({ ...wanted, s3: wanted.s3 ?? false });
+    'user-create': async (request) => {
+      const created = await identity.createUser({ ...request, s3: request.s3 ?? false });
       const user: CreatedUser = {
-        id: made.userId,
-        name: made.userName,
-        project: made.projectName,
-        project_id: made.projectId,
-        role: made.role,
-        ...(made.s3 === undefined
+        id: created.userId,
+        name: created.userName,
+        project: created.projectName,
+        project_id: created.projectId,
+        role: created.role,
+        ...(created.s3 === undefined
           ? {}
-          : { s3: { access_key: made.s3.accessKey, secret_key: made.s3.secretKey } }),
+          : { s3: { access_key: created.s3.accessKey, secret_key: created.s3.secretKey } }),
       };
       return user;
     },
     'user-account': async ({ project }) => {
-      const given = project.replace(/^AUTH_/, '');
-      const id = (await identity.hasProject(given)) ? given : await identity.projectId(project);
+      const reference = project.replace(/^AUTH_/, '');
+      const id = (await identity.hasProject(reference))
+        ? reference
+        : await identity.projectId(project);
       if (id !== undefined) return `AUTH_${id}`;
       const message = `There is no project ${project}. Give its ID, or its name in the default domain`;
       throw new Failure('missing', 'project-missing', message);

@@ -27,10 +27,10 @@ const listPage = 1000;
 export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
   const { volumes } = parts.gateway;
   return {
-    'volume-create': async (wanted, report) => {
+    'volume-create': async (request, report) => {
       const project = await projectOf(parts);
-      await checkNameFree(parts, wanted.name);
-      const { size, encrypt, retentionS, durability } = wanted;
+      await checkNameFree(parts, request.name);
+      const { size, encrypt, retentionS, durability } = request;
       if (encrypt !== undefined) await parts.gateway.keys.ensure(encrypt);
       const more = {
         ...(size === undefined ? {} : { sizeBytes: size }),
@@ -40,9 +40,9 @@ export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
         ...(retentionS === undefined ? {} : { retentionS }),
         ...(durability === undefined ? {} : { durability }),
       };
-      return await withSource(parts, wanted, report, async (source) => {
-        const made = await volumes.create({ name: wanted.name, project, ...more, ...source });
-        return await lineOf(parts, made);
+      return await withSource(parts, request, report, async (source) => {
+        const created = await volumes.create({ name: request.name, project, ...more, ...source });
+        return await lineOf(parts, created);
       });
     },
     'volume-list': async () => {
@@ -77,7 +77,7 @@ type Source = {
 
 async function withSource<T>(
   parts: VolumeCallParts,
-  wanted: { readonly file?: string; readonly object?: string; readonly image?: string },
+  request: { readonly file?: string; readonly object?: string; readonly image?: string },
   report: (progress: Progress) => void,
   use: (source: Source) => Promise<T>,
 ): Promise<T> {
@@ -86,13 +86,13 @@ async function withSource<T>(
     progressEveryMs,
   );
   try {
-    if (wanted.object !== undefined) return await withObject(parts, wanted.object, report, use);
+    if (request.object !== undefined) return await withObject(parts, request.object, report, use);
     // A clone of the volume that the image has already: no byte is copied.
-    if (wanted.image !== undefined)
-      return await use({ from: { volume: (await parts.images.volumeOf(wanted.image)).volumeId } });
-    if (wanted.file === undefined) return await use({});
-    await refuseNoDisk(wanted.file);
-    return await use({ from: { file: wanted.file } });
+    if (request.image !== undefined)
+      return await use({ from: { volume: (await parts.images.volumeOf(request.image)).volumeId } });
+    if (request.file === undefined) return await use({});
+    await refuseNoDisk(request.file);
+    return await use({ from: { file: request.file } });
   } finally {
     clearInterval(working);
   }
@@ -113,9 +113,9 @@ async function withObject<T>(
       `The source ${path} is not CONTAINER/OBJECT. Specify an object, an existing file or image:NAME`,
     );
   const account = accountOf(await projectOf(parts));
-  const place = { container: path.slice(0, slash), object: path.slice(slash + 1) };
+  const location = { container: path.slice(0, slash), object: path.slice(slash + 1) };
   const { objects, identity } = parts;
-  const source = await findOwnObject(objects, account, place);
+  const source = await findOwnObject(objects, account, location);
   const reader = await openObject(objects, source);
   if (await isRaw(reader)) {
     const imageAccount = accountOf(await serviceProject(identity));

@@ -92,13 +92,13 @@ async function readable(
   const first = await objects.objects.get({ container, name: object });
   const follow = { service: objects, mayRead, hopsMax: hopsMaxDefault };
   const { stored, at } = await followLinks(follow, first, container.account);
-  const place = at ?? { account: container.account, container: container.name, object };
+  const location = at ?? { account: container.account, container: container.name, object };
   // Its segments are found again later, without the caller: only who may read all of the account names a manifest.
-  if (isManifest(stored) && !(await objects.mayRead(identity, place.account, undefined)))
+  if (isManifest(stored) && !(await objects.mayRead(identity, location.account, undefined)))
     throw notThere();
   const etag = publicEtag(stored.info);
-  const { size } = await assemble(within(objects, place.account), stored);
-  return { ...place, etag, sizeBytes: size, isManifest: isManifest(stored) };
+  const { size } = await assemble(within(objects, location.account), stored);
+  return { ...location, etag, sizeBytes: size, isManifest: isManifest(stored) };
 }
 
 const isManifest = ({ info }: StoredObject) => info.kind === 'slo' || isDynamic(info);
@@ -130,9 +130,9 @@ export async function findOwnObject(
   const container = await objects.containers.open(account, name);
   const stored = await objects.objects.get({ container, name: object });
   const { size } = await assemble(within(objects, account), stored);
-  const place = { account, container: name, object };
+  const location = { account, container: name, object };
   return {
-    ...place,
+    ...location,
     etag: publicEtag(stored.info),
     sizeBytes: size,
     isManifest: isManifest(stored),

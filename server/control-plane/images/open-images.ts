@@ -75,14 +75,14 @@ function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes 
       if (present?.state === 'ready') return present.id;
       if (present !== undefined) await volumes.delete(present.id, { force: true });
       const from = { stream: bytes };
-      const made = await volumes.create({ id, name: id, project, sizeBytes, from, sealed: true });
-      return made.id;
+      const volume = await volumes.create({ id, name: id, project, sizeBytes, from, sealed: true });
+      return volume.id;
     },
     clone: async (id, source) => {
       const present = await find(id);
       if (present !== undefined) return present.id;
-      const made = await volumes.create({ id, name: id, project, sealed: true, from: source });
-      return made.id;
+      const volume = await volumes.create({ id, name: id, project, sealed: true, from: source });
+      return volume.id;
     },
     open: async (id) => {
       const present = await find(id);

@@ -13,7 +13,7 @@ import { type DoubtfulSource, startWorker, systemClock, threadPool, type Undo } 
 import type { RoleContext } from '../../process/context.ts';
 import type { Controller } from '../controller.ts';
 
-const lookAtBudgetsEveryMs = 900_000;
+const budgetCheckEveryMs = 900_000;
 
 export interface Billing {
   readonly service: MountableService;
@@ -28,7 +28,7 @@ export function openBilling(
 ): Billing {
   const common = { clock: systemClock, log: log.child({ room: 'billing' }) };
   const core = new BillingCore({ pool: threadPool, state, events, random, ...common });
-  const options = { ...common, restRatio: 1, idleMs: lookAtBudgetsEveryMs };
+  const options = { ...common, restRatio: 1, idleMs: budgetCheckEveryMs };
   const watch = startWorker(budgetWatch(core), options);
   opened.add(() => watch.stop());
   return {

@@ -89,10 +89,10 @@ async function connectMembers(
 ): Promise<void> {
   const { self, term } = hosts.controller;
   const members = async () => {
-    const found = [];
+    const addresses = [];
     for (const { name, member } of await hosts.list())
-      if (member) found.push({ name, ip: await ipOf(member.host), portBase: member.portBase });
-    return found;
+      if (member) addresses.push({ name, ip: await ipOf(member.host), portBase: member.portBase });
+    return addresses;
   };
   await networks.connect({
     folder,

@@ -18,7 +18,7 @@ export interface OpenRecoveryParts
   readonly copying: BackgroundWork | undefined;
 }
 
-const lookEveryMs = 1_000;
+const checkEveryMs = 1_000;
 const copiesEveryMs = 5_000;
 /** The start waits so long for the check and the repairs; they then continue in the background. */
 const startWaitMs = 20_000;
@@ -70,7 +70,7 @@ export async function openRecovery(
       throw error;
     }
   };
-  const look = async (signal: AbortSignal): Promise<void> => {
+  const poll = async (signal: AbortSignal): Promise<void> => {
     if (isChanged) await advance();
     if (needsRepair)
       for (const { ok, ...line } of await recovery.repair(signal))
@@ -83,12 +83,12 @@ export async function openRecovery(
   const first = Promise.withResolvers<void>();
   const deadline = systemClock.after(startWaitMs, first.resolve);
   const step = async (signal: AbortSignal) => {
-    await look(signal).finally(first.resolve);
+    await poll(signal).finally(first.resolve);
     return 'idle' as const;
   };
   const worker = startWorker(
     { name: 'database-generation', step },
-    { clock: systemClock, log, restRatio: 1, idleMs: lookEveryMs },
+    { clock: systemClock, log, restRatio: 1, idleMs: checkEveryMs },
   );
   opened.add(async () => {
     await worker.stop();

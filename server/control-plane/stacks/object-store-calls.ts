@@ -9,8 +9,8 @@ import type { Endpoints } from '#membership/endpoints';
 
 const prefix = '/object-store';
 
-export function objectStoreCalls({ api }: Endpoints, door: RawHandler): CallService {
-  const server = createServer((incoming, response) => door(incoming, response, prefix));
+export function objectStoreCalls({ api }: Endpoints, handler: RawHandler): CallService {
+  const server = createServer((incoming, response) => handler(incoming, response, prefix));
   const { host } = new URL(api);
   return async ({ token, method, path, headers }) => {
     const [near, far] = duplexPair();
@@ -27,12 +27,12 @@ export function objectStoreCalls({ api }: Endpoints, door: RawHandler): CallServ
         outgoing.once('response', resolve).on('error', reject).end(),
       );
       const text = await textOf(answer);
-      const told = recoded(answer.headers, 'latin1', 'utf8');
+      const responseHeaders = recoded(answer.headers, 'latin1', 'utf8');
       return {
         status: answer.statusCode ?? 500,
         body: { message: text.replace(/<h1>.*?<\/h1>|<\/?(html|p)>/g, '') || answer.statusMessage },
-        requestId: told['x-trans-id'],
-        raw: { url: `${api}${prefix}/v1`, headers: told, text },
+        requestId: responseHeaders['x-trans-id'],
+        raw: { url: `${api}${prefix}/v1`, headers: responseHeaders, text },
       };
     } catch (cause) {
       throw new Failure(

@@ -32,10 +32,10 @@ export function templateStore(
     return source === undefined ? undefined : await own.open(source);
   };
   const read = async (url: string, reader: TemplateReader, bytesMax: number) => {
-    const found = await find(url, reader);
-    if (found === undefined) return undefined;
-    if (found.sizeBytes > bytesMax) throw tooLarge(bytesMax);
-    return await bytesOf(found.read(0, found.sizeBytes), bytesMax);
+    const stored = await find(url, reader);
+    if (stored === undefined) return undefined;
+    if (stored.sizeBytes > bytesMax) throw tooLarge(bytesMax);
+    return await bytesOf(stored.read(0, stored.sizeBytes), bytesMax);
   };
   return {
     read: async (url, reader, bytesMax) =>
@@ -120,10 +120,10 @@ async function elsewhere(
     webDownloadTimeoutMs: downloadTimeoutMs,
     uploadIdleMs: downloadTimeoutMs,
   };
-  const found = await download(guard, text, new AbortController().signal);
+  const response = await download(guard, text, new AbortController().signal);
   try {
-    return await bytesOf(found.body, bytesMax);
+    return await bytesOf(response.body, bytesMax);
   } finally {
-    await found.close();
+    await response.close();
   }
 }

@@ -92,7 +92,7 @@ function presentMembers(
 
 const memberEntry = (
   name: string,
-  place: Pick<MemberEntry, 'zone' | 'region' | 'isPlaced' | 'devices'>,
+  placement: Pick<MemberEntry, 'zone' | 'region' | 'isPlaced' | 'devices'>,
 ): MemberEntry => ({
   name,
   id: name,
@@ -100,5 +100,5 @@ const memberEntry = (
   host: name,
   portBase: 0,
   state: 'active',
-  ...place,
+  ...placement,
 });

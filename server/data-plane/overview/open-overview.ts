@@ -76,7 +76,7 @@ export async function openOverview(
         reportOf(recorder.history, span, Math.floor(clock.nowUs() / 1e6)),
       'forecast-loss': async (loss) => (await forecasts()).forecastLoss(parts, loss),
       'forecast-join': async (join) => (await forecasts()).forecastJoin(parts, settings, join),
-      'replication-backlog': (place) => replicationBacklog(parts.objects, place),
+      'replication-backlog': (request) => replicationBacklog(parts.objects, request),
     },
   };
 }

@@ -61,14 +61,14 @@ export async function openGateway(
   const routing = isMember ? Promise.withResolvers<void>() : undefined;
   const keys = volumeKeys(folder, random, { ...keySources, isMember: () => isMember });
   const secret = ensureSecret(folder, 'volume-attachments', () => randomSecret(random, 32));
-  const place = { disk: systemDisk, folder: folder.path('gateway') };
+  const local = { disk: systemDisk, folder: folder.path('gateway') };
   const volumes = await createVolumes({
     tables: cluster.tables,
     blobs: cluster.blobs,
     cluster: traits,
     findMember: (gateway) => findMember?.(gateway),
-    ...place,
-    memory: await openKeptMemory({ ...place, clock: systemClock, random, log }),
+    ...local,
+    memory: await openKeptMemory({ ...local, clock: systemClock, random, log }),
     gateway: gatewayName(context.clusterId, context.name),
     secret: Buffer.from(secret, 'hex'),
     keys,

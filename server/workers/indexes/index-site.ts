@@ -32,9 +32,9 @@ export function indexSiteOf(parts: IndexSiteParts): IndexSite {
     watch,
     locate: (path) => locateIndex(path, { indexFolder, name, random, log }),
     async processOf(index) {
-      const [home, ...own] = await Promise.all([folder.root, place.folder, index].map(diskOf));
+      const [dataDisk, ...own] = await Promise.all([folder.root, place.folder, index].map(diskOf));
       // This process cannot outlive the disk of its data folder anyway.
-      if (own.every((disk) => disk === home)) return undefined;
+      if (own.every((disk) => disk === dataDisk)) return undefined;
       return () => threads.call(0, ensureCall, [own.join(' '), index]);
     },
   };
