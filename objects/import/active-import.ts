@@ -1,7 +1,7 @@
 /** One container's import, opened for a request or for the background copy. */
 import type { Container } from '../containers/container-service.ts';
+import { readContainer } from '../containers/read-container-row.ts';
 import type { ObjectContext } from '../context.ts';
-import { readContainer } from '../replication/read-container.ts';
 import { configOf, type ImportConfig } from './import-rows.ts';
 import { hasImport, type ImportHost, type ImportSource, importingField } from './import-service.ts';
 

@@ -21,8 +21,8 @@ import {
 import { Pace } from '#common/shares/pace';
 import { sameVersion } from '#wire';
 import type { Container, ContainerService } from '../containers/container-service.ts';
+import { readContainer } from '../containers/read-container-row.ts';
 import type { DutyPlace } from '../duties.ts';
-import { readContainer } from '../replication/read-container.ts';
 import { ActiveImport, type ImportParts } from './active-import.ts';
 import { changeConfig } from './import-config.ts';
 import {

@@ -1,8 +1,8 @@
 /** The operator's commands, and the background jobs of this process. */
 import { Failure, Gate, reportFailure, reportSuccess } from '#common';
 import type { Container, ContainerService } from '../containers/container-service.ts';
+import { readContainer } from '../containers/read-container-row.ts';
 import { createDuties, type DutyPlace } from '../duties.ts';
-import { readContainer } from '../replication/read-container.ts';
 import { listAll } from '../rows/list-all.ts';
 import { decodeSummary, holdsObject } from '../rows/object-row.ts';
 import { versionTable } from '../rows/tables.ts';

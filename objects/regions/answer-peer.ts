@@ -1,8 +1,8 @@
 /** Answers the calls of one peer region. */
 import { type Gate, isFailure } from '#common';
 import type { Container } from '../containers/container-service.ts';
+import { readContainer } from '../containers/read-container-row.ts';
 import { checkName } from '../live-rows.ts';
-import { readContainer } from '../replication/read-container.ts';
 import {
   type Copy,
   compareRevisions,

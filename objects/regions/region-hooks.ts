@@ -6,6 +6,7 @@ import type {
   ContainerService,
   CreateContainer,
 } from '../containers/container-service.ts';
+import { readContainer } from '../containers/read-container-row.ts';
 import type { ObjectContext } from '../context.ts';
 import type {
   DeleteOptions,
@@ -16,7 +17,6 @@ import type {
   PutOutcome,
   WriteConditions,
 } from '../object-service.ts';
-import { readContainer } from '../replication/read-container.ts';
 import type { ObjectRow } from '../rows/object-row.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import type { AsyncBuckets } from './async-buckets.ts';

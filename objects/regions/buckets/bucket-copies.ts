@@ -7,11 +7,11 @@ import type {
   CreateContainer,
 } from '../../containers/container-service.ts';
 import { countContainer, isEmpty } from '../../containers/count-container.ts';
+import { readContainer } from '../../containers/read-container-row.ts';
 import { createDuties, type DutyPlace, placeOf } from '../../duties.ts';
 import { objectFailure } from '../../failures.ts';
 import { importRefused } from '../../import/import-config.ts';
 import { isImporting } from '../../import/import-service.ts';
-import { readContainer } from '../../replication/read-container.ts';
 import {
   type BucketRegions,
   type Copy,

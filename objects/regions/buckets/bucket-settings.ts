@@ -3,9 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { Failure, isFailure } from '#common';
 import { containerMissing, leaseWaitMs } from '../../containers/change-container.ts';
 import type { Container, ContainerChange } from '../../containers/container-service.ts';
+import { readContainer } from '../../containers/read-container-row.ts';
 import { createDuties, type DutyPlace, placeOf } from '../../duties.ts';
 import { objectFailure } from '../../failures.ts';
-import { readContainer } from '../../replication/read-container.ts';
 import {
   type BucketRegions,
   type Copy,

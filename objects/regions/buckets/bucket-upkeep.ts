@@ -1,8 +1,8 @@
 /** Carries a bucket through changes of its copies. It runs when the container's row changes, and throws `notYet` to be run again. */
 import { inParallel } from '#common';
 import type { Container } from '../../containers/container-service.ts';
+import { readContainer } from '../../containers/read-container-row.ts';
 import { dropPrevious } from '../../drop-previous.ts';
-import { readContainer } from '../../replication/read-container.ts';
 import { objectRef, objectTable, versionTable } from '../../rows/tables.ts';
 import {
   type BucketRegions,

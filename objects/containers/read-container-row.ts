@@ -1,8 +1,8 @@
-import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import type { DutyPlace } from '../duties.ts';
 import { decodeContainer } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
+import type { Container } from './container-service.ts';
 
 /** Reads a container's row, past the cache. */
 export async function readContainer(
