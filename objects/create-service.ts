@@ -39,8 +39,9 @@ import {
   withRegionalContainers,
   withRegionalObjects,
 } from './regions/region-hooks.ts';
-import { type FeedOptions, LazyReplication } from './replication/start-replication.ts';
+import type { OpenReplication } from './replication/replication-service.ts';
 import { VersionCopies } from './replication/version-copies.ts';
+import { withoutReplication } from './replication/without-replication.ts';
 import type { ObjectSettings } from './settings.ts';
 import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
@@ -57,7 +58,7 @@ export interface ObjectServiceOptions {
   readonly log: Logger;
   readonly settings: ObjectSettings;
   /** Without it, this process replicates nothing. */
-  readonly feed?: FeedOptions;
+  readonly replication?: OpenReplication;
   /** Called when a container is first imported. */
   readonly importHost?: () => Promise<ImportHost>;
   /** This process alone writes and reads these tables; see `blob-garbage.ts`. */
@@ -153,7 +154,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   };
   threads?.offer('process ID', () => context.processId);
   const containers = createContainers(context);
-  const replication = new LazyReplication(context, given.feed);
+  const replication = (given.replication ?? withoutReplication)(context);
   const recentUsage = new RecentUsage(context, threads ?? soleThread());
   const local: Omit<ObjectService, 'imports'> = {
     accounts: createAccounts(context, recentUsage),

@@ -4,7 +4,7 @@ export { type CodingPolicy, parseCodingPolicies } from './blobs/coding-policies.
 export { lentBlobs, objectReferrers } from './blobs/references.ts';
 export * from './conditions.ts';
 export * from './containers/container-service.ts';
-export type { ObjectServiceOptions } from './create-service.ts';
+export type { ObjectContext } from './context.ts';
 export * from './create-service.ts';
 export * from './duties.ts';
 export * from './encryption/key-store.ts';

@@ -1,5 +1,6 @@
 /** Sends the changed objects of containers elsewhere. Container sync, S3 replication and asynchronous buckets are its consumers. */
 import type { Container } from '../containers/container-service.ts';
+import type { ObjectContext } from '../context.ts';
 import type { DutyPlace } from '../duties.ts';
 
 export interface ScanPage {
@@ -66,6 +67,9 @@ export interface Replication {
   /** Undefined unless this process is the follower. It reads no row. */
   localProgress(): Promise<Progress | undefined>;
 }
+
+/** Called once, when the object service is created. `replicator/feed/` implements it. */
+export type OpenReplication = (context: ObjectContext) => Replication & { close(): Promise<void> };
 
 export const replicationDuty = 'replication';
 

@@ -1,6 +1,8 @@
 /** A Swift test server over an in-memory cluster, with two projects. */
+
 import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { createObjectService, type ObjectService } from '#objects';
+import { feedReplication } from '#replicator/feed/lazy-replication';
 import { createMemoryCluster, type MemoryCluster } from '../../objects/testing/memory-cluster.ts';
 import type { Authenticator, Identity } from '../authenticator.ts';
 import { createSwiftServer } from '../server.ts';
@@ -83,7 +85,7 @@ export async function startSwiftServer(
   const objects = createObjectService({
     tables: cluster.tables,
     blobs: cluster.blobs,
-    feed: { open: cluster.openFeed, pollMs: 10 },
+    replication: feedReplication({ open: cluster.openFeed, pollMs: 10 }),
     ...shared,
   });
   const server = await createSwiftServer({

@@ -1,4 +1,5 @@
 /** What every worker of an API node opens: a cluster client, the object service, and the S3 and Swift listeners. */
+
 import { performance } from 'node:perf_hooks';
 import { trustedProxiesOf } from '#cloud/api/settings';
 import { type Cluster, createCluster, ownedTables } from '#cluster';
@@ -10,6 +11,7 @@ import { addressOf } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
 import { createObjectService, type ObjectService } from '#objects';
 import { createS3Server, createSwiftServer } from '#proxy';
+import { feedReplication } from '#replicator/feed/lazy-replication';
 import { replicationTargets } from '../foreign/replication-targets.ts';
 import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
 import type { RoleContext, SharedCounters } from '../process/context.ts';
@@ -63,7 +65,7 @@ export function createObjects(
       : tables,
     blobs,
     workers: workers && { threads: workers.threads, blobHolds: workers.counters.blobHolds },
-    feed: { open: cluster.openFeed },
+    replication: feedReplication({ open: cluster.openFeed }),
     deletions: { disk: systemDisk, path: folder.path('replicator', 'deletions') },
     importHost: async () => {
       const { importHost } = await import('../foreign/import/import-host.ts');

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
-import { backlogRow, checkpointRow, scanRow } from '../../replication/feed-rows.ts';
+import { backlogRow, checkpointRow, scanRow } from '../../../replicator/feed/feed-rows.ts';
 import { regionsOf, withRegions } from '../bucket-regions.ts';
 import { decodeDeletion } from '../stamps/deletion-records.ts';
 import { decodeStamp, encodeStamp } from '../stamps/stamp.ts';

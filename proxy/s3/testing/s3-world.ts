@@ -10,6 +10,7 @@ import {
   systemClock,
 } from '#common';
 import { createObjectService, type ObjectService } from '#objects';
+import { feedReplication } from '#replicator/feed/lazy-replication';
 import {
   createMemoryCluster,
   type MemoryCluster,
@@ -106,7 +107,9 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
   const objects = createObjectService({
     tables,
     blobs,
-    ...(options.store === undefined && { feed: { open: cluster.openFeed, pollMs: 10 } }),
+    ...(options.store === undefined && {
+      replication: feedReplication({ open: cluster.openFeed, pollMs: 10 }),
+    }),
     settings,
     ...shared,
   });

@@ -40,19 +40,19 @@ const bugs: readonly Bug[] = [
   },
   {
     name: 'lag leaves out the backlog',
-    file: 'objects/replication/job.ts',
+    file: 'replicator/feed/job.ts',
     from: 'this.backlog.sinceUs, scanUs',
     to: 'scanUs',
   },
   {
     name: 'the cursors pass names that are only in memory',
-    file: 'objects/replication/follower.ts',
+    file: 'replicator/feed/follower.ts',
     from: 'for (const job of jobs) await job.save();',
     to: '',
   },
   {
     name: 'a gap in the feed starts no scan',
-    file: 'objects/replication/follower.ts',
+    file: 'replicator/feed/follower.ts',
     from: 'if (pass.hasGap) this.epoch =',
     to: 'if (pass.hasGap) this.epoch ||=',
   },

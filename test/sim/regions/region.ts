@@ -2,6 +2,7 @@
  * One simulated region: three devices in memory, and one or two members that run the real cluster
  * client, object service and follower.
  */
+
 import { type Cluster, clusterSettings, createCluster, fixedPlacement, type Rows } from '#cluster';
 import {
   assert,
@@ -19,6 +20,7 @@ import {
   type ObjectService,
   objectSettings,
 } from '#objects';
+import { feedReplication } from '#replicator/feed/lazy-replication';
 import type { LinkEndpoint } from '#replicator/regions/link-endpoint';
 import type { Regions } from '#replicator/regions/region-interfaces';
 import { RegionStore } from '#replicator/regions/region-store';
@@ -136,12 +138,11 @@ export class Region {
       settings: defaultsOf(clusterSettings),
       metrics: createMetrics(),
     });
-    const feed = { open: cluster.openFeed, pollMs: 400 };
     const objects = createObjectService({
       ...common,
       ...cluster,
       settings,
-      feed,
+      replication: feedReplication({ open: cluster.openFeed, pollMs: 400 }),
       secret: salt,
       soleCoordinator: this.size === 1,
       mapLifeMs: 5_000,

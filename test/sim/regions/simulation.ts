@@ -2,7 +2,7 @@
 // These modules load lazily otherwise, which would take real time.
 import '../../../cluster/feed/quorum-feed.ts';
 import '../../../objects/regions/async-buckets.ts';
-import '../../../objects/replication/candidate.ts';
+import '../../../replicator/feed/candidate.ts';
 import { isFailure } from '#common';
 import { drive } from '../simulation/drive.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';

@@ -1,12 +1,17 @@
 /** The follower's jobs: one for each destination of each container, kept equal to what the containers' rows say. */
-import type { Container } from '../containers/container-service.ts';
-import { readContainer } from '../containers/read-container-row.ts';
-import type { ObjectContext } from '../context.ts';
-import { allPlaces, createDuties, type DutyPlace } from '../duties.ts';
-import { listAll } from '../rows/list-all.ts';
+import {
+  allPlaces,
+  type Consumer,
+  type Container,
+  createDuties,
+  type DutyPlace,
+  jobIdOf,
+  type ObjectContext,
+  replicationDuty,
+} from '#objects';
+import { listAll, readContainer } from '#objects/for-replicator';
 import { allJobs, backlogOf, type Checkpoint, type Scan, scanRow } from './feed-rows.ts';
 import { Job, settingsName } from './job.ts';
-import { type Consumer, jobIdOf, replicationDuty } from './replication-service.ts';
 
 interface Options {
   readonly consumers: readonly Consumer[];

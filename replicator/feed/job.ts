@@ -8,12 +8,10 @@
 import { setMaxListeners } from 'node:events';
 import type { StoredRow } from '#cluster';
 import { inParallel } from '#common';
-import type { Container } from '../containers/container-service.ts';
-import type { ObjectContext } from '../context.ts';
+import type { Consumer, Container, Destination, JobProgress, ObjectContext } from '#objects';
 import { Backlog } from './backlog.ts';
 import { allJobs, type Scan, scanRow } from './feed-rows.ts';
 import { JobFailures, wholeJob } from './job-failures.ts';
-import type { Consumer, Destination, JobProgress } from './replication-service.ts';
 
 interface JobOptions {
   readonly id: string;

@@ -1,15 +1,17 @@
 /** Loads the feed's follower once a container has a destination. Until then the feed is off. */
 import type { OpenFeed } from '#cluster';
 import { KeyedLocks, type RunningWorker, type StepOutcome, startWorker } from '#common';
-import type { ObjectContext } from '../context.ts';
-import { createDuties, type DutyPlace } from '../duties.ts';
-import type { Candidate } from './candidate.ts';
 import {
   type Consumer,
+  createDuties,
+  type DutyPlace,
+  type ObjectContext,
+  type OpenReplication,
   type Progress,
   type Replication,
   replicationDuty,
-} from './replication-service.ts';
+} from '#objects';
+import type { Candidate } from './candidate.ts';
 
 export interface FeedOptions {
   readonly open: OpenFeed;
@@ -20,16 +22,20 @@ export interface FeedOptions {
 const defaultPollMs = 200;
 const idlePolls = 15;
 
-export class LazyReplication implements Replication {
+export function feedReplication(feed: FeedOptions): OpenReplication {
+  return (context) => new LazyReplication(context, feed);
+}
+
+class LazyReplication implements Replication {
   private readonly context: ObjectContext;
-  private readonly feed: FeedOptions | undefined;
+  private readonly feed: FeedOptions;
   private readonly consumers = new Set<Consumer>();
   private readonly restarts = new KeyedLocks();
   private candidate: Promise<Candidate> | undefined;
   private worker: RunningWorker | undefined;
   private isActive = false;
 
-  constructor(context: ObjectContext, feed: FeedOptions | undefined) {
+  constructor(context: ObjectContext, feed: FeedOptions) {
     this.context = context;
     this.feed = feed;
   }
@@ -65,7 +71,7 @@ export class LazyReplication implements Replication {
     return this.restarts.within('', async () => {
       await this.worker?.stop();
       const { feed, context } = this;
-      if (feed === undefined || this.consumers.size === 0) return;
+      if (this.consumers.size === 0) return;
       const pollMs = feed.pollMs ?? defaultPollMs;
       this.worker = startWorker(
         { name: 'change feed', step: (signal) => this.step({ ...feed, pollMs }, signal) },

@@ -1,10 +1,10 @@
 import './candidate.ts';
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, silentLogger } from '#common';
+import { createObjectService, type Destination } from '#objects';
+import { objectSettings } from '#objects/settings';
 import { World } from '../../cluster/testing/world.ts';
-import { createObjectService } from '../create-service.ts';
-import { objectSettings } from '../settings.ts';
-import type { Destination } from './replication-service.ts';
+import { feedReplication } from './lazy-replication.ts';
 
 const place = { account: 'a', name: 'c' };
 
@@ -19,7 +19,7 @@ function setUp() {
     const service = createObjectService({
       ...cluster,
       ...common,
-      feed: { open: cluster.openFeed },
+      replication: feedReplication({ open: cluster.openFeed }),
     });
     const destination: Destination = {
       key: 'k',

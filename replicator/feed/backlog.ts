@@ -1,10 +1,8 @@
 /** The names that wait for one destination. It has one row for each name, so it cannot outgrow the container and its deletions. */
 import type { PartitionTotals, StoredRow } from '#cluster';
+import type { Container, ObjectContext } from '#objects';
+import { listAll, objectRef } from '#objects/for-replicator';
 import { sameVersion } from '#wire';
-import type { Container } from '../containers/container-service.ts';
-import type { ObjectContext } from '../context.ts';
-import { listAll } from '../rows/list-all.ts';
-import { objectRef } from '../rows/tables.ts';
 import { backlogOf, backlogRow } from './feed-rows.ts';
 
 const never = Number.POSITIVE_INFINITY;

@@ -4,11 +4,10 @@
  */
 import type { StoredRow } from '#cluster';
 import { isFailure, messageOf, reportSuccess } from '#common';
+import type { ObjectContext, Progress } from '#objects';
 import { sameVersion, type Version } from '#wire';
-import type { ObjectContext } from '../context.ts';
 import { type Checkpoint, checkpointRef, checkpointRow } from './feed-rows.ts';
 import { checkpointPolls, Follower, type FollowerOptions } from './follower.ts';
-import type { Progress } from './replication-service.ts';
 
 const leasePolls = 40;
 /** A process that lacks one of the last holder's consumers would drop its jobs, so it lets others go first. */

@@ -9,12 +9,10 @@
  */
 import type { FeedCursors, FeedReader, OpenFeed, RowRef } from '#cluster';
 import { isFailure, messageOf, randomHex, reportFailure, reportSuccess } from '#common';
-import type { ObjectContext } from '../context.ts';
-import { containerTable } from '../rows/tables.ts';
-import { containerAt } from '../shards/shard-map.ts';
+import type { Consumer, ObjectContext, Progress } from '#objects';
+import { containerAt, containerTable } from '#objects/for-replicator';
 import type { Checkpoint } from './feed-rows.ts';
 import { JobSet } from './job-set.ts';
-import type { Consumer, Progress } from './replication-service.ts';
 
 export interface FollowerOptions {
   readonly open: OpenFeed;
