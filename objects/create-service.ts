@@ -173,10 +173,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     },
     replication,
     regions: context.regions,
-    joinRegions: async (joining) => {
-      const { AsyncBuckets } = await import('./regions/async-buckets.ts');
-      return new AsyncBuckets({ ...joining, context, containers, replication });
-    },
+    internals: { context, localContainers: containers },
     versions: new VersionCopies(context),
     close: async () => {
       await replication.close();

@@ -5,8 +5,82 @@
  * stamps, so it works below the client operations. These functions do not authorize and do not
  * check quotas. The calls in the other direction are the hooks in `replication/DESIGN.md`.
  */
+export { borrowedField } from './blobs/blob-shares.ts';
+export { stopwatch, tooSlow } from './blobs/body-writer.ts';
+export { codeForLength } from './blobs/coding-policies.ts';
+export { readBlobs } from './blobs/stored-object.ts';
+export { containerMissing, leaseWaitMs } from './containers/change-container.ts';
+export { defaultPolicy } from './containers/containers.ts';
+export { countContainer, isEmpty } from './containers/count-container.ts';
+export { byPresentContainer, type PresentContainer } from './containers/present-container.ts';
 export { readContainer } from './containers/read-container-row.ts';
+export { deleteObject } from './delete-object.ts';
+export { dropPrevious } from './drop-previous.ts';
+export { checkName, infoOf } from './live-rows.ts';
+export { rewriteBlobs } from './move-object.ts';
+export { createObjects, writeRow, writeRowHere } from './objects.ts';
+export {
+  type BucketRegions,
+  type Copy,
+  checkCreated,
+  compareRevisions,
+  copyOf,
+  getRegions,
+  isBeingCreated,
+  localField,
+  notYet,
+  peersOf,
+  type Shared,
+  sharedField,
+  sharedOf,
+  withRegions,
+} from './regions/bucket-regions.ts';
+export type { ContainerUpdate, Proposal } from './regions/region-hooks.ts';
+export {
+  type Deletion,
+  decodeDeletion,
+  deletionsOf,
+  findDeletion,
+  recordDeletion,
+  type Slot,
+} from './regions/stamps/deletion-records.ts';
+export { writableRegions } from './regions/stamps/local-writes.ts';
+export {
+  compareStamps,
+  compareWrites,
+  decodeStamp,
+  encodeStamp,
+  follows,
+  impliedOrder,
+  proposalField,
+  type Stamp,
+  stampOf,
+  withStamp,
+} from './regions/stamps/stamp.ts';
+export { swapRow } from './regions/stamps/swap-row.ts';
+export { deleteRows } from './rows/delete-rows.ts';
 export { listAll } from './rows/list-all.ts';
-export { containerTable, objectRef } from './rows/tables.ts';
+export {
+  type BodyBlob,
+  decodeObjectRow,
+  decodeRowVersion,
+  encodeObjectRow,
+  type ObjectRow,
+} from './rows/object-row.ts';
+export { containerTable, objectRef, objectTable, versionTable } from './rows/tables.ts';
 export { typedRow } from './rows/typed-row.ts';
+export { publicVersionId } from './rows/version-block.ts';
 export { containerAt } from './shards/shard-map.ts';
+export { updateObject } from './update-object.ts';
+export { type Change, changeVersions } from './versions/change-versions.ts';
+export { type VersionedRef, versionMissing } from './versions/find-version.ts';
+export { isLeftover } from './versions/legacy-versions.ts';
+export { NameVersions } from './versions/name-versions.ts';
+export { placeVersion, reviseVersion } from './versions/place-version.ts';
+export {
+  bytelessEntry,
+  type Entry,
+  toVersionRow,
+  type VersionRow,
+} from './versions/version-rows.ts';
+export { writePending } from './versions/version-table.ts';

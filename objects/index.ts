@@ -1,4 +1,5 @@
 /** The dialect-free object service over `cluster`. */
+
 export * from './accounts/account-service.ts';
 export { type CodingPolicy, parseCodingPolicies } from './blobs/coding-policies.ts';
 export { lentBlobs, objectReferrers } from './blobs/references.ts';
@@ -16,9 +17,7 @@ export * from './import/import-service.ts';
 export * from './large-objects.ts';
 export * from './object-service.ts';
 export * from './records.ts';
-export type { AsyncBuckets } from './regions/async-buckets.ts';
 export { isAtHome, regionsOf } from './regions/bucket-regions.ts';
-export type { BucketCalls, RegionLink, RegionPolicy } from './regions/region-link.ts';
 export * from './replication/replication-service.ts';
 export { type ListedVersion, receiptPrefix, versionTimeUs } from './replication/version-copies.ts';
 export { ownerField } from './rows/owner.ts';

@@ -4,6 +4,7 @@ import type { WriteMode } from '#cluster';
 import type { AccountService } from './accounts/account-service.ts';
 import type { CodingPolicy } from './blobs/coding-policies.ts';
 import type { Container, ContainerService } from './containers/container-service.ts';
+import type { ObjectContext } from './context.ts';
 import type { Duties } from './duties.ts';
 import type { KeyStore } from './encryption/key-store.ts';
 import type { ObjectEncryption, WriteKey } from './encryption/object-encryption.ts';
@@ -11,9 +12,7 @@ import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { Fields } from './fields.ts';
 import type { Imports } from './import/imports.ts';
 import type { Records } from './records.ts';
-import type { AsyncBuckets } from './regions/async-buckets.ts';
 import type { RegionHooks } from './regions/region-hooks.ts';
-import type { RegionOptions } from './regions/region-link.ts';
 import type { Replication } from './replication/replication-service.ts';
 import type { VersionCopies } from './replication/version-copies.ts';
 import type { ContainerShards } from './shards/container-shards.ts';
@@ -282,6 +281,13 @@ export interface ReadableObjects {
   readonly objects: Pick<ObjectOperations, 'get'>;
 }
 
+/** The arguments of the functions in `for-replicator.ts`. */
+export interface ObjectInternals {
+  readonly context: ObjectContext;
+  /** Acts on this region's copy of a container, without involving its home region. */
+  readonly localContainers: ContainerService;
+}
+
 /** The dialect-free object store: Swift and S3 parse, call this, and render. */
 export interface ObjectService {
   readonly accounts: AccountService;
@@ -300,7 +306,8 @@ export interface ObjectService {
   readonly versions: VersionCopies;
   imports(): Promise<Imports>;
   readonly regions: RegionHooks;
-  joinRegions(options: RegionOptions): Promise<AsyncBuckets>;
+  /** Only for `replicator/`. */
+  readonly internals: ObjectInternals;
   readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive'>;
   /** Ends `soleCoordinator` for good. Another API node may start when this has resolved. */
   endSoleCoordination(): Promise<void>;

@@ -1,5 +1,5 @@
 /** Starts, changes and ends an import. The container's row alone decides whether one is active. */
-import { Failure, randomHex } from '#common';
+import { randomHex } from '#common';
 import type {
   Container,
   ContainerChange,
@@ -16,13 +16,11 @@ import {
   hasImport,
   importField,
   importingField,
+  importRefused,
   isImporting,
   type SourceBucket,
   type StartImport,
 } from './import-service.ts';
-
-export const importRefused = (message: string): Failure =>
-  new Failure('conflict', 'import-refused', message);
 
 function withConfig({ [importingField]: _, ...system }: Fields, config: ImportConfig): Fields {
   return {

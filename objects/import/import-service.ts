@@ -103,3 +103,6 @@ export interface StartImport extends DutyPlace, ImportOptions {
 }
 
 export type ImportStatus = ImportConfig & Omit<ImportProgress, 'holder'>;
+
+export const importRefused = (message: string): Failure =>
+  new Failure('conflict', 'import-refused', message);

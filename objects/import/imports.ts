@@ -8,7 +8,7 @@ import { decodeSummary, holdsObject } from '../rows/object-row.ts';
 import { versionTable } from '../rows/tables.ts';
 import type { ImportParts } from './active-import.ts';
 import { maybeMarker, recordDeletion } from './deletion-records.ts';
-import { changeConfig, importRefused, planStart } from './import-config.ts';
+import { changeConfig, planStart } from './import-config.ts';
 import { ImportJob, workOf } from './import-job.ts';
 import { configOf, progressOf, progressRef, progressRow, progressRows } from './import-rows.ts';
 import {
@@ -16,6 +16,7 @@ import {
   type ImportOptions,
   type ImportStatus,
   importDuty,
+  importRefused,
   isImporting,
   type SourceBucket,
   type StartImport,

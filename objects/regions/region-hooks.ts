@@ -19,7 +19,6 @@ import type {
 } from '../object-service.ts';
 import type { ObjectRow } from '../rows/object-row.ts';
 import { versioningOf } from '../versions/versioning.ts';
-import type { AsyncBuckets } from './async-buckets.ts';
 import { regionsOf } from './bucket-regions.ts';
 
 export type ContainerUpdate = Parameters<ContainerService['update']>[2];
@@ -45,8 +44,6 @@ export interface JoinedBuckets extends Pick<ObjectOperations, 'restore'> {
 
 export class RegionHooks {
   joined: JoinedBuckets | undefined;
-  /** For the operator. */
-  buckets: AsyncBuckets | undefined;
   /** The latest clock reading that this process has stamped a write with. */
   stampedUs = 0;
 

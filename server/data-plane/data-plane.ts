@@ -17,7 +17,6 @@ import { processMetrics } from '../workers/worker-threads.ts';
 import { containerCalls } from './calls/container-calls.ts';
 import { importCalls } from './calls/import-calls.ts';
 import { keyCalls } from './calls/key-calls.ts';
-import { policyCalls } from './calls/policy-calls.ts';
 import { roundCalls } from './calls/round-calls.ts';
 import { type ClusterPort, openClusterPort } from './cluster-port.ts';
 import { type Objects, openObjects } from './objects.ts';
@@ -96,7 +95,6 @@ function storageCalls(
     ...containerCalls(objects),
     ...importCalls(objects),
     ...keyCalls(objects),
-    ...policyCalls(objects),
     ...roundCalls(replicator, settings.replicator),
     ...ringCalls({ ...parts, openDevice, partitionsMax, bytesPerSecond }),
   };

@@ -9,8 +9,9 @@ import { machine, membershipCallTable } from '#membership/call-table';
 import type { RingPlan } from '#membership/ring/ring-plan';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { LossForecast } from '#membership/status/machine-types';
-import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
+import type { ImportStatus, ShardState } from '#objects';
 import type { BucketCopies, ConflictPage } from '#replicator/regions/bucket-lines';
+import type { RegionPolicy } from '#replicator/regions/buckets/bucket-calls';
 import { regionCallTable } from '#replicator/regions/call-table';
 import {
   type ArgumentsOf,

@@ -1,6 +1,7 @@
 /** Asynchronous buckets in the other workers. Only the main thread is linked to other regions, so they call those through it. */
 import { KeyedLocks, type ThreadCalls } from '#common';
-import type { ObjectService, RegionLink } from '#objects';
+import type { ObjectService } from '#objects';
+import type { RegionLink } from '#replicator/regions/buckets/bucket-calls';
 import type { RoleContext } from '../process/context.ts';
 import {
   callsOf,
@@ -56,7 +57,8 @@ export function followRegions(
         call: (region, urgent) =>
           callsThrough((name, values) => callRegion(region, urgent, name, values)),
       };
-      const buckets = await objects.joinRegions({ link, stored });
+      const { AsyncBuckets } = await import('#replicator/regions/buckets/async-buckets');
+      const buckets = new AsyncBuckets(objects, { link, stored });
       joined = { state: next, close: () => buckets.close() };
     }
   };

@@ -3,8 +3,8 @@ import type { FailingWork, JobStatus, KeyAndCertificate, ThreadCalls } from '#co
 import type { ThreadEnd } from '#common/threads/shared-transport';
 import type { MapFile } from '#membership/cluster-map';
 import type { Place } from '#membership/ports';
-import type { RegionLink } from '#objects';
 import type { Traffic } from '#proxy/traffic';
+import type { RegionLink } from '#replicator/regions/buckets/bucket-calls';
 import type { RingEpochs, TlsIdentity } from '#wire';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
 import type { SharedCounters } from '../process/context.ts';

@@ -25,8 +25,8 @@ object-row:
   3: objects/rows/golden/object-row-v3-coded.bin
   4: objects/rows/golden/object-row-v4-head.bin
 replication:
-  test: objects/regions/golden/replication.test.ts
-  1: objects/regions/golden/replication-v1.json
+  test: replicator/regions/buckets/golden/replication.test.ts
+  1: replicator/regions/buckets/golden/replication-v1.json
 metrics-history:
   test: cloud/dashboard/history/golden/metrics-history.test.ts
   1: cloud/dashboard/history/golden/metrics-history-1.json

@@ -1,17 +1,19 @@
 /** The operator's calls about asynchronous buckets. */
 import { Failure, isoSeconds } from '#common';
-import { type AsyncBuckets, type ObjectService, regionsOf } from '#objects';
+import { type ObjectService, regionsOf } from '#objects';
 import type { BucketCopies } from '#replicator/regions/bucket-lines';
+import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import type { Handlers } from '../../operator/call-table.ts';
 
 const conflictsMax = 1_000;
 
-export function policyCalls({
-  regions,
-  containers,
-}: ObjectService): Handlers<'policy-' | 'conflict-'> {
+export function policyCalls(
+  { containers }: ObjectService,
+  findBuckets: () => AsyncBuckets | undefined,
+): Handlers<'policy-' | 'conflict-'> {
   const buckets = (): AsyncBuckets => {
-    if (regions.buckets !== undefined) return regions.buckets;
+    const opened = findBuckets();
+    if (opened !== undefined) return opened;
     throw new Failure(
       'missing',
       'region-missing',
@@ -38,7 +40,7 @@ export function policyCalls({
     };
   };
   return {
-    'policy-list': async () => (await regions.buckets?.policies.list()) ?? [],
+    'policy-list': async () => (await findBuckets()?.policies.list()) ?? [],
     'policy-add': (policy) => buckets().policies.add(policy),
     'policy-remove': async ({ name }) => {
       await buckets().policies.remove(name);

@@ -4,11 +4,12 @@ import { ControlRecords } from '#cluster/control-records';
 import { Failure, isFailure, type Timer, Undo, unlessLate } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { Handlers } from '../../operator/call-table.ts';
+import { policyCalls } from '../calls/policy-calls.ts';
 import type { DataPlaneParts } from '../parts.ts';
 import type { OpenedRegions, RegionParts } from './open-regions.ts';
 
 export interface LazyRegions {
-  readonly calls: Handlers<'region-' | 'to-regions'>;
+  readonly calls: Handlers<'region-' | 'to-regions' | 'policy-' | 'conflict-'>;
   /** Undefined in a cloud without regions. */
   status(): ReturnType<OpenedRegions['status']> | undefined;
   /** Opens the link if the region record exists. */
@@ -65,6 +66,7 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
   });
   return {
     calls: {
+      ...policyCalls(parts.objects, () => regions?.buckets()),
       'region-invite': async (...call) => (await open()).calls['region-invite'](...call),
       'region-join': async (...call) => (await open()).calls['region-join'](...call),
       'region-status': async (...call) => (await find())?.calls['region-status'](...call) ?? [],

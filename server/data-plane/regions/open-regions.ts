@@ -3,6 +3,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { renderAddress, type Undo } from '#common';
 import type { Place } from '#membership/ports';
 import { addressOf } from '#membership/ports';
+import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import { invoke } from '#replicator/regions/link/remote-calls';
 import { tlsTransport } from '#replicator/regions/link/tls-transport';
 import { openLinkEndpoint } from '#replicator/regions/link-endpoint';
@@ -15,8 +16,8 @@ import {
   type PeerCalls,
 } from '../../interfaces/region-calls.ts';
 import type { Handlers } from '../../operator/call-table.ts';
+import { openBuckets } from './open-buckets.ts';
 import type { RegionContext } from './region-context.ts';
-import { regionRoles } from './region-roles.ts';
 
 export interface RegionParts extends Omit<RegionContext, 'regions'> {
   readonly place: Place;
@@ -24,6 +25,8 @@ export interface RegionParts extends Omit<RegionContext, 'regions'> {
 
 export interface OpenedRegions {
   readonly calls: Handlers<'region-' | 'to-regions'>;
+  /** Undefined until the region has joined another. */
+  buckets(): AsyncBuckets | undefined;
   status(): { readonly regions: readonly RegionLine[]; readonly problems: readonly string[] };
   /** Fails the calls in flight, so that the roles close without waiting for them. */
   disconnect(): Promise<void>;
@@ -33,6 +36,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
   const { cluster, salt, context, control, folder, place, endpoints } = parts;
   const { clock, random, log, metrics } = context;
   const address = advertisedAddress(parts);
+  let buckets: AsyncBuckets | undefined;
   const link = await openLinkEndpoint({
     tables: cluster.tables,
     salt,
@@ -46,13 +50,18 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
     endpoints,
     identity: controlService<IdentityControl>(control, 'identity'),
     controlPlane: controlService<PeerCalls>(control, 'peer'),
-    roles: regionRoles.map((role) => (regions) => role({ ...parts, regions }, opened)),
+    roles: [
+      async (regions) => {
+        buckets = await openBuckets({ ...parts, regions }, opened);
+      },
+    ],
   });
   const report = { ...link, clock };
   meterRegions(report, metrics);
   const linkCalls: LinkCalls = link.controlPlaneCalls;
   return {
     calls: { ...link.commands, 'to-regions': (call) => invoke(linkCalls, call) },
+    buckets: () => buckets,
     status: () => {
       const regions = regionLines(report);
       return { regions, problems: regionProblems(regions) };

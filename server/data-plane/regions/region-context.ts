@@ -1,6 +1,5 @@
 /** The components that a user of the link between regions receives. */
 import type { Cluster } from '#cluster';
-import type { Undo } from '#common';
 import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { ObjectService } from '#objects';
@@ -20,6 +19,3 @@ export interface RegionContext {
   readonly control: ControlPlane;
   readonly context: RoleContext;
 }
-
-/** Opened on every member before it serves peers: at startup, or at the region's first join. */
-export type RegionRole = (region: RegionContext, opened: Undo) => Promise<void>;

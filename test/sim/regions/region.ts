@@ -13,14 +13,10 @@ import {
   type Random,
   type VirtualClock,
 } from '#common';
-import {
-  type AsyncBuckets,
-  type BucketCalls,
-  createObjectService,
-  type ObjectService,
-  objectSettings,
-} from '#objects';
+import { createObjectService, type ObjectService, objectSettings } from '#objects';
 import { feedReplication } from '#replicator/feed/lazy-replication';
+import { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
+import type { BucketCalls } from '#replicator/regions/buckets/bucket-calls';
 import type { LinkEndpoint } from '#replicator/regions/link-endpoint';
 import type { Regions } from '#replicator/regions/region-interfaces';
 import { RegionStore } from '#replicator/regions/region-store';
@@ -149,7 +145,7 @@ export class Region {
     });
     let buckets: AsyncBuckets | undefined;
     const role = async (regions: Regions) => {
-      buckets = await this.openBuckets(objects, regions);
+      buckets = this.openBuckets(objects, regions);
     };
     const link = await this.openLink(index, clock, [role]);
     assert(buckets !== undefined, 'the region has joined');
@@ -161,8 +157,8 @@ export class Region {
     claim();
   }
 
-  private async openBuckets(objects: ObjectService, regions: Regions): Promise<AsyncBuckets> {
-    const buckets = await objects.joinRegions({
+  private openBuckets(objects: ObjectService, regions: Regions): AsyncBuckets {
+    const buckets = new AsyncBuckets(objects, {
       link: {
         self: () => regions.self,
         peers: () => regions.list(),

@@ -10,7 +10,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
-import type { BucketCalls } from '#objects';
+import type { BucketCalls } from '#replicator/regions/buckets/bucket-calls';
 import { HostClock } from '../simulation/host-clock.ts';
 import { RegionNetwork } from './link/network.ts';
 import { Region, type Surroundings } from './region.ts';

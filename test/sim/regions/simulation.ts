@@ -1,7 +1,6 @@
 /** Asynchronous buckets in three regions with clock skew, long cuts and a lost region. */
 // These modules load lazily otherwise, which would take real time.
 import '../../../cluster/feed/quorum-feed.ts';
-import '../../../objects/regions/async-buckets.ts';
 import '../../../replicator/feed/candidate.ts';
 import { isFailure } from '#common';
 import { drive } from '../simulation/drive.ts';

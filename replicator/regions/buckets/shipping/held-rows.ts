@@ -2,19 +2,19 @@
 import { Buffer } from 'node:buffer';
 import type { StoredRow } from '#cluster';
 import { isFailure } from '#common';
-import { borrowedField } from '../../blobs/blob-shares.ts';
-import type { ObjectContext } from '../../context.ts';
-import type { DutyPlace } from '../../duties.ts';
-import { objectFailure } from '../../failures.ts';
-import type { Page } from '../../fields.ts';
-import { checkName } from '../../live-rows.ts';
-import { rewriteBlobs } from '../../move-object.ts';
-import type { ObjectRef } from '../../object-service.ts';
-import { writeRow } from '../../objects.ts';
-import { deleteRows } from '../../rows/delete-rows.ts';
-import { decodeObjectRow, encodeObjectRow } from '../../rows/object-row.ts';
-import type { Entry } from '../../versions/version-rows.ts';
-import { stampOf } from '../stamps/stamp.ts';
+import type { DutyPlace, ObjectContext, ObjectRef, Page } from '#objects';
+import { objectFailure } from '#objects/failures';
+import {
+  borrowedField,
+  checkName,
+  decodeObjectRow,
+  deleteRows,
+  type Entry,
+  encodeObjectRow,
+  rewriteBlobs,
+  stampOf,
+  writeRow,
+} from '#objects/for-replicator';
 
 export interface Conflict {
   readonly object: string;

@@ -1,9 +1,9 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
-import { backlogRow, checkpointRow, scanRow } from '../../../replicator/feed/feed-rows.ts';
-import { regionsOf, withRegions } from '../bucket-regions.ts';
-import { decodeDeletion } from '../stamps/deletion-records.ts';
-import { decodeStamp, encodeStamp } from '../stamps/stamp.ts';
+import { regionsOf, withRegions } from '../../../../objects/regions/bucket-regions.ts';
+import { decodeDeletion } from '../../../../objects/regions/stamps/deletion-records.ts';
+import { decodeStamp, encodeStamp } from '../../../../objects/regions/stamps/stamp.ts';
+import { backlogRow, checkpointRow, scanRow } from '../../../feed/feed-rows.ts';
 
 const golden = JSON.parse(fs.readFileSync(`${import.meta.dirname}/replication-v1.json`, 'utf8'));
 const row = (name: string) => ({ sort: 'cat\0null', meta: Buffer.from(golden[name]) });

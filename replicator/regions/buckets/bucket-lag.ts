@@ -1,11 +1,15 @@
 /** How far each bucket has reached each peer. */
-import type { Container } from '../../containers/container-service.ts';
-import { createDuties } from '../../duties.ts';
-import type { ObjectInfo } from '../../object-service.ts';
-import { jobIdOf, type Progress, replicationDuty } from '../../replication/replication-service.ts';
-import { type Copy, getRegions, peersOf, regionsOf } from '../bucket-regions.ts';
-import type { Site } from '../region-link.ts';
-import { stampOf } from '../stamps/stamp.ts';
+import {
+  type Container,
+  createDuties,
+  jobIdOf,
+  type ObjectInfo,
+  type Progress,
+  regionsOf,
+  replicationDuty,
+} from '#objects';
+import { type Copy, getRegions, peersOf, stampOf } from '#objects/for-replicator';
+import type { Site } from './bucket-calls.ts';
 
 export interface BucketLag {
   readonly region: string;

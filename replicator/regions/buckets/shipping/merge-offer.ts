@@ -4,34 +4,45 @@
  */
 import { Buffer } from 'node:buffer';
 import { assert } from '#common';
-import { borrowedField } from '../../blobs/blob-shares.ts';
-import { stopwatch, tooSlow } from '../../blobs/body-writer.ts';
-import type { Container } from '../../containers/container-service.ts';
-import { byPresentContainer, type PresentContainer } from '../../containers/present-container.ts';
-import type { ObjectContext } from '../../context.ts';
-import { dropPrevious } from '../../drop-previous.ts';
-import type { ObjectInfo, ObjectRef } from '../../object-service.ts';
-import { receiptPrefix } from '../../replication/version-copies.ts';
-import { encodeObjectRow } from '../../rows/object-row.ts';
-import { objectRef } from '../../rows/tables.ts';
-import { changeVersions } from '../../versions/change-versions.ts';
-import { placeVersion, reviseVersion } from '../../versions/place-version.ts';
-import { type Entry, toVersionRow, type VersionRow } from '../../versions/version-rows.ts';
-import { versioningOf } from '../../versions/versioning.ts';
-import { copyOf, getRegions, notYet } from '../bucket-regions.ts';
-import type { Offer, Verdict } from '../region-link.ts';
-import { findDeletion, recordDeletion } from '../stamps/deletion-records.ts';
 import {
+  type Container,
+  type ObjectContext,
+  type ObjectInfo,
+  type ObjectRef,
+  receiptPrefix,
+  versioningOf,
+} from '#objects';
+import {
+  borrowedField,
+  byPresentContainer,
+  changeVersions,
   compareStamps,
   compareWrites,
+  copyOf,
   decodeStamp,
+  dropPrevious,
+  type Entry,
+  encodeObjectRow,
   encodeStamp,
+  findDeletion,
   follows,
+  getRegions,
   impliedOrder,
+  notYet,
+  objectRef,
+  type PresentContainer,
+  placeVersion,
+  recordDeletion,
+  reviseVersion,
   type Stamp,
   stampOf,
-} from '../stamps/stamp.ts';
-import { swapRow } from '../stamps/swap-row.ts';
+  stopwatch,
+  swapRow,
+  tooSlow,
+  toVersionRow,
+  type VersionRow,
+} from '#objects/for-replicator';
+import type { Offer, Verdict } from '../bucket-calls.ts';
 import { keepConflict } from './held-rows.ts';
 import { type Bytes, receiveBytes, receiveFields } from './receive-content.ts';
 

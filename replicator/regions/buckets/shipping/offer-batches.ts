@@ -1,7 +1,7 @@
 /** Gathers the small offers of one bucket to one peer into few calls. */
-import type { Container } from '../../containers/container-service.ts';
-import { bucketRef } from '../buckets/bucket-settings.ts';
-import type { Offer, Site, Verdict } from '../region-link.ts';
+import type { Container } from '#objects';
+import type { Offer, Site, Verdict } from '../bucket-calls.ts';
+import { bucketRef } from '../bucket-settings.ts';
 
 interface Batch {
   readonly offers: Offer[];

@@ -1,12 +1,11 @@
 /** Asynchronous buckets as a consumer of the change feed: one job for each peer's copy, and one for the upkeep of this region's. */
 import { Failure, isFailure } from '#common';
-import type { Container } from '../containers/container-service.ts';
-import type { Consumer, Destination } from '../replication/replication-service.ts';
-import { type Copy, copyOf, getRegions, peersOf, regionsOf } from './bucket-regions.ts';
-import { consumerName } from './buckets/bucket-lag.ts';
-import { bucketRef } from './buckets/bucket-settings.ts';
-import { keepBucket } from './buckets/bucket-upkeep.ts';
-import type { Site } from './region-link.ts';
+import { type Consumer, type Container, type Destination, regionsOf } from '#objects';
+import { type Copy, copyOf, getRegions, peersOf } from '#objects/for-replicator';
+import type { Site } from './bucket-calls.ts';
+import { consumerName } from './bucket-lag.ts';
+import { bucketRef } from './bucket-settings.ts';
+import { keepBucket } from './bucket-upkeep.ts';
 import { scanDifferences } from './shipping/compare-copies.ts';
 import { purgeAfterMs, purgeDeletions } from './shipping/purge-deletions.ts';
 import type { Shipper } from './shipping/shipper.ts';

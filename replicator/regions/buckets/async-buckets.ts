@@ -1,20 +1,25 @@
-/** Puts asynchronous buckets together, in each member of a region that has joined others (objects/regions/DESIGN.md). */
+/** Puts asynchronous buckets together, in each member of a region that has joined others (replicator/regions/buckets/DESIGN.md). */
+
 import { Gate, KeyedLocks, type RunningWorker, type StepOutcome, startWorker } from '#common';
-import type { Container } from '../containers/container-service.ts';
-import { defaultPolicy } from '../containers/containers.ts';
-import { allPlaces, createDuties, type DutyPlace } from '../duties.ts';
-import type { Page } from '../fields.ts';
-import type { ObjectRef } from '../object-service.ts';
-import type { Progress } from '../replication/replication-service.ts';
-import { deleteRows } from '../rows/delete-rows.ts';
+import {
+  allPlaces,
+  type Container,
+  createDuties,
+  type DutyPlace,
+  type ObjectRef,
+  type ObjectService,
+  type Page,
+  type Progress,
+} from '#objects';
+import { defaultPolicy, deleteRows, deletionsOf } from '#objects/for-replicator';
 import { type AnswerParts, answerPeer } from './answer-peer.ts';
-import { cleanupDuty, createBucket, deleteBucket, setRegions } from './buckets/bucket-copies.ts';
-import { type BucketLag, bucketLags, objectStatus } from './buckets/bucket-lag.ts';
-import { changeSettings } from './buckets/bucket-settings.ts';
-import { RegionPolicies } from './buckets/region-policies.ts';
+import type { BucketCalls, Region, RegionOptions, Site } from './bucket-calls.ts';
+import { cleanupDuty, createBucket, deleteBucket, setRegions } from './bucket-copies.ts';
+import { type BucketLag, bucketLags, objectStatus } from './bucket-lag.ts';
+import { changeSettings } from './bucket-settings.ts';
 import { HomeDecisions } from './home-decisions.ts';
 import { regionConsumer } from './region-consumer.ts';
-import type { BucketCalls, Region, RegionOptions, Site } from './region-link.ts';
+import { RegionPolicies } from './region-policies.ts';
 import {
   type Conflict,
   expireHeldRows,
@@ -23,7 +28,6 @@ import {
 } from './shipping/held-rows.ts';
 import { restoreAsCopy } from './shipping/newest-is-current.ts';
 import { Shipper } from './shipping/shipper.ts';
-import { deletionsOf } from './stamps/deletion-records.ts';
 
 const defaults = { pollMs: 1_000, pieceBytes: 4 * 1024 * 1024, stored: () => undefined };
 const sweepPolls = 600;
@@ -37,16 +41,16 @@ export class AsyncBuckets {
   private sending: { readonly regions: string; stop(): Promise<void> } | undefined;
   private progress: Progress | undefined;
 
-  constructor(given: Omit<Site, keyof RegionOptions> & RegionOptions) {
-    const site = { ...defaults, ...given };
+  constructor({ internals, replication }: ObjectService, options: RegionOptions) {
+    const { context, localContainers: containers } = internals;
+    const site = { ...defaults, ...options, context, containers, replication };
     const [shipper, policies] = [new Shipper(site), new RegionPolicies(site)];
     const home = new HomeDecisions(site, shipper);
     const merges = new Gate({ name: 'region merges', inFlightMax: 128, waitingMax: 10_000 });
     this.site = site;
     this.policies = policies;
     this.parts = { site, shipper, home, policies, merges };
-    const { context, pollMs } = site;
-    context.regions.buckets = this;
+    const { pollMs } = site;
     context.regions.joined = {
       regionNames: () => [site.link.self(), ...site.link.peers()].map(({ name }) => name),
       policyNames: () => policies.cached.map(({ name }) => name),

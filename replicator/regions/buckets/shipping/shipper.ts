@@ -7,12 +7,17 @@
 import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { Failure, inParallel } from '#common';
-import type { ObjectRef } from '../../object-service.ts';
-import { NameVersions } from '../../versions/name-versions.ts';
-import { type Copy, getRegions, notYet } from '../bucket-regions.ts';
-import { bucketRef } from '../buckets/bucket-settings.ts';
-import type { Offer, Site, Verdict } from '../region-link.ts';
-import { encodeStamp, withStamp } from '../stamps/stamp.ts';
+import type { ObjectRef } from '#objects';
+import {
+  type Copy,
+  encodeStamp,
+  getRegions,
+  NameVersions,
+  notYet,
+  withStamp,
+} from '#objects/for-replicator';
+import type { Offer, Site, Verdict } from '../bucket-calls.ts';
+import { bucketRef } from '../bucket-settings.ts';
 import { mergeOffer } from './merge-offer.ts';
 import { type Held, readName } from './name-state.ts';
 import { makeRegular } from './newest-is-current.ts';

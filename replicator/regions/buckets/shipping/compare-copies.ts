@@ -1,16 +1,19 @@
 /** Finds the names in which a peer's copy differs, by digests of pages of keys and stamps. */
 import { hash } from 'node:crypto';
 import type { StoredRow } from '#cluster';
-import type { Container } from '../../containers/container-service.ts';
-import type { ObjectContext } from '../../context.ts';
-import type { ScanPage } from '../../replication/replication-service.ts';
-import { decodeObjectRow } from '../../rows/object-row.ts';
-import { objectTable, versionTable } from '../../rows/tables.ts';
-import { type Copy, getRegions } from '../bucket-regions.ts';
-import { bucketRef } from '../buckets/bucket-settings.ts';
-import type { RowRange, Site } from '../region-link.ts';
-import { deletionsOf } from '../stamps/deletion-records.ts';
-import { encodeStamp, stampOf } from '../stamps/stamp.ts';
+import type { Container, ObjectContext, ScanPage } from '#objects';
+import {
+  type Copy,
+  decodeObjectRow,
+  deletionsOf,
+  encodeStamp,
+  getRegions,
+  objectTable,
+  stampOf,
+  versionTable,
+} from '#objects/for-replicator';
+import type { RowRange, Site } from '../bucket-calls.ts';
+import { bucketRef } from '../bucket-settings.ts';
 
 const pageRows = 1_000;
 /** Then the deletion records. A position is the number of its phase, and the last key. */

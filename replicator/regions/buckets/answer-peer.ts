@@ -1,28 +1,17 @@
 /** Answers the calls of one peer region. */
 import { type Gate, isFailure } from '#common';
-import type { Container } from '../containers/container-service.ts';
-import { readContainer } from '../containers/read-container-row.ts';
-import { checkName } from '../live-rows.ts';
+import { type Container, isAtHome, regionsOf } from '#objects';
 import {
   type Copy,
+  checkName,
   compareRevisions,
+  compareWrites,
   copyOf,
+  decodeStamp,
   getRegions,
-  isAtHome,
   notYet,
-  regionsOf,
-} from './bucket-regions.ts';
-import { deleteAtHome, isEmptyHere, setRegions } from './buckets/bucket-copies.ts';
-import {
-  bucketRef,
-  changeSettings,
-  openForPeer,
-  reviseRegions,
-  settingsOf,
-} from './buckets/bucket-settings.ts';
-import { askHome } from './buckets/bucket-upkeep.ts';
-import type { RegionPolicies } from './buckets/region-policies.ts';
-import type { HomeDecisions } from './home-decisions.ts';
+  readContainer,
+} from '#objects/for-replicator';
 import type {
   BucketCalls,
   BucketRef,
@@ -31,13 +20,23 @@ import type {
   Region,
   Site,
   Verdict,
-} from './region-link.ts';
+} from './bucket-calls.ts';
+import { deleteAtHome, isEmptyHere, setRegions } from './bucket-copies.ts';
+import {
+  bucketRef,
+  changeSettings,
+  openForPeer,
+  reviseRegions,
+  settingsOf,
+} from './bucket-settings.ts';
+import { askHome } from './bucket-upkeep.ts';
+import type { HomeDecisions } from './home-decisions.ts';
+import type { RegionPolicies } from './region-policies.ts';
 import { compareRange } from './shipping/compare-copies.ts';
 import { mergeOffer } from './shipping/merge-offer.ts';
 import { readName } from './shipping/name-state.ts';
 import { endTransfer, stagedPieces, stagePiece } from './shipping/receive-content.ts';
 import type { Shipper } from './shipping/shipper.ts';
-import { compareWrites, decodeStamp } from './stamps/stamp.ts';
 
 export interface AnswerParts {
   readonly site: Site;

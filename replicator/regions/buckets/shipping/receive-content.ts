@@ -1,22 +1,24 @@
 /** Stores the bytes that another region sends, in this region's own copies or fragments and under its own master keys. */
 import { Buffer } from 'node:buffer';
-import { noVersion } from '#wire';
-import { codeForLength } from '../../blobs/coding-policies.ts';
-import type { Container } from '../../containers/container-service.ts';
-import type { ObjectContext } from '../../context.ts';
-import type { Fields } from '../../fields.ts';
-import { infoOf } from '../../live-rows.ts';
-import type { ObjectInfo } from '../../object-service.ts';
-import { listAll } from '../../rows/list-all.ts';
+import {
+  type Container,
+  type Fields,
+  type ObjectContext,
+  type ObjectInfo,
+  storageClassField,
+} from '#objects';
 import {
   type BodyBlob,
+  codeForLength,
   decodeObjectRow,
   encodeObjectRow,
+  infoOf,
+  listAll,
+  notYet,
   type ObjectRow,
-} from '../../rows/object-row.ts';
-import { storageClassField } from '../../rows/storage-class.ts';
-import { notYet } from '../bucket-regions.ts';
-import type { Content, Piece } from '../region-link.ts';
+} from '#objects/for-replicator';
+import { noVersion } from '#wire';
+import type { Content, Piece } from '../bucket-calls.ts';
 import { transfers } from './held-rows.ts';
 
 export interface Bytes extends Pick<ObjectRow, 'blobs' | 'uploadId'> {

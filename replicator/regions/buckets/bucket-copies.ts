@@ -1,29 +1,32 @@
 /** Creates and deletes asynchronous buckets, and gives them other regions. Each region concerned must be reachable. */
 
 import { Failure, isFailure, randomHex } from '#common';
-import type {
-  Container,
-  ContainerService,
-  CreateContainer,
-} from '../../containers/container-service.ts';
-import { countContainer, isEmpty } from '../../containers/count-container.ts';
-import { readContainer } from '../../containers/read-container-row.ts';
-import { createDuties, type DutyPlace, placeOf } from '../../duties.ts';
-import { objectFailure } from '../../failures.ts';
-import { importRefused } from '../../import/import-config.ts';
-import { isImporting } from '../../import/import-service.ts';
+import {
+  type Container,
+  type ContainerService,
+  type CreateContainer,
+  createDuties,
+  type DutyPlace,
+  importRefused,
+  isAtHome,
+  isImporting,
+  placeOf,
+  regionsOf,
+} from '#objects';
+import { objectFailure } from '#objects/failures';
 import {
   type BucketRegions,
   type Copy,
   checkCreated,
+  countContainer,
   getRegions,
-  isAtHome,
   isBeingCreated,
+  isEmpty,
   peersOf,
-  regionsOf,
+  readContainer,
   withRegions,
-} from '../bucket-regions.ts';
-import type { Region, RegionPolicy, Site } from '../region-link.ts';
+} from '#objects/for-replicator';
+import type { Region, RegionPolicy, Site } from './bucket-calls.ts';
 import {
   announce,
   bucketRef,

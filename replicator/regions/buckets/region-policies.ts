@@ -1,8 +1,8 @@
 /** The storage policies that make a bucket asynchronous. Each region of a policy stores it. */
 import { Failure } from '#common';
-import { defaultPolicy } from '../../containers/containers.ts';
-import { createRecords } from '../../records.ts';
-import type { RegionPolicy, Site } from '../region-link.ts';
+import { createRecords } from '#objects';
+import { defaultPolicy } from '#objects/for-replicator';
+import type { RegionPolicy, Site } from './bucket-calls.ts';
 
 const place = { kind: 'region-policy', owner: '' };
 const policiesMax = 100;

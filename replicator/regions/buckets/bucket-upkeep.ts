@@ -1,23 +1,21 @@
 /** Carries a bucket through changes of its copies. It runs when the container's row changes, and throws `notYet` to be run again. */
 import { inParallel } from '#common';
-import type { Container } from '../../containers/container-service.ts';
-import { readContainer } from '../../containers/read-container-row.ts';
-import { dropPrevious } from '../../drop-previous.ts';
-import { objectRef, objectTable, versionTable } from '../../rows/tables.ts';
+import { type Container, isAtHome, regionsOf } from '#objects';
 import {
   type BucketRegions,
   type Copy,
   copyOf,
+  dropPrevious,
   getRegions,
-  isAtHome,
   isBeingCreated,
   notYet,
+  objectRef,
+  objectTable,
   peersOf,
-  regionsOf,
-} from '../bucket-regions.ts';
-import type { Site } from '../region-link.ts';
-import { scanDifferences } from '../shipping/compare-copies.ts';
-import type { Shipper } from '../shipping/shipper.ts';
+  readContainer,
+  versionTable,
+} from '#objects/for-replicator';
+import type { Site } from './bucket-calls.ts';
 import { detach, endCopy, finishCreation } from './bucket-copies.ts';
 import { throughUsOf } from './bucket-lag.ts';
 import {
@@ -32,6 +30,8 @@ import {
   outwaitWriters,
   reviseRegions,
 } from './bucket-settings.ts';
+import { scanDifferences } from './shipping/compare-copies.ts';
+import type { Shipper } from './shipping/shipper.ts';
 
 /** A creation, a deletion or a change of policy that has not gone on after so many polls was interrupted. */
 const abandonedPolls = 30;

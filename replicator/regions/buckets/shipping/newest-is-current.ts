@@ -1,14 +1,17 @@
 /** Regions agree on the current version because it is the newest. So where Swift makes an older one current, a copy of it is added instead. */
-import { borrowedField } from '../../blobs/blob-shares.ts';
-import { byPresentContainer } from '../../containers/present-container.ts';
-import type { ObjectContext } from '../../context.ts';
-import { rewriteBlobs } from '../../move-object.ts';
-import type { ObjectInfo, ObjectRef } from '../../object-service.ts';
-import { type Change, changeVersions } from '../../versions/change-versions.ts';
-import { type VersionedRef, versionMissing } from '../../versions/find-version.ts';
-import type { NameVersions } from '../../versions/name-versions.ts';
-import { bytelessEntry, type Entry } from '../../versions/version-rows.ts';
-import { versioningOf } from '../../versions/versioning.ts';
+import { type ObjectContext, type ObjectInfo, type ObjectRef, versioningOf } from '#objects';
+import {
+  borrowedField,
+  byPresentContainer,
+  bytelessEntry,
+  type Change,
+  changeVersions,
+  type Entry,
+  type NameVersions,
+  rewriteBlobs,
+  type VersionedRef,
+  versionMissing,
+} from '#objects/for-replicator';
 
 export function restoreAsCopy(context: ObjectContext, ref: VersionedRef): Promise<ObjectInfo> {
   return byPresentContainer(context, ref, (under) =>

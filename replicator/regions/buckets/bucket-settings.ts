@@ -1,30 +1,36 @@
 /** A bucket's settings are decided at its home under a rising revision. A region that meets a newer revision fetches it from whoever has it. */
 import { isDeepStrictEqual } from 'node:util';
 import { Failure, isFailure } from '#common';
-import { containerMissing, leaseWaitMs } from '../../containers/change-container.ts';
-import type { Container, ContainerChange } from '../../containers/container-service.ts';
-import { readContainer } from '../../containers/read-container-row.ts';
-import { createDuties, type DutyPlace, placeOf } from '../../duties.ts';
-import { objectFailure } from '../../failures.ts';
+import {
+  type Container,
+  type ContainerChange,
+  createDuties,
+  type DutyPlace,
+  isAtHome,
+  placeOf,
+  regionsOf,
+} from '#objects';
+import { objectFailure } from '#objects/failures';
 import {
   type BucketRegions,
+  type ContainerUpdate,
   type Copy,
   checkCreated,
   compareRevisions,
+  containerMissing,
   copyOf,
   getRegions,
-  isAtHome,
+  leaseWaitMs,
   localField,
   notYet,
   peersOf,
-  regionsOf,
+  readContainer,
   type Shared,
   sharedField,
   sharedOf,
   withRegions,
-} from '../bucket-regions.ts';
-import type { ContainerUpdate } from '../region-hooks.ts';
-import type { BucketCalls, BucketRef, BucketSettings, Region, Site } from '../region-link.ts';
+} from '#objects/for-replicator';
+import type { BucketCalls, BucketRef, BucketSettings, Region, Site } from './bucket-calls.ts';
 
 /** Workers that find their buckets by duty, and drop those without rules. */
 const ruleDuties = ['lifecycle', 'inventory'];

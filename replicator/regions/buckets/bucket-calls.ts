@@ -1,11 +1,15 @@
 /** What asynchronous buckets need of the link between regions, and the calls that they make over it. */
-import type { ContainerService } from '../containers/container-service.ts';
-import type { ObjectContext } from '../context.ts';
-import type { DutyPlace } from '../duties.ts';
-import type { Fields } from '../fields.ts';
-import type { DeleteOptions, DeleteOutcome, WriteConditions } from '../object-service.ts';
-import type { Replication } from '../replication/replication-service.ts';
-import type { Slot } from './stamps/deletion-records.ts';
+import type {
+  ContainerService,
+  DeleteOptions,
+  DeleteOutcome,
+  DutyPlace,
+  Fields,
+  ObjectContext,
+  Replication,
+  WriteConditions,
+} from '#objects';
+import type { Slot } from '#objects/for-replicator';
 
 export interface Region {
   readonly name: string;

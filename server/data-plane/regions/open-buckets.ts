@@ -1,11 +1,17 @@
 /** Runs asynchronous buckets over the link between regions. */
-import type { BucketCalls, RegionLink } from '#objects';
+import type { Undo } from '#common';
+import { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
+import type { BucketCalls, RegionLink } from '#replicator/regions/buckets/bucket-calls';
 import { shareRegions } from '../../workers/region-workers.ts';
-import type { RegionRole } from './region-context.ts';
+import type { RegionContext } from './region-context.ts';
 
 const service = 'buckets';
 
-export const bucketRole: RegionRole = async ({ regions, objects, control, context }, opened) => {
+/** Called on every member before it serves peers: at startup, or at the region's first join. */
+export async function openBuckets(
+  { regions, objects, control, context }: RegionContext,
+  opened: Undo,
+): Promise<AsyncBuckets> {
   const link: RegionLink = {
     self: () => regions.self,
     peers: () => regions.list(),
@@ -13,7 +19,7 @@ export const bucketRole: RegionRole = async ({ regions, objects, control, contex
     isReachable: (region) => regions.isReachable(region),
     call: (region, urgent) => regions.of<BucketCalls>(region, service, { urgent }),
   };
-  const buckets = await objects.joinRegions({
+  const buckets = new AsyncBuckets(objects, {
     link,
     stored: (account) => control.stored(account),
   });
@@ -30,4 +36,5 @@ export const bucketRole: RegionRole = async ({ regions, objects, control, contex
   regions.offer(service, (from) => buckets.calls(from));
   regions.addLag(async () => (await buckets.lags()).map((lag) => ({ ...lag, kind: 'bucket' })));
   await buckets.update(regions.isSender());
-};
+  return buckets;
+}

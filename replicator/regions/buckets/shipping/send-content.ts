@@ -1,12 +1,10 @@
 /** Sends an object's stored bytes to a peer: with its row if they are few, otherwise ahead of it in pieces. */
 import { Buffer } from 'node:buffer';
 import { Gate, giveBack, inParallel } from '#common';
-import { readBlobs } from '../../blobs/stored-object.ts';
-import type { Container } from '../../containers/container-service.ts';
-import { encodeObjectRow, type ObjectRow } from '../../rows/object-row.ts';
-import { storageClassField } from '../../rows/storage-class.ts';
-import { bucketRef } from '../buckets/bucket-settings.ts';
-import type { Content, Site } from '../region-link.ts';
+import { type Container, storageClassField } from '#objects';
+import { encodeObjectRow, type ObjectRow, readBlobs } from '#objects/for-replicator';
+import type { Content, Site } from '../bucket-calls.ts';
+import { bucketRef } from '../bucket-settings.ts';
 import { isLocalField } from './merge-offer.ts';
 
 export interface Sending {

@@ -6,33 +6,42 @@
  * 3. It ships the name back, also after a refusal, so that the client then reads what the decision rested on.
  */
 import { isFailure, randomHex } from '#common';
-import { notJustified } from '../conditions.ts';
-import { deleteObject } from '../delete-object.ts';
-import { isRefusal } from '../failures.ts';
-import type { Fields } from '../fields.ts';
-import { checkName } from '../live-rows.ts';
-import type {
-  DeleteOptions,
-  DeleteOutcome,
-  ObjectFields,
-  ObjectInfo,
-  ObjectRef,
-  PutOutcome,
-  UpdateOptions,
-} from '../object-service.ts';
-import { createObjects, writeRowHere } from '../objects.ts';
-import { updateObject } from '../update-object.ts';
-import { lockFields } from '../versions/version-lock.ts';
-import { type Copy, getRegions, isAtHome, notYet, peersOf } from './bucket-regions.ts';
-import { bucketRef, callHome, homeOf } from './buckets/bucket-settings.ts';
-import type { Proposal } from './region-hooks.ts';
-import type { Accepted, Offer, Proposed, Site } from './region-link.ts';
+import {
+  type DeleteOptions,
+  type DeleteOutcome,
+  type Fields,
+  isAtHome,
+  lockFields,
+  notJustified,
+  type ObjectFields,
+  type ObjectInfo,
+  type ObjectRef,
+  type PutOutcome,
+  type UpdateOptions,
+} from '#objects';
+import { isRefusal } from '#objects/failures';
+import {
+  type Copy,
+  checkName,
+  createObjects,
+  deleteObject,
+  encodeStamp,
+  getRegions,
+  notYet,
+  type Proposal,
+  peersOf,
+  proposalField,
+  stampOf,
+  updateObject,
+  writableRegions,
+  writeRowHere,
+} from '#objects/for-replicator';
+import type { Accepted, Offer, Proposed, Site } from './bucket-calls.ts';
+import { bucketRef, callHome, homeOf } from './bucket-settings.ts';
 import { mergeOffer } from './shipping/merge-offer.ts';
 import { endTransfer, receiveBytes, receiveFields } from './shipping/receive-content.ts';
 import { metaOf } from './shipping/send-content.ts';
 import { offerOf, type Shipper, urgentBytesMax } from './shipping/shipper.ts';
-import { writableRegions } from './stamps/local-writes.ts';
-import { encodeStamp, proposalField, stampOf } from './stamps/stamp.ts';
 
 /** At the home: the object, and the copy that asks. */
 type Asked = ObjectRef & { readonly to: Copy };

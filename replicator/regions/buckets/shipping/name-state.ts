@@ -1,16 +1,19 @@
 /** Everything that this region holds of one name: its versions, delete markers and deletions, each with its stamp. */
-import type { ObjectContext } from '../../context.ts';
-import type { ObjectRef } from '../../object-service.ts';
-import { listAll } from '../../rows/list-all.ts';
-import { decodeRowVersion } from '../../rows/object-row.ts';
-import { publicVersionId } from '../../rows/version-block.ts';
-import { isLeftover } from '../../versions/legacy-versions.ts';
-import { NameVersions } from '../../versions/name-versions.ts';
-import type { VersionRow } from '../../versions/version-rows.ts';
-import { writePending } from '../../versions/version-table.ts';
-import { getRegions } from '../bucket-regions.ts';
-import { type Deletion, decodeDeletion, deletionsOf } from '../stamps/deletion-records.ts';
-import { stampOf } from '../stamps/stamp.ts';
+import type { ObjectContext, ObjectRef } from '#objects';
+import {
+  type Deletion,
+  decodeDeletion,
+  decodeRowVersion,
+  deletionsOf,
+  getRegions,
+  isLeftover,
+  listAll,
+  NameVersions,
+  publicVersionId,
+  stampOf,
+  type VersionRow,
+  writePending,
+} from '#objects/for-replicator';
 
 export interface Held extends Deletion {
   /** Absent for a deletion. Only the head's has its inline body. */

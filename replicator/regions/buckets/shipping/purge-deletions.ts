@@ -9,15 +9,20 @@
 
 import type { StoredRow } from '#cluster';
 import { inParallel } from '#common';
+import type { Container } from '#objects';
+import {
+  compareStamps,
+  decodeDeletion,
+  deletionsOf,
+  getRegions,
+  NameVersions,
+  peersOf,
+  stampOf,
+} from '#objects/for-replicator';
 import { sameVersion } from '#wire';
-import type { Container } from '../../containers/container-service.ts';
-import { NameVersions } from '../../versions/name-versions.ts';
-import { getRegions, peersOf } from '../bucket-regions.ts';
-import { throughUsOf } from '../buckets/bucket-lag.ts';
-import { bucketRef, changeRegions, outwaitWriters } from '../buckets/bucket-settings.ts';
-import type { Site } from '../region-link.ts';
-import { decodeDeletion, deletionsOf } from '../stamps/deletion-records.ts';
-import { compareStamps, stampOf } from '../stamps/stamp.ts';
+import type { Site } from '../bucket-calls.ts';
+import { throughUsOf } from '../bucket-lag.ts';
+import { bucketRef, changeRegions, outwaitWriters } from '../bucket-settings.ts';
 import { offersMax } from './offer-batches.ts';
 import { offerOf } from './shipper.ts';
 
