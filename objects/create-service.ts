@@ -13,6 +13,7 @@ import {
   ThreadLocks,
 } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
+import { onceSuccessful } from '#common/work/once-successful';
 import { createAccounts } from './accounts/accounts.ts';
 import { ChangedContainers } from './accounts/changed-containers.ts';
 import { RecentUsage } from './accounts/recent-usage.ts';
@@ -28,7 +29,7 @@ import { KeyStore } from './encryption/key-store.ts';
 import { ObjectEncryption } from './encryption/object-encryption.ts';
 import { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import { ContainerFences } from './epochs/container-fences.ts';
-import type { ImportHost } from './import/import-service.ts';
+import { type ImportHost, sourceFailure } from './import/import-service.ts';
 import { withImports } from './import/with-imports.ts';
 import { ListingQueue } from './listing-queue.ts';
 import type { ObjectService } from './object-service.ts';
@@ -156,7 +157,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   const containers = createContainers(context);
   const replication = (given.replication ?? withoutReplication)(context);
   const recentUsage = new RecentUsage(context, threads ?? soleThread());
-  const local: Omit<ObjectService, 'imports'> = {
+  const local: ObjectService = {
     accounts: createAccounts(context, recentUsage),
     containers: withRegionalContainers(context, containers),
     objects: withRegionalObjects(context, createObjects(context)),
@@ -173,15 +174,20 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     },
     replication,
     regions: context.regions,
-    internals: { context, localContainers: containers },
+    internals: {
+      context,
+      localContainers: containers,
+      importHost: onceSuccessful(given.importHost ?? noImportHost),
+    },
     versions: new VersionCopies(context),
     close: async () => {
       await replication.close();
       await Promise.all([garbage.close(), unfinished.close(), recentUsage.close()]);
     },
   };
-  return withImports(context, local, {
-    loadHost: given.importHost,
-    resumes: (threads?.self ?? 0) === 0,
-  });
+  return withImports(local);
+}
+
+async function noImportHost(): Promise<ImportHost> {
+  throw sourceFailure('This process has no import sources. Send the request to a member');
 }

@@ -16,6 +16,22 @@ export { byPresentContainer, type PresentContainer } from './containers/present-
 export { readContainer } from './containers/read-container-row.ts';
 export { deleteObject } from './delete-object.ts';
 export { dropPrevious } from './drop-previous.ts';
+export { ActiveImport, type ImportParts } from './import/active-import.ts';
+export { maybeMarker, recordImportDeletion } from './import/deletion-records.ts';
+export type { Throttle } from './import/download.ts';
+export {
+  configOf,
+  emptyTally,
+  type ImportConfig,
+  type ImportProgress,
+  progressOf,
+  progressRef,
+  progressRow,
+  progressRows,
+  type Tally,
+} from './import/import-rows.ts';
+export { reconcileKey } from './import/reconcile-key.ts';
+export { type SourceKey, sourceKeys } from './import/source-keys.ts';
 export { checkName, infoOf } from './live-rows.ts';
 export { rewriteBlobs } from './move-object.ts';
 export { createObjects, writeRow, writeRowHere } from './objects.ts';
@@ -64,7 +80,9 @@ export {
   type BodyBlob,
   decodeObjectRow,
   decodeRowVersion,
+  decodeSummary,
   encodeObjectRow,
+  holdsObject,
   type ObjectRow,
 } from './rows/object-row.ts';
 export { containerTable, objectRef, objectTable, versionTable } from './rows/tables.ts';
@@ -75,6 +93,7 @@ export { updateObject } from './update-object.ts';
 export { type Change, changeVersions } from './versions/change-versions.ts';
 export { type VersionedRef, versionMissing } from './versions/find-version.ts';
 export { isLeftover } from './versions/legacy-versions.ts';
+export { listVersions } from './versions/list-versions.ts';
 export { NameVersions } from './versions/name-versions.ts';
 export { placeVersion, reviseVersion } from './versions/place-version.ts';
 export {

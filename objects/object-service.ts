@@ -10,7 +10,7 @@ import type { KeyStore } from './encryption/key-store.ts';
 import type { ObjectEncryption, WriteKey } from './encryption/object-encryption.ts';
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { Fields } from './fields.ts';
-import type { Imports } from './import/imports.ts';
+import type { ImportHost } from './import/import-service.ts';
 import type { Records } from './records.ts';
 import type { RegionHooks } from './regions/region-hooks.ts';
 import type { Replication } from './replication/replication-service.ts';
@@ -286,6 +286,8 @@ export interface ObjectInternals {
   readonly context: ObjectContext;
   /** Acts on this region's copy of a container, without involving its home region. */
   readonly localContainers: ContainerService;
+  /** Loads the clients of import sources, once. */
+  importHost(): Promise<ImportHost>;
 }
 
 /** The dialect-free object store: Swift and S3 parse, call this, and render. */
@@ -304,7 +306,6 @@ export interface ObjectService {
   readonly shards: ContainerShards;
   readonly replication: Replication;
   readonly versions: VersionCopies;
-  imports(): Promise<Imports>;
   readonly regions: RegionHooks;
   /** Only for `replicator/`. */
   readonly internals: ObjectInternals;

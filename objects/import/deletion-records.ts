@@ -30,7 +30,7 @@ const refOf = (container: Container, name: string, versionId: string) => ({
   sort: `${name}\0${versionId}`,
 });
 
-export async function recordDeletion(
+export async function recordImportDeletion(
   { context: { tables }, container }: Scope,
   name: string,
   versionId: string,

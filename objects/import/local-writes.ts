@@ -5,7 +5,7 @@ import type { DeleteOptions, DeleteOutcome, WriteConditions } from '../object-se
 import { checkUnlocked, keepsLocks } from '../versions/version-lock.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import type { ActiveImport } from './active-import.ts';
-import { deletedVersions, maybeMarker, recordDeletion } from './deletion-records.ts';
+import { deletedVersions, maybeMarker, recordImportDeletion } from './deletion-records.ts';
 import { copyNow, findUncopied, readLocal } from './find-uncopied.ts';
 import { findAtSource, historyOf } from './source-keys.ts';
 
@@ -63,7 +63,7 @@ export async function deleteImported(
   if (versionId !== undefined && active.config.hasVersions)
     await copyUncovered(active, name, versionId);
   const onlyHides = versioning === 'enabled' && leaves === undefined;
-  await recordDeletion(active, name, versionId ?? (onlyHides ? maybeMarker : 'null'));
+  await recordImportDeletion(active, name, versionId ?? (onlyHides ? maybeMarker : 'null'));
   const outcome = await deleteLocal();
   if (uncopied === undefined) return outcome;
   if (!uncopied.version.isDeleteMarker) return { ...outcome, existed: true };

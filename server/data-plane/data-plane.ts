@@ -93,7 +93,7 @@ function storageCalls(
   const bytesPerSecond = expectedBytesPerSecond(settings.replicator);
   return {
     ...containerCalls(objects),
-    ...importCalls(objects),
+    ...importCalls(parts.imports),
     ...keyCalls(objects),
     ...roundCalls(replicator, settings.replicator),
     ...ringCalls({ ...parts, openDevice, partitionsMax, bytesPerSecond }),

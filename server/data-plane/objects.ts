@@ -1,9 +1,11 @@
 /** The object service, with the copy of identity that S3 and Swift authenticate against. */
+
 import type { ObjectIdentity } from '#cloud/identity/follower';
 import type { Undo } from '#common';
 import type { ObjectService } from '#objects';
 import { TrafficCounts } from '#proxy';
 import type { Authenticator } from '#proxy/authenticator';
+import { type LazyImports, startImports } from '#replicator/foreign/import/lazy-imports';
 import type { RoleContext } from '../process/context.ts';
 import { followIdentity } from '../workers/authenticator.ts';
 import { createObjects } from '../workers/object-api.ts';
@@ -13,6 +15,7 @@ import type { Storage } from './storage.ts';
 
 export interface Objects {
   readonly objects: ObjectService;
+  readonly imports: LazyImports;
   readonly identity: ObjectIdentity;
   readonly authenticator: Authenticator;
   /** Of the main thread, and of the other workers as far as it has been collected. */
@@ -29,11 +32,14 @@ export function openObjects(
   const { folder, workers, members } = parts;
   const objects = createObjects({ ...parts, workers: context.workers }, context);
   opened.add(() => workers.closeObjects(objects));
+  const imports = startImports(objects);
+  opened.add(() => imports.close());
   startContainerWork(objects, context, opened);
   const lease = () => members?.hooks()?.lease;
   const follower = followIdentity({ folder, lease }, parts.control, context, opened);
   return {
     objects,
+    imports,
     identity: follower.identity,
     authenticator: follower.authenticator,
     traffic: new TrafficCounts(),

@@ -1,5 +1,6 @@
 /** The operator's calls for imports. */
-import type { ImportOptions, ObjectService } from '#objects';
+import type { ImportOptions } from '#objects';
+import type { LazyImports } from '#replicator/foreign/import/lazy-imports';
 import type { Handlers } from '../../operator/call-table.ts';
 
 const optionsOf = ({ bytesPerSecond, follows }: ImportOptions): ImportOptions => ({
@@ -7,7 +8,7 @@ const optionsOf = ({ bytesPerSecond, follows }: ImportOptions): ImportOptions =>
   ...(follows !== undefined && { follows }),
 });
 
-export function importCalls({ imports }: Pick<ObjectService, 'imports'>): Handlers<'import-'> {
+export function importCalls({ load: imports }: LazyImports): Handlers<'import-'> {
   return {
     'import-start': async ({ container: name, ...request }) =>
       await (await imports()).start({ ...request, name }),

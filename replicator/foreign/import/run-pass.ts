@@ -1,13 +1,17 @@
 /** One pass over the keys of the source and of the container, from the cursor on. */
 import { compareUtf8, type Gate, inParallel, isFailure, messageOf } from '#common';
 import { requestedDelayMs } from '#common/http/retry-after';
-import { listVersions } from '../versions/list-versions.ts';
-import type { ActiveImport } from './active-import.ts';
-import type { Throttle } from './download.ts';
-import type { ImportProgress, Tally } from './import-rows.ts';
-import { sourceFailure, sourceFailureCode } from './import-service.ts';
-import { reconcileKey } from './reconcile-key.ts';
-import { type SourceKey, sourceKeys } from './source-keys.ts';
+import { sourceFailure, sourceFailureCode } from '#objects';
+import {
+  type ActiveImport,
+  type ImportProgress,
+  listVersions,
+  reconcileKey,
+  type SourceKey,
+  sourceKeys,
+  type Tally,
+  type Throttle,
+} from '#objects/for-replicator';
 
 export interface Pass {
   readonly active: ActiveImport;

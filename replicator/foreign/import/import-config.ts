@@ -1,26 +1,25 @@
 /** Starts, changes and ends an import. The container's row alone decides whether one is active. */
 import { randomHex } from '#common';
-import type {
-  Container,
-  ContainerChange,
-  ContainerService,
-} from '../containers/container-service.ts';
-import type { ObjectContext } from '../context.ts';
-import type { DutyPlace } from '../duties.ts';
-import type { Fields } from '../fields.ts';
-import { regionsOf } from '../regions/bucket-regions.ts';
-import { keepsLocks } from '../versions/version-lock.ts';
-import { versioningOf, withVersioning } from '../versions/versioning.ts';
-import { configOf, type ImportConfig } from './import-rows.ts';
 import {
+  type Container,
+  type ContainerChange,
+  type ContainerService,
+  type DutyPlace,
+  type Fields,
   hasImport,
   importField,
   importingField,
   importRefused,
   isImporting,
+  keepsLocks,
+  type ObjectContext,
+  regionsOf,
   type SourceBucket,
   type StartImport,
-} from './import-service.ts';
+  versioningOf,
+  withVersioning,
+} from '#objects';
+import { configOf, type ImportConfig } from '#objects/for-replicator';
 
 function withConfig({ [importingField]: _, ...system }: Fields, config: ImportConfig): Fields {
   return {

@@ -19,21 +19,20 @@ import {
   trackJob,
 } from '#common';
 import { Pace } from '#common/shares/pace';
-import { sameVersion } from '#wire';
-import type { Container, ContainerService } from '../containers/container-service.ts';
-import { readContainer } from '../containers/read-container-row.ts';
-import type { DutyPlace } from '../duties.ts';
-import { ActiveImport, type ImportParts } from './active-import.ts';
-import { changeConfig } from './import-config.ts';
+import { type Container, type ContainerService, type DutyPlace, importingField } from '#objects';
 import {
+  ActiveImport,
   configOf,
   emptyTally,
+  type ImportParts,
   type ImportProgress,
   progressOf,
   progressRef,
   progressRow,
-} from './import-rows.ts';
-import { importingField } from './import-service.ts';
+  readContainer,
+} from '#objects/for-replicator';
+import { sameVersion } from '#wire';
+import { changeConfig } from './import-config.ts';
 import { pauseMsMax, runPass } from './run-pass.ts';
 
 const renewMs = 1_000;

@@ -2,13 +2,18 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Tables } from '#cluster';
 import { defaultsOf, Failure, isFailure, seededRandom, silentLogger, VirtualClock } from '#common';
-import type { ListObjects } from '../containers/container-service.ts';
-import { createObjectService } from '../create-service.ts';
-import type { DeleteOptions, WriteConditions } from '../object-service.ts';
-import { objectSettings } from '../settings.ts';
-import { createMemoryCluster } from '../testing/memory-cluster.ts';
-import { MemorySource } from '../testing/memory-source.ts';
-import { type ImportOptions, sourceFailure } from './import-service.ts';
+import {
+  createObjectService,
+  type DeleteOptions,
+  type ImportOptions,
+  type ListObjects,
+  sourceFailure,
+  type WriteConditions,
+} from '#objects';
+import { objectSettings } from '#objects/settings';
+import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
+import { MemorySource } from '../../../objects/testing/memory-source.ts';
+import { startImports } from './lazy-imports.ts';
 
 const place = { account: 'AUTH_a', name: 'photos' };
 const request = { ...place, source: 'old', bucket: 'photos' };
@@ -45,8 +50,12 @@ async function importing(versioning: 'off' | 'enabled', options: ImportOptions =
   });
   const second = node(cluster.tables);
   const { objects, containers } = second;
-  onTestFinished(async () => void (await Promise.all([first.close(), second.close()])));
-  const [imports] = await Promise.all([second.imports(), first.imports()]);
+  const [firstJobs, secondJobs] = [startImports(first), startImports(second)];
+  onTestFinished(async () => {
+    await Promise.all([firstJobs.close(), secondJobs.close()]);
+    await Promise.all([first.close(), second.close()]);
+  });
+  const [imports] = await Promise.all([secondJobs.load(), firstJobs.load()]);
   await clock.advance(1);
   await Promise.all([imports.start({ ...request, ...options }), clock.advance(2_000)]);
   const open = () => containers.open(place.account, place.name);

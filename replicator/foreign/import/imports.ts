@@ -1,17 +1,10 @@
 /** The operator's commands, and the background jobs of this process. */
 import { Failure, Gate, reportFailure, reportSuccess } from '#common';
-import type { Container, ContainerService } from '../containers/container-service.ts';
-import { readContainer } from '../containers/read-container-row.ts';
-import { createDuties, type DutyPlace } from '../duties.ts';
-import { listAll } from '../rows/list-all.ts';
-import { decodeSummary, holdsObject } from '../rows/object-row.ts';
-import { versionTable } from '../rows/tables.ts';
-import type { ImportParts } from './active-import.ts';
-import { maybeMarker, recordDeletion } from './deletion-records.ts';
-import { changeConfig, planStart } from './import-config.ts';
-import { ImportJob, workOf } from './import-job.ts';
-import { configOf, progressOf, progressRef, progressRow, progressRows } from './import-rows.ts';
 import {
+  type Container,
+  type ContainerService,
+  createDuties,
+  type DutyPlace,
   hasImport,
   type ImportOptions,
   type ImportStatus,
@@ -20,15 +13,30 @@ import {
   isImporting,
   type SourceBucket,
   type StartImport,
-} from './import-service.ts';
-import { type ImportingService, importingService, type LocalService } from './importing-service.ts';
+} from '#objects';
+import {
+  configOf,
+  decodeSummary,
+  holdsObject,
+  type ImportParts,
+  listAll,
+  maybeMarker,
+  progressOf,
+  progressRef,
+  progressRow,
+  progressRows,
+  readContainer,
+  recordImportDeletion,
+  versionTable,
+} from '#objects/for-replicator';
+import { changeConfig, planStart } from './import-config.ts';
+import { ImportJob, workOf } from './import-job.ts';
 
 /** Of all imports of this process together. */
 const keysInFlightMax = 16;
 const keysWaitingMax = 100_000;
 
 export class Imports {
-  readonly service: ImportingService;
   private readonly parts: ImportParts;
   private readonly containers: ContainerService;
   private readonly jobs = new Map<string, Promise<void>>();
@@ -39,10 +47,9 @@ export class Imports {
   });
   private readonly closing = new AbortController();
 
-  constructor(parts: ImportParts, local: LocalService) {
+  constructor(parts: ImportParts, containers: ContainerService) {
     this.parts = parts;
-    this.containers = local.containers;
-    this.service = importingService(parts, local);
+    this.containers = containers;
   }
 
   /** Also starts the imports of the bucket's segment containers. Afterwards every API node reads through. */
@@ -91,7 +98,7 @@ export class Imports {
       partition: container.id,
       skip: holdsObject,
     }))
-      await recordDeletion({ context, container }, decodeSummary(row).name, maybeMarker);
+      await recordImportDeletion({ context, container }, decodeSummary(row).name, maybeMarker);
     return container;
   }
 
