@@ -21,6 +21,7 @@ export { isAtHome, regionsOf } from './regions/bucket-regions.ts';
 export * from './replication/replication-service.ts';
 export { type ListedVersion, receiptPrefix, versionTimeUs } from './replication/version-copies.ts';
 export { ownerField } from './rows/owner.ts';
+export * from './rows/s3-fields.ts';
 export { storageClassField } from './rows/storage-class.ts';
 export * from './settings.ts';
 export type { ContainerShards, ShardState } from './shards/container-shards.ts';

@@ -1,12 +1,9 @@
 /** The Swift and S3 APIs over the object service. */
+
 export * from './authenticator.ts';
-export { textOfHeader } from './header-text.ts';
 export type { ListeningServer } from './http-server.ts';
-export { encodeTags, tagsField } from './s3/config/tags.ts';
 export { doubtfulS3Documents, type S3Settings, s3Settings } from './s3/index.ts';
 export type { ForeignStores } from './s3/replication/foreign-stores.ts';
-export { redirectField } from './s3/reply/write-fields.ts';
-export { uriEncode } from './s3/sigv4/uri-encode.ts';
 export { defaultEncryptionOf } from './s3/sse.ts';
 export * from './server.ts';
 export * from './settings.ts';

@@ -3,7 +3,7 @@
  * Node's parser does: every line ends with CR LF, and there are no blanks around a size.
  */
 import type { Buffer } from 'node:buffer';
-import { trimBlanks } from '../header-text.ts';
+import { trimBlanks } from '#common/http/header-text';
 import { lowerName } from './header-names.ts';
 
 type State = 'size' | 'data' | 'data-end' | 'trailer' | 'done' | 'malformed';

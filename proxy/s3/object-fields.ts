@@ -1,7 +1,7 @@
 /** The headers stored with an object: content type, standard headers and user metadata. */
 
+import { headerOfText, textOfHeader, trimBlanks } from '#common/http/header-text';
 import type { Fields, ObjectFields, ObjectInfo } from '#objects';
-import { headerOfText, textOfHeader, trimBlanks } from '../header-text.ts';
 import { S3Failure } from './reply/s3-failure.ts';
 import type { RequestHead } from './request/request-head.ts';
 

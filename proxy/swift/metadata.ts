@@ -1,8 +1,8 @@
 /** User metadata headers: parsed within Swift's limits, and returned in title case. */
 
+import { textOfHeader } from '#common/http/header-text';
 import type { Fields } from '#objects';
 import type { Exchange } from '../exchange.ts';
-import { textOfHeader } from '../header-text.ts';
 import { refusal } from './refusal.ts';
 import { fromHeader, isTrue, titleCase, toHeader } from './text.ts';
 

@@ -49,7 +49,7 @@ export function fromHeader(value: string): string | undefined {
   return isUtf8(bytes) ? bytes.toString('utf8') : undefined;
 }
 
-export { headerOfText as toHeader } from '../header-text.ts';
+export { headerOfText as toHeader } from '#common/http/header-text';
 
 const titles = new Map<string, string>();
 const titlesMax = 10_000;

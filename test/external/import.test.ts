@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { uriEncode } from '../../proxy/s3/sigv4/uri-encode.ts';
+import { uriEncode } from '../../common/http/uri-encode.ts';
 import { freePortBase, TestCloud } from '../support/cloud.ts';
 import { installPrograms, unpackDebianPackage } from '../support/programs.ts';
 import { type S3Answer, S3Client } from '../support/s3-client.ts';

@@ -14,8 +14,8 @@
  */
 
 import { lendParts } from '#common';
+import { trimBlanks } from '#common/http/header-text';
 import type { BodyFraming } from '#objects';
-import { trimBlanks } from '../../header-text.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { type ChunkVerifier, trailerSignature } from './chunk-signature.ts';
 

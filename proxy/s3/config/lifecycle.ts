@@ -1,6 +1,7 @@
 /** Lifecycle configurations: expiration, transitions, and aborting incomplete uploads. */
 
 import { hash } from 'node:crypto';
+import type { TagList } from '#objects';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { parseIsoTime } from '../request/iso-time.ts';
 import { xmlSchemas } from '../xml/documents.ts';
@@ -14,7 +15,7 @@ import {
   wholeNumber,
   wordOf,
 } from './bucket-document.ts';
-import { checkTags, objectTagsMax, renderTag, type TagList } from './tags.ts';
+import { checkTags, objectTagsMax, renderTag } from './tags.ts';
 
 export interface LifecycleFilter {
   readonly prefix: string;

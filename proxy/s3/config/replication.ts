@@ -1,5 +1,7 @@
 /** Replication rules: which new versions are copied to which buckets. */
+
 import { hash } from 'node:crypto';
+import type { TagList } from '#objects';
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import { isBucketName } from '../request/bucket-name.ts';
 import { xmlSchemas } from '../xml/documents.ts';
@@ -7,7 +9,7 @@ import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml, type XmlElement } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
 import { type BucketDocument, requiredText, wholeNumber, wordOf } from './bucket-document.ts';
-import { objectTagsMax, parseTags, type TagList } from './tags.ts';
+import { objectTagsMax, parseTags } from './tags.ts';
 
 export interface BucketArn {
   readonly arn: string;

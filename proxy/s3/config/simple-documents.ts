@@ -1,5 +1,6 @@
 /** The shorter documents: ownership, public access, tags, request payment, encryption. */
 
+import type { TagList } from '#objects';
 import { type Ownership, ownerships } from '../access/bucket-rights.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { xmlSchemas } from '../xml/documents.ts';
@@ -7,7 +8,7 @@ import type { XmlNode } from '../xml/parse.ts';
 import { isTrue, malformedXml } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
 import { type BucketDocument, wordOf } from './bucket-document.ts';
-import { bucketTagsMax, parseTagSet, renderTagSet, type TagList } from './tags.ts';
+import { bucketTagsMax, parseTagSet, renderTagSet } from './tags.ts';
 
 export const taggingDocument: BucketDocument<TagList> = {
   field: 's3-tagging',

@@ -1,23 +1,16 @@
 /** Object and bucket tags, stored as a query string in a system field. */
 
 import type { Fields } from '#objects';
+import { type TagList, tagsField } from '#objects';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
 
-export type TagList = readonly (readonly [string, string])[];
-
-export const tagsField = 'tags';
-
 const keyMax = 128;
 const valueMax = 256;
 export const objectTagsMax = 10;
 export const bucketTagsMax = 50;
-
-export function encodeTags(tags: TagList): string {
-  return tags.map((pair) => pair.map(encodeURIComponent).join('=')).join('&');
-}
 
 export function tagsOf(system: Fields): TagList {
   const text = system[tagsField];

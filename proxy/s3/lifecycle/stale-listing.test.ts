@@ -1,10 +1,10 @@
 /** Races between the worker's listing and its deletion: objects that no longer match are kept. */
+
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
-import { createObjectService, type ObjectService, objectSettings } from '#objects';
+import { createObjectService, type ObjectService, objectSettings, tagsField } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
-import { tagsField } from '../config/tags.ts';
 import { silentNotifier } from '../notify/notifier.ts';
 import { s3Settings } from '../settings.ts';
 import { lifecycleWork } from './worker.ts';

@@ -1,9 +1,9 @@
 /** Renders an S3 event message, version 2.1. */
 
+import { uriEncode } from '#common/http/uri-encode';
 import { ownerId } from '../access/owner-id.ts';
 import { regionName } from '../request/region.ts';
 import type { S3Request } from '../request/request.ts';
-import { uriEncode } from '../sigv4/uri-encode.ts';
 import type { Happened } from './notifier.ts';
 
 export interface EventFacts {

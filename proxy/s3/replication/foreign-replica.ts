@@ -1,18 +1,20 @@
 /** Replicates a version to an external S3 store. Keeping its parts preserves its ETag. */
+
 import { Failure, isFailure, messageOf, systemCodeOf } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
+import { uriEncode } from '#common/http/uri-encode';
 import {
   encryptionField,
   legalHoldField,
   lockInForce,
   lockUntilField,
   type ObjectInfo,
+  redirectField,
   type StoredObject,
+  tagsField,
 } from '#objects';
-import { renderTagSet, tagsField, tagsOf } from '../config/tags.ts';
+import { renderTagSet, tagsOf } from '../config/tags.ts';
 import { renderFields } from '../object-fields.ts';
-import { redirectField } from '../reply/write-fields.ts';
-import { uriEncode } from '../sigv4/uri-encode.ts';
 import { element, s3Document, wrap } from '../xml/write.ts';
 import type { ForeignRequest, ForeignResponse, ForeignStore } from './foreign-stores.ts';
 import type { ReplicaSource, ReplicationParts } from './replica-source.ts';

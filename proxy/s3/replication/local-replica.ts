@@ -13,11 +13,11 @@ import {
   ownerField,
   receiptPrefix,
   storageClassField,
+  tagsField,
 } from '#objects';
 import { aclField } from '../access/acl.ts';
 import { withChanges } from '../config/bucket-document.ts';
 import { defaultLock } from '../config/object-lock.ts';
-import { tagsField } from '../config/tags.ts';
 import { standardClass, storageClassOf } from '../storage-class.ts';
 import { checkMayLock, getDestination } from './destination-bucket.ts';
 import type { ReplicaSource, ReplicationParts } from './replica-source.ts';

@@ -3,6 +3,7 @@
  * object is written: a version is pending while a rule selects it and it has no receipt from that
  * rule's destination (docs/formats/replication.md).
  */
+
 import { hash } from 'node:crypto';
 import {
   byRuleField,
@@ -16,6 +17,7 @@ import {
   type ObjectService,
   receiptPrefix,
   regionsOf,
+  tagsField,
   versionTimeUs,
 } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
@@ -24,7 +26,7 @@ import {
   type ReplicationRule,
   replicationDocument,
 } from '../config/replication.ts';
-import { tagsField, tagsOf } from '../config/tags.ts';
+import { tagsOf } from '../config/tags.ts';
 
 export interface Receipt {
   readonly status: 'COMPLETED' | 'FAILED' | 'PENDING';

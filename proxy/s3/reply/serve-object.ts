@@ -2,6 +2,7 @@
 
 import { type ByteRange, parseSingleRange } from '#common';
 import type { Container, Fields, ObjectInfo } from '#objects';
+import { redirectField } from '#objects';
 import { checksumOfPart } from '../body/multipart-checksum.ts';
 import { lockHeaders } from '../config/object-lock.ts';
 import { tagsOf } from '../config/tags.ts';
@@ -15,7 +16,6 @@ import { encryptionHeaders } from '../sse.ts';
 import { standardClass, storageClassOf } from '../storage-class.ts';
 import { checksumHeaders, checksumType } from './checksum-headers.ts';
 import { invalidArgument, S3Failure } from './s3-failure.ts';
-import { redirectField } from './write-fields.ts';
 
 export interface Serving {
   readonly status: 200 | 206 | 304;

@@ -1,18 +1,19 @@
 /** Website endpoints: anonymous GET and HEAD, index documents, redirects and error pages. */
+
 import { isFailure } from '#common';
+import { uriEncode } from '#common/http/uri-encode';
 import type { Container } from '#objects';
+import { redirectField } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
 import { type RoutingRule, type Website, websiteDocument } from '../config/website.ts';
 import type { S3Services } from '../context.ts';
 import { openObject } from '../find-object.ts';
 import type { S3Reply, S3Request } from '../request/request.ts';
-import { uriEncode } from '../sigv4/uri-encode.ts';
 import { element, wrap } from '../xml/write.ts';
 import { errorTable, type S3Code } from './error-table.ts';
 import { renderedError } from './render-error.ts';
 import { S3Failure } from './s3-failure.ts';
 import { planServing } from './serve-object.ts';
-import { redirectField } from './write-fields.ts';
 
 export async function serveWebsite(request: S3Request, services: S3Services): Promise<S3Reply> {
   const { method } = request.head;

@@ -1,18 +1,23 @@
 /** Parses a write's metadata, tags, storage class, lock, ACL and redirect. */
-import { type Container, type ObjectFields, ownerField } from '#objects';
+import {
+  type Container,
+  encodeTags,
+  type ObjectFields,
+  ownerField,
+  redirectField,
+  tagsField,
+} from '#objects';
 import { mayTagNew, ownerId } from '../access/access.ts';
 import { aclField, encodeAcl, isPublicAcl } from '../access/acl.ts';
 import { aclOfHeaders, asksForAcl } from '../access/acl-document.ts';
 import { aclsCount, rightsOf } from '../access/bucket-rights.ts';
 import { lockOfWrite } from '../config/object-lock.ts';
-import { encodeTags, parseTagQuery, tagsField } from '../config/tags.ts';
+import { parseTagQuery } from '../config/tags.ts';
 import type { S3Services } from '../context.ts';
 import { parseFields } from '../object-fields.ts';
 import type { S3Request } from '../request/request.ts';
 import { storageClassFields } from '../storage-class.ts';
 import { invalidArgument, S3Failure } from './s3-failure.ts';
-
-export const redirectField = 's3-redirect';
 
 export async function fieldsOfWrite(
   request: S3Request,

@@ -1,7 +1,7 @@
 /** Conditional requests (RFC 9110 §13). The object service checks those of writes atomically. */
 import { isFailure } from '#common';
+import { trimBlanks } from '#common/http/header-text';
 import type { ObjectInfo, WriteConditions } from '#objects';
-import { trimBlanks } from '../../header-text.ts';
 import { storedEtag } from '../reply/manifest-etag.ts';
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import { parseHttpDate } from '../sigv4/request-time.ts';

@@ -3,7 +3,7 @@
  * still presigns with it by default for us-east-1, and older tools always use it.
  */
 import { createHmac } from 'node:crypto';
-import { trimBlanks } from '../../header-text.ts';
+import { trimBlanks } from '#common/http/header-text';
 import { decodePercent } from '../request/query.ts';
 import type { RequestHead } from '../request/request-head.ts';
 

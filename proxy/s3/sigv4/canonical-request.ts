@@ -1,7 +1,7 @@
 /** Signature Version 4's canonical request. For S3, the path is encoded once and not normalized. */
-import { trimBlanks } from '../../header-text.ts';
+import { trimBlanks } from '#common/http/header-text';
+import { canonicalizePath, canonicalizeQueryWord } from '#common/http/uri-encode';
 import type { RequestHead } from '../request/request-head.ts';
-import { canonicalizePath, canonicalizeQueryWord } from './uri-encode.ts';
 
 export interface CanonicalOptions {
   /** In the client's order. */

@@ -2,6 +2,7 @@ import { createHmac, hash } from 'node:crypto';
 import aws4 from 'aws4';
 import { describe, expect, test } from 'vitest';
 import { isFailure, seededRandom, VirtualClock } from '#common';
+import { canonicalizePath, uriEncode } from '#common/http/uri-encode';
 import { parseQuery } from '../request/query.ts';
 import { type RequestHead, readHead } from '../request/request-head.ts';
 import { blueKey, testAuthenticator } from '../testing/s3-world.ts';
@@ -9,7 +10,6 @@ import { type AuthenticateOptions, authenticate } from './authenticate.ts';
 import { canonicalQuery, canonicalRequest } from './canonical-request.ts';
 import { parseAmzDate } from './request-time.ts';
 import { deriveSigningKey, SigningKey, SigningKeys } from './signing-key.ts';
-import { canonicalizePath, uriEncode } from './uri-encode.ts';
 
 /** The requests of the S3 reference's page on signing, with the key pair that it uses. */
 const exampleSecret = 'wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY';

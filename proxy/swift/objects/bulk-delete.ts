@@ -2,8 +2,8 @@
 
 import { Buffer } from 'node:buffer';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { trimBlanks } from '#common/http/header-text';
 import type { Reply } from '../../exchange.ts';
-import { trimBlanks } from '../../header-text.ts';
 import { isSuccess, refusal, renderFailure, settled, statusLine } from '../refusal.ts';
 import { subRequest } from '../sub-request.ts';
 import type { Query, SwiftPath } from '../swift-path.ts';

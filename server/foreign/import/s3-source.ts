@@ -2,17 +2,19 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   containerLockField,
+  encodeTags,
   type Fields,
   type ImportSource,
   legalHoldField,
   lockModeField,
   lockUntilField,
+  redirectField,
   type SourceBucket,
   type SourceEntry,
   type SourceObject,
   type SourceRange,
+  tagsField,
 } from '#objects';
-import { encodeTags, redirectField, tagsField } from '#proxy';
 import { signedHeaders } from '../s3-client.ts';
 import {
   parseListing,

@@ -1,6 +1,8 @@
 /** What S3 and Swift sources have in common: URLs, times and the headers of an object. */
+
+import { textOfHeader } from '#common/http/header-text';
+import { uriEncode } from '#common/http/uri-encode';
 import { type Fields, type ObjectInfo, sourceFailure } from '#objects';
-import { textOfHeader, uriEncode } from '#proxy';
 
 export const pageMax = 1_000;
 

@@ -9,6 +9,7 @@ import { unescape as decodePercent } from 'node:querystring';
 import { isDeepStrictEqual } from 'node:util';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
+import { textOfHeader } from '#common/http/header-text';
 import {
   type Fields,
   type ImportSource,
@@ -22,7 +23,6 @@ import {
   type SourceObject,
   type SourceRange,
 } from '#objects';
-import { textOfHeader } from '#proxy';
 import {
   definedFields,
   etagOf,

@@ -1,6 +1,7 @@
 /** Fetches and renders a page for both versions of ListObjects. */
 
 import { afterPrefix, type Clock } from '#common';
+import { uriEncode } from '#common/http/uri-encode';
 import type { Container, ListObjects, ObjectListEntry, Page } from '#objects';
 import { renderListing } from '../../../render-listing.ts';
 import type { S3Services } from '../../context.ts';
@@ -10,7 +11,6 @@ import type { OwnerOf } from '../../reply/owner-element.ts';
 import { invalidArgument } from '../../reply/s3-failure.ts';
 import type { ListPosition } from '../../request/continuation-token.ts';
 import { listingDate } from '../../request/http-date.ts';
-import { uriEncode } from '../../sigv4/uri-encode.ts';
 import { standardClass } from '../../storage-class.ts';
 import { element, escapeXml, s3Frame, wrap } from '../../xml/write.ts';
 

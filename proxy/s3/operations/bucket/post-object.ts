@@ -7,10 +7,11 @@
  */
 
 import type { ObjectInfo } from '#objects';
+import { encodeTags } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
 import { checkedSums } from '../../body/open-body.ts';
-import { encodeTags, objectTagsMax, parseTagSet } from '../../config/tags.ts';
+import { objectTagsMax, parseTagSet } from '../../config/tags.ts';
 import type { Operation } from '../../context.ts';
 import { checkPostPolicy, parsePostPolicy, withinLengths } from '../../post/post-policy.ts';
 import { readForm, type UploadForm } from '../../post/read-form.ts';

@@ -1,11 +1,10 @@
 /** CopyObject. Metadata and tags are copied or replaced; all else comes from the request. */
-import { type ObjectFields, type PutObject, withoutEncryption } from '#objects';
+import { type ObjectFields, type PutObject, tagsField, withoutEncryption } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
 import { namedAlgorithm } from '../../body/declared-checksum.ts';
 import { bodyBytesMax } from '../../body/open-body.ts';
 import { sumUp } from '../../body/sum-up.ts';
-import { tagsField } from '../../config/tags.ts';
 import type { Operation } from '../../context.ts';
 import { expirationHeaders } from '../../lifecycle/expiration-header.ts';
 import { parseFields } from '../../object-fields.ts';

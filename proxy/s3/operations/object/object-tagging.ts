@@ -1,17 +1,11 @@
 /** GetObjectTagging, PutObjectTagging, DeleteObjectTagging. */
 
 import type { ObjectInfo } from '#objects';
+import { encodeTags, tagsField } from '#objects';
 import { checkMayDo } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { changeObject } from '../../change-object.ts';
-import {
-  encodeTags,
-  objectTagsMax,
-  parseTagSet,
-  renderTagSet,
-  tagsField,
-  tagsOf,
-} from '../../config/tags.ts';
+import { objectTagsMax, parseTagSet, renderTagSet, tagsOf } from '../../config/tags.ts';
 import type { Operation } from '../../context.ts';
 import { describeStored, wantedOf } from '../../find-object.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';

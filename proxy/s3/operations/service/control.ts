@@ -1,11 +1,12 @@
 /** S3 Control's bucket tagging, which Terraform's AWS provider prefers to S3's own. */
-import type { Container } from '#objects';
+
+import type { Container, TagList } from '#objects';
 import { findBucket, mayDo } from '../../access/access.ts';
 import type { Action } from '../../access/actions.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { documentOf, withChanges } from '../../config/bucket-document.ts';
 import { taggingDocument } from '../../config/simple-documents.ts';
-import { bucketTagsMax, checkTags, parseTags, renderTag, type TagList } from '../../config/tags.ts';
+import { bucketTagsMax, checkTags, parseTags, renderTag } from '../../config/tags.ts';
 import type { Operation, S3Services } from '../../context.ts';
 import type { RenderedError } from '../../reply/render-error.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
