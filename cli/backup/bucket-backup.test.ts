@@ -1,9 +1,11 @@
 /** Backups against a server that follows the rules of Amazon S3. */
+
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeEach, expect, test } from 'vitest';
+import { seededRandom, systemClock } from '#common';
 import { s3Backups } from '#server/foreign/s3-backups';
 import { BucketBackup } from './bucket-backup.ts';
 import { endpointFrom } from './places.ts';
@@ -63,7 +65,8 @@ function backup(): BucketBackup {
     AWS_SECRET_ACCESS_KEY: 'secret',
     AWS_SESSION_TOKEN: 'session',
   });
-  const store = s3Backups({ target, bucket: 'b' }, async (ms) => void pauses.push(ms));
+  const clock = { ...systemClock, sleep: async (ms: number) => void pauses.push(ms) };
+  const store = s3Backups({ target, bucket: 'b' }, { clock, random: seededRandom(1) });
   return new BucketBackup(store, 'night', (message) => warnings.push(message));
 }
 

@@ -1,10 +1,9 @@
 /** A backup's location: a file, or `s3://BUCKET/NAME` with the AWS environment variables. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Failure } from '#common';
+import { Failure, systemClock, systemRandom } from '#common';
+import type { S3Endpoint } from '#common/http/s3-client';
 import { s3Backups } from '#server/foreign/s3-backups';
-import type { S3Endpoint } from '#server/foreign/s3-client';
 import { BucketBackup } from './bucket-backup.ts';
 
 export interface BackupPlace {
@@ -15,7 +14,10 @@ export interface BackupPlace {
 export function backupPlace(address: string, env: NodeJS.ProcessEnv = process.env): BackupPlace {
   const [, bucket, name] = /^s3:\/\/(\w[\w.:-]*)\/(.+)$/.exec(address) ?? [];
   if (bucket !== undefined && name !== undefined) {
-    const store = s3Backups({ target: endpointFrom(env), bucket }, sleep);
+    const store = s3Backups(
+      { target: endpointFrom(env), bucket },
+      { clock: systemClock, random: systemRandom },
+    );
     return new BucketBackup(store, name, (message) => process.stderr.write(`${message}\n`));
   }
   if (/^[a-z0-9]+:\/\//.test(address))

@@ -2,7 +2,8 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { checkPlace, findPlace, readBackupTargets } from './backup-targets.ts';
+import { readBackupTargets } from '#common/http/s3-targets';
+import { checkPlace, findPlace } from './backup-targets.ts';
 
 let folder = '';
 beforeAll(() => {

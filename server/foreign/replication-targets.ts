@@ -1,23 +1,36 @@
 /** The foreign stores of S3 bucket replication. `replication-targets.yaml` has the form of `backup-targets.yaml`, and is read again when it changes. */
 import * as fs from 'node:fs';
-import type { ForeignStores } from '#proxy';
-import type { BackupTargets } from './backup-targets.ts';
+import type { S3Request, S3Response } from '#common/http/s3-client';
+import type { BackupTargets } from '#common/http/s3-targets';
 
-export function replicationTargets(path: string): ForeignStores {
+export interface ReplicationTargets {
+  /** Undefined unless the account may use this bucket of this target. */
+  find(
+    account: string,
+    destination: { readonly target: string; readonly bucket: string },
+  ): Promise<((request: S3Request) => Promise<S3Response>) | undefined>;
+}
+
+const responseLimit = {
+  bytesMax: 10 * 2 ** 20,
+  tooLarge: () => new Error('the response is too large'),
+};
+
+export function replicationTargets(path: string): ReplicationTargets {
   let known:
     | { readonly changedMs: number | undefined; readonly targets: BackupTargets }
     | undefined;
   return {
     find: async (account, { target: name, bucket }) => {
-      const { allows, readBackupTargets } = await import('./backup-targets.ts');
-      const { sendS3 } = await import('./s3-client.ts');
+      const { allows, readBackupTargets } = await import('#common/http/s3-targets');
+      const { sendS3 } = await import('#common/http/s3-client');
       const changedMs = fs.statSync(path, { throwIfNoEntry: false })?.ctimeMs;
       if (known === undefined || known.changedMs !== changedMs)
         known = { changedMs, targets: readBackupTargets(path) };
       const target = Object.hasOwn(known.targets, name) ? known.targets[name] : undefined;
       if (target === undefined || !allows({ target, bucket }, account.replace(/^AUTH_/, '')))
         return undefined;
-      return (request) => sendS3(target, request);
+      return (request) => sendS3(target, request, responseLimit);
     },
   };
 }

@@ -2,8 +2,11 @@ import * as http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Agent, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { TargetPlace } from './backup-targets.ts';
+import { seededRandom, systemClock } from '#common';
+import type { TargetPlace } from '#common/http/s3-targets';
 import { s3Backups } from './s3-backups.ts';
+
+const withoutPauses = { clock: { ...systemClock, sleep: async () => {} }, random: seededRandom(1) };
 
 const before = getGlobalDispatcher();
 /** The pieces of each body as the client was given them. */
@@ -49,18 +52,18 @@ afterEach(async () => {
 const chunks = [Buffer.alloc(100_000, 'a'), Buffer.alloc(100_000, 'b')];
 
 it('sends in pieces, so that the time limit is one of standstill', async () => {
-  await s3Backups(place, async () => undefined).put('o', chunks);
+  await s3Backups(place, withoutPauses).put('o', chunks);
   expect(received).toEqual([Buffer.concat(chunks)]);
   expect(bodies.map((body) => Buffer.isBuffer(body))).toEqual([false]);
 });
 
 it('sends again what S3 gave up waiting for', async () => {
   refusals = 2;
-  await s3Backups(place, async () => undefined).put('o', chunks);
+  await s3Backups(place, withoutPauses).put('o', chunks);
   expect(received.map((body) => body.length)).toEqual([200_000, 200_000, 200_000]);
 });
 
 it('tells whether an object is there', async () => {
-  const store = s3Backups(place, async () => undefined);
+  const store = s3Backups(place, withoutPauses);
   expect([await store.has('o'), await store.has('gone')]).toEqual([true, false]);
 });

@@ -1,26 +1,27 @@
 /** A backup store in a bucket of an external S3 endpoint. */
+
 import { Buffer } from 'node:buffer';
 import type { BackupStore } from '#block-gateway/backups';
 import { isFailure } from '#common';
-import { backupObjectMissing, badBackupName } from './backup-stores.ts';
 import {
   defaultRegion,
-  expectStatus,
-  requestS3,
   type S3Endpoint,
   type S3Request,
   type S3Response,
-} from './s3-client.ts';
+} from '#common/http/s3-client';
+import type { RetryTiming } from '#common/http/store-client';
+import { expectStatus, requestS3 } from './backup-requests.ts';
+import { backupObjectMissing, badBackupName } from './backup-stores.ts';
 
 export type S3BackupStore = BackupStore & { delete(name: string): Promise<void> };
 
 /** The first `put` creates the bucket if it does not exist. */
 export function s3Backups(
   { target, bucket }: { readonly target: S3Endpoint; readonly bucket: string },
-  pause: (ms: number) => Promise<void>,
+  timing: RetryTiming,
 ): S3BackupStore {
   const send = (method: S3Request['method'], key: string, body?: Buffer) =>
-    requestS3(target, { method, path: `/${bucket}${key}`, body }, pause);
+    requestS3(target, { method, path: `/${bucket}${key}`, body }, timing);
   const createBucket = async () =>
     expectStatus(await send('PUT', '', newBucket(target)), [200, 409]);
   const upload = async (key: string, body: Buffer): Promise<S3Response> => {

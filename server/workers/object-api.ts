@@ -9,8 +9,8 @@ import type { Membership } from '#membership/membership';
 import type { Place } from '#membership/ports';
 import { addressOf } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
-import { createObjectService, type ObjectService } from '#objects';
-import { createS3Server, createSwiftServer } from '#proxy';
+import { createObjectService, type ImportHost, type ObjectService } from '#objects';
+import { createS3Server, createSwiftServer, defaultEncryptionOf, noteExpiry } from '#proxy';
 import { feedReplication } from '#replicator/feed/lazy-replication';
 import { replicationTargets } from '../foreign/replication-targets.ts';
 import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
@@ -67,10 +67,18 @@ export function createObjects(
     workers: workers && { threads: workers.threads, blobHolds: workers.counters.blobHolds },
     replication: feedReplication({ open: cluster.openFeed }),
     deletions: { disk: systemDisk, path: folder.path('replicator', 'deletions') },
-    importHost: async () => {
-      const { importHost } = await import('../foreign/import/import-host.ts');
-      const path = folder.path('import-sources.yaml');
-      return importHost({ path, objects, swift: settings.swift, clock: systemClock });
+    importHost: async (): Promise<ImportHost> => {
+      const { sourceOpener } = await import('../foreign/import/import-host.ts');
+      return {
+        open: sourceOpener(folder.path('import-sources.yaml'), { clock: systemClock, random }),
+        defaultEncryption: (container) =>
+          defaultEncryptionOf(container) ??
+          (settings.swift.encryption ? { kind: 'AES256', metadata: true } : undefined),
+        scheduleExpiry: ({ container, name }, deleteAtS) => {
+          const object = { account: container.account, container: container.name, object: name };
+          return noteExpiry({ objects }, object, deleteAtS, { frees: false });
+        },
+      };
     },
     settings: settings.proxy,
     secret: salt,

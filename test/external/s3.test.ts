@@ -4,7 +4,7 @@ import { hash, randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '#common';
+import { systemClock, systemRandom } from '#common';
 import { s3Backups } from '#server/foreign/s3-backups';
 import { BucketBackup } from '../../cli/backup/bucket-backup.ts';
 import { findTestProgram } from '../../common/testing/programs.ts';
@@ -46,8 +46,9 @@ test('backs up to a new and a locked bucket, across silence, and reports a wrong
     timeoutSeconds: 10,
   };
   const roundTrip = async (bucket: string, more = {}) => {
-    const store = s3Backups({ target: { ...target, ...more }, bucket }, (ms) =>
-      systemClock.sleep(ms),
+    const store = s3Backups(
+      { target: { ...target, ...more }, bucket },
+      { clock: systemClock, random: systemRandom },
     );
     const backup = new BucketBackup(store, "a b/(März)+it's", expect.fail);
     const chunks = [randomBytes(8 * 2 ** 20), randomBytes(100)];

@@ -1,15 +1,9 @@
 /** Syncs one object. The target keeps the newer timestamp, so two containers can sync both ways. */
+
 import { Readable } from 'node:stream';
-import {
-  dispatcherFor,
-  Failure,
-  isFailure,
-  messageOf,
-  type Random,
-  randomHex,
-  systemCodeOf,
-} from '#common';
+import { Failure, isFailure, messageOf, type Random, randomHex, systemCodeOf } from '#common';
 import { parseRetryAfterMs } from '#common/http/retry-after';
+import { isThrottled, sendToStore } from '#common/http/store-client';
 import {
   type Container,
   isDynamic,
@@ -92,14 +86,14 @@ async function send(job: SyncJob, name: string, what: Sending): Promise<number |
     new Failure('unreachable', 'sync-failed', `${method} in ${target.url} ${reason}`, {
       facts: { retryAfterMs },
     });
-  const { request } = await import('undici');
-  const answer = await request(`${target.url}/${encodePercent(name)}${query}`, {
+  const url = new URL(`${target.url}/${encodePercent(name)}${query}`);
+  const answer = await sendToStore({
+    origin: url.origin,
+    path: url.pathname + url.search,
     method,
     body,
     signal,
-    dispatcher: await dispatcherFor(target.url),
-    headersTimeout: sendTimeoutMs,
-    bodyTimeout: sendTimeoutMs,
+    timeoutMs: sendTimeoutMs,
     headers: { ...what.headers, 'x-timestamp': time, 'x-container-sync-auth': auth },
   }).catch((error: unknown) => {
     throw isFailure(error)
@@ -109,14 +103,12 @@ async function send(job: SyncJob, name: string, what: Sending): Promise<number |
   await answer.body.dump();
   const { statusCode, headers } = answer;
   if (statusCode < 300) return Number(headers['x-timestamp']);
-  // Swift's rate limiter answers 498 or 529.
-  const isThrottled = [429, 498, 503, 529].includes(statusCode);
   // A newer object at the target (409), or one already deleted (404), counts as success.
   if (statusCode === 409 || (statusCode === 404 && method === 'DELETE')) return undefined;
-  if (method === 'HEAD' && !isThrottled) return undefined;
+  if (method === 'HEAD' && !isThrottled(statusCode)) return undefined;
   throw failure(
     `answered ${statusCode}`,
-    parseRetryAfterMs(headers) ?? (isThrottled ? pauseMs : undefined),
+    parseRetryAfterMs(headers) ?? (isThrottled(statusCode) ? pauseMs : undefined),
   );
 }
 

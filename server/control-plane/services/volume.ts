@@ -2,7 +2,7 @@
 import { beginUsage } from '#cloud/usage';
 import { type MirrorPeer, type VolumeImages, type VolumeKeys, volumesNow } from '#cloud/volume';
 import { systemClock } from '#common';
-import { readBackupTargets } from '../../foreign/backup-targets.ts';
+import { readBackupTargets } from '#common/http/s3-targets';
 import { volumeCalls } from '../calls/volume-calls.ts';
 import { backupCatalog } from '../recovery/backup-catalog.ts';
 import { serviceLink } from '../regions.ts';

@@ -12,13 +12,14 @@ import {
   type VolumeImages,
   type VolumeKeys,
 } from '#cloud/volume';
-import { isFailure, systemClock } from '#common';
+import { isFailure, systemClock, systemRandom } from '#common';
+import type { BackupTargets } from '#common/http/s3-targets';
 import type { Endpoints } from '#membership/endpoints';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Container } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import { isFound } from '../../foreign/backup-stores.ts';
-import { type BackupTargets, checkPlace, findPlace } from '../../foreign/backup-targets.ts';
+import { checkPlace, findPlace } from '../../foreign/backup-targets.ts';
 import { s3Backups } from '../../foreign/s3-backups.ts';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { RoleContext } from '../../process/context.ts';
@@ -89,7 +90,7 @@ function backupStores(objects: ObjectStore, targets: BackupTargets): BackupStore
       const place = findPlace(targets, container);
       return place === undefined
         ? backupStore(objects, accountOf(project), container)
-        : s3Backups(place, (ms) => systemClock.sleep(ms));
+        : s3Backups(place, { clock: systemClock, random: systemRandom });
     },
   };
 }

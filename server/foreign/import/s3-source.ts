@@ -1,5 +1,6 @@
 /** A bucket of an S3 store as an import source. It sends only GET and HEAD. */
 import { isDeepStrictEqual } from 'node:util';
+import { signedHeaders } from '#common/http/s3-client';
 import {
   containerLockField,
   encodeTags,
@@ -15,7 +16,6 @@ import {
   type SourceRange,
   tagsField,
 } from '#objects';
-import { signedHeaders } from '../s3-client.ts';
 import {
   parseListing,
   parseObjectLock,

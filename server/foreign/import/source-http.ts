@@ -1,9 +1,14 @@
 /** Requests to an import source. Paths are sent as they are, redirects are not followed, and errors never quote a credential. */
 import type { Dispatcher } from 'undici';
-import { type Clock, type Failure, isFailure, messageOf, systemCodeOf } from '#common';
+import { type Failure, isFailure, messageOf, systemCodeOf } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
-import { type Fields, sourceFailure } from '#objects';
-import { dispatcherOf } from '../s3-client.ts';
+import {
+  isThrottled,
+  type RetryTiming,
+  readBody,
+  retryRequest,
+  sendToStore,
+} from '#common/http/store-client';
 import type { SourceSettings } from './import-sources.ts';
 import { etagOf } from './source-fields.ts';
 
@@ -26,69 +31,59 @@ export interface SourceResponse {
   readonly body: Dispatcher.ResponseData['body'];
 }
 
-interface HttpParts {
+interface HttpParts extends RetryTiming {
   readonly name: string;
   readonly settings: SourceSettings;
-  readonly clock: Clock;
 }
 
 const quickRetries = { attemptsMax: 3, durationMsMax: 2_500 };
 const patientRetries = { attemptsMax: 7, durationMsMax: 30_000 };
-const firstPauseMs = 200;
 const documentBytesMax = 16 * 2 ** 20;
-/** 498 and 529 are from Swift's rate limiters. */
-const throttling = [429, 498, 503, 529];
 
-const isTransient = (status: number) => isTransientStatus(status) || throttling.includes(status);
+const isTransient = (status: number) => isTransientStatus(status) || isThrottled(status);
 
 export class SourceHttp {
   readonly name: string;
   readonly settings: SourceSettings;
-  private readonly clock: Clock;
+  private readonly timing: RetryTiming;
   private readonly signal: AbortSignal | undefined;
 
-  constructor({ name, settings, clock }: HttpParts, signal?: AbortSignal) {
+  constructor({ name, settings, clock, random }: HttpParts, signal?: AbortSignal) {
     this.name = name;
     this.settings = settings;
-    this.clock = clock;
+    this.timing = { clock, random };
     this.signal = signal;
   }
 
   /** Retries only what fails fast, because a client may be waiting. The background copy, which has a signal, also waits out throttling. */
   async send(request: SourceRequest): Promise<SourceResponse> {
-    const startedMs = this.clock.monotonicMs();
-    for (let attempt = 1; ; attempt++) {
-      let pauseMs = firstPauseMs * 2 ** (attempt - 1);
-      const exceeds = ({ attemptsMax, durationMsMax }: typeof quickRetries) =>
-        attempt >= attemptsMax || this.clock.monotonicMs() + pauseMs - startedMs > durationMsMax;
-      try {
-        const response = await this.sendOnce(request);
-        if (!isTransient(response.status)) return response;
-        pauseMs = Math.max(pauseMs, parseRetryAfterMs(response.headers) ?? 0);
-        const isPatient = this.signal !== undefined && throttling.includes(response.status);
-        if (exceeds(isPatient ? patientRetries : quickRetries)) return response;
-      } catch (error) {
-        if (exceeds(quickRetries)) throw this.unreachable(error);
-      }
-      await this.clock.sleep(pauseMs, this.signal);
+    const { signal } = this;
+    const limitAfterResponse = ({ status }: SourceResponse) => {
+      if (!isTransient(status)) return undefined;
+      return signal !== undefined && isThrottled(status) ? patientRetries : quickRetries;
+    };
+    const backoff = { ...this.timing, signal, firstMs: 200, maxMs: patientRetries.durationMsMax };
+    try {
+      return await retryRequest(
+        { ...backoff, limitAfterResponse, limitAfterError: () => quickRetries },
+        () => this.sendOnce(request),
+      );
+    } catch (error) {
+      throw this.unreachable(error);
     }
   }
 
   private async sendOnce(request: SourceRequest): Promise<SourceResponse> {
     const { caFile, timeoutSeconds = 20 } = this.settings;
-    const dispatcher = await dispatcherOf({ endpoint: request.origin, caFile });
-    const {
-      statusCode: status,
-      headers: raw,
-      body,
-    } = await dispatcher.request({
+    const response = await sendToStore({
       ...request,
       signal: this.signal ?? null,
       // undici would close the connection after each HEAD.
       reset: false,
-      headersTimeout: timeoutSeconds * 1_000,
-      bodyTimeout: timeoutSeconds * 1_000,
+      caFile,
+      timeoutMs: timeoutSeconds * 1_000,
     });
+    const { statusCode: status, headers: raw, body } = response;
     const headers = Object.fromEntries(
       Object.entries(raw).map(([name, value]) => [name, String(value)]),
     );
@@ -174,19 +169,12 @@ export class SourceHttp {
   }
 
   private async collect(body: AsyncIterable<Buffer>): Promise<Buffer> {
-    const chunks: Buffer[] = [];
-    let bytes = 0;
+    const tooLarge = () => new Error(`a response exceeds ${documentBytesMax} bytes`);
     try {
-      for await (const chunk of body) {
-        bytes += chunk.length;
-        if (bytes > documentBytesMax)
-          throw new Error(`a response exceeds ${documentBytesMax} bytes`);
-        chunks.push(chunk);
-      }
+      return await readBody(body, { bytesMax: documentBytesMax, tooLarge });
     } catch (error) {
       throw this.unreachable(error);
     }
-    return Buffer.concat(chunks);
   }
 
   private unreachable(error: unknown): Failure {

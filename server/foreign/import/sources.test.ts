@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { systemClock, VirtualClock } from '#common';
+import { seededRandom, systemClock, VirtualClock } from '#common';
 import { readImportSources } from './import-sources.ts';
 import { S3Source } from './s3-source.ts';
 import { SourceHttp } from './source-http.ts';
@@ -28,7 +28,7 @@ async function serve(listener: RequestListener): Promise<SourceHttp> {
     authUrl: `${url}/auth`,
     storageUrl: `${url}/v1/a`,
   };
-  return new SourceHttp({ name: 'old', settings, clock: systemClock });
+  return new SourceHttp({ name: 'old', settings, clock: systemClock, random: seededRandom(1) });
 }
 
 const swiftSource = (http: SourceHttp) =>
@@ -76,7 +76,7 @@ test('a short transfer continues with a range, unless the object has changed', a
 });
 
 test.each([
-  [498, {}, [200, 400, 800, 1_600]],
+  [498, {}, [150, 300, 600, 1_200]],
   [503, { 'retry-after': '3' }, [3_000, 3_000, 3_000, 3_000]],
 ])(
   'the background copy waits out throttling with %i, and a client does not',
@@ -88,8 +88,10 @@ test.each([
     const clock = Object.assign(new VirtualClock(), {
       sleep: async (ms: number) => void pauses.push(ms),
     });
+    // The middle of the jitter's range: three quarters of each backoff.
+    const random = { ...seededRandom(1), unit: () => 0.5 };
     const send = (signal?: AbortSignal) =>
-      new SourceHttp({ name, settings, clock }, signal).send({
+      new SourceHttp({ name, settings, clock, random }, signal).send({
         origin: settings.endpoint ?? '',
         method: 'GET',
         path: '/b',

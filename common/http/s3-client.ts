@@ -1,0 +1,114 @@
+/** Signed requests to a foreign S3 endpoint. */
+import type { Buffer } from 'node:buffer';
+import { createHash } from 'node:crypto';
+import { Readable } from 'node:stream';
+import aws4 from 'aws4';
+import type { Dispatcher } from 'undici';
+import { isTransientStatus } from './retry-after.ts';
+import { readBody, sendToStore } from './store-client.ts';
+
+export interface S3Endpoint {
+  readonly endpoint: string;
+  readonly accessKey: string;
+  readonly secretKey: string;
+  readonly sessionToken?: string | undefined;
+  readonly region?: string | undefined;
+  readonly caFile?: string | undefined;
+  /** How long a transfer may stall, and how long the response may take after the request is sent. */
+  readonly timeoutSeconds?: number | undefined;
+}
+
+export interface S3Request {
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
+  readonly path: string;
+  readonly body?: Buffer | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Instead of `body`; `headers` give its length and MD5. It can be sent only once. */
+  readonly stream?: AsyncIterable<Buffer>;
+  readonly signal?: AbortSignal;
+}
+
+export interface S3Response {
+  readonly request: S3Request;
+  readonly status: number;
+  readonly headers: Dispatcher.ResponseData['headers'];
+  readonly body: Buffer;
+}
+
+export const defaultRegion = 'us-east-1';
+
+const pieceBytes = 65_536;
+
+/** An element of S3's error document. */
+export const s3ErrorField = ({ body }: S3Response, name: string): string | undefined =>
+  new RegExp(`<${name}>(${name === 'Code' ? '[\\w.]' : '[^<]'}{1,300})`).exec(
+    body.toString('utf8', 0, 4_096),
+  )?.[1];
+
+/** S3 answers 400 to a body that arrived too slowly, and 409 to concurrent changes. */
+export const isTransientS3 = (response: S3Response): boolean =>
+  isTransientStatus(response.status) ||
+  (response.status >= 400 &&
+    ['RequestTimeout', 'OperationAborted'].includes(s3ErrorField(response, 'Code') ?? ''));
+
+/** One attempt. The response is read into memory, up to `limit`. */
+export async function sendS3(
+  target: S3Endpoint,
+  request: S3Request,
+  limit: Parameters<typeof readBody>[1],
+): Promise<S3Response> {
+  const { method, path, body, stream = body && inPieces(body), signal = null } = request;
+  const response = await sendToStore({
+    origin: new URL(target.endpoint).origin,
+    path,
+    method,
+    headers: signedHeaders(target, request),
+    signal,
+    body: stream === undefined ? null : Readable.from(stream, { objectMode: false }),
+    caFile: target.caFile,
+    timeoutMs: (target.timeoutSeconds ?? 120) * 1_000,
+  });
+  const { statusCode: status, headers } = response;
+  return { request, status, headers, body: await readBody(response.body, limit) };
+}
+
+export function signedHeaders(
+  target: S3Endpoint,
+  { method, path, body, stream, headers: unsigned }: S3Request,
+): Record<string, string> {
+  // Buckets with Object Lock require a checksum.
+  const headers =
+    body === undefined
+      ? {}
+      : {
+          'Content-Length': String(body.length),
+          'Content-MD5': createHash('md5').update(body).digest('base64'),
+        };
+  const { endpoint, region = defaultRegion, accessKey, secretKey, sessionToken = '' } = target;
+  const signed = aws4.sign(
+    {
+      host: new URL(endpoint).host,
+      method,
+      path,
+      service: 's3',
+      region,
+      body: body ?? '',
+      headers: {
+        ...unsigned,
+        ...headers,
+        ...(stream && { 'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD' }),
+      },
+    },
+    { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken },
+  );
+  return Object.fromEntries(
+    Object.entries(signed.headers ?? {})
+      .filter(([name]) => name.toLowerCase() !== 'host')
+      .map(([name, value]) => [name, String(value)]),
+  );
+}
+
+/** undici restarts its timeout with each piece that is sent, so a slow upload does not time out. */
+async function* inPieces(body: Buffer): AsyncGenerator<Buffer, void, undefined> {
+  for (let at = 0; at < body.length; at += pieceBytes) yield body.subarray(at, at + pieceBytes);
+}

@@ -1,0 +1,77 @@
+/** Requests to an S3 backup target: their retries, and the errors that users see. */
+import { backupObjectBytesMax } from '#block-gateway/backups';
+import { Failure, isFailure, messageOf, printable, systemCodeOf } from '#common';
+import { parseRetryAfterMs } from '#common/http/retry-after';
+import {
+  isTransientS3,
+  type S3Endpoint,
+  type S3Request,
+  type S3Response,
+  s3ErrorField,
+  sendS3,
+} from '#common/http/s3-client';
+import { type RetryTiming, retryRequest } from '#common/http/store-client';
+import { backupObjectTooLarge } from './backup-stores.ts';
+
+/** All requests of a backup are idempotent, so any of them can be retried. */
+export async function requestS3(
+  target: S3Endpoint,
+  request: S3Request,
+  { clock, random }: RetryTiming,
+): Promise<S3Response> {
+  const limit = {
+    bytesMax: backupObjectBytesMax,
+    tooLarge: () => backupObjectTooLarge(request.path),
+  };
+  try {
+    return await retryRequest<S3Response>(
+      {
+        clock,
+        random,
+        firstMs: 500,
+        maxMs: 120_000,
+        limitAfterResponse: (response) =>
+          isTransientS3(response) ? { attemptsMax: 7 } : undefined,
+        limitAfterError: (error) => (isFailure(error) ? undefined : { attemptsMax: 4 }),
+      },
+      () => sendS3(target, request, limit),
+    );
+  } catch (error) {
+    if (isFailure(error)) throw error;
+    throw new Failure(
+      'unreachable',
+      'backup-target-away',
+      `Cannot reach the backup target: ${systemCodeOf(error) ?? messageOf(error)}. Check its endpoint, its CA file and the network`,
+      { cause: error },
+    );
+  }
+}
+
+const remedies: Readonly<Record<string, string>> = {
+  AccessDenied: 'Allow this request for the access key',
+  ExpiredToken: 'Renew the session token',
+  InvalidAccessKeyId: 'Check the access key and the session token',
+  InvalidObjectState: 'Restore the object from its archive storage class',
+  RequestTimeTooSkewed: "Correct this machine's clock",
+  SignatureDoesNotMatch: 'Check the secret key',
+};
+
+/** Throws the store's own reason unless the response has one of these statuses. */
+export function expectStatus(response: S3Response, expected: readonly number[]): void {
+  const { request, status, headers } = response;
+  if (expected.includes(status)) return;
+  const s3Code = s3ErrorField(response, 'Code');
+  // The message of a 403 names the operator's account, and users see this error.
+  const detail = status === 403 ? undefined : s3ErrorField(response, 'Message');
+  const reason = [s3Code ?? `HTTP ${status}`, detail].filter(Boolean).join(': ');
+  const remedy = isTransientS3(response)
+    ? 'Try again later'
+    : (remedies[s3Code ?? ''] ?? 'Check the endpoint, region, bucket and keys');
+  const region = headers['x-amz-bucket-region']?.toString();
+  throw new Failure(
+    isTransientS3(response) ? 'unreachable' : 'denied',
+    'backup-target-refused',
+    printable(`The backup target refused ${request.method} ${request.path} (${reason}). ${remedy}`),
+    { facts: { status, s3Code, region, retryAfterMs: parseRetryAfterMs(headers) } },
+  );
+}
