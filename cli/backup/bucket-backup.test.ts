@@ -5,8 +5,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeEach, expect, test } from 'vitest';
+import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
 import { seededRandom, systemClock } from '#common';
-import { s3Backups } from '#server/foreign/s3-backups';
 import { BucketBackup } from './bucket-backup.ts';
 import { endpointFrom } from './places.ts';
 

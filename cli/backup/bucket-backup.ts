@@ -2,8 +2,9 @@
  * A backup in an S3 bucket (docs/formats/control-backup.md). One PUT of `NAME.00000` replaces the previous backup of that name: the object holds either the
  * whole backup, or the manifest of parts that were uploaded under new names.
  */
+
+import type { S3BackupStore } from '#block-gateway/backup-stores/s3-backups';
 import { Failure, isFailure, randomHex, systemRandom } from '#common';
-import type { S3BackupStore } from '#server/foreign/s3-backups';
 
 /** Every part but the last has at least this size. */
 const partBytes = 8 * 1024 * 1024;

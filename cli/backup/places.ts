@@ -1,9 +1,9 @@
 /** A backup's location: a file, or `s3://BUCKET/NAME` with the AWS environment variables. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
+import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
 import { Failure, systemClock, systemRandom } from '#common';
 import type { S3Endpoint } from '#common/http/s3-client';
-import { s3Backups } from '#server/foreign/s3-backups';
 import { BucketBackup } from './bucket-backup.ts';
 
 export interface BackupPlace {

@@ -1,6 +1,7 @@
 /** The control calls behind `pileus volume snapshot|clone|branch|revert|extend|set|attach|backup|restore …`. */
 
 import type { VolumeInfo } from '#block-gateway';
+import { folderBackups } from '#block-gateway/backup-stores/folder-backups';
 import {
   type BackupRecord,
   type BackupStore,
@@ -10,9 +11,9 @@ import {
 import { Failure, isFailure, systemClock } from '#common';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
-import { containerBackups, folderBackups } from '../../foreign/backup-stores.ts';
 import type { ExportLine, VolumeLine } from '../../operator/answers.ts';
 import type { CallArguments, Handlers } from '../../operator/call-table.ts';
+import { containerBackups } from '../volumes/container-backups.ts';
 import {
   checkNameFree,
   findVolume,

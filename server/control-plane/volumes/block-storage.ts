@@ -1,5 +1,7 @@
 /** The volume service over the block gateway; backups are objects of the project they belong to. */
 
+import { checkPlace, findPlace } from '#block-gateway/backup-stores/backup-targets';
+import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
 import { checkChain, deleteBackup } from '#block-gateway/backups';
 import { authenticatorFor } from '#cloud/identity';
 import {
@@ -18,15 +20,13 @@ import type { Endpoints } from '#membership/endpoints';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Container } from '#objects';
 import { accountOf } from '#proxy/authenticator';
-import { isFound } from '../../foreign/backup-stores.ts';
-import { checkPlace, findPlace } from '../../foreign/backup-targets.ts';
-import { s3Backups } from '../../foreign/s3-backups.ts';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { RoleContext } from '../../process/context.ts';
 import type { Controller } from '../controller.ts';
 import { imageContainer } from '../images/image-store.ts';
 import { serviceProject } from '../service-project.ts';
 import { usableSpace } from '../usable-space.ts';
+import { isFound } from './container-backups.ts';
 import { volumeObjects } from './volume-objects.ts';
 
 export interface BlockStorageParts

@@ -1,5 +1,5 @@
 /** Requests to an S3 backup target: their retries, and the errors that users see. */
-import { backupObjectBytesMax } from '#block-gateway/backups';
+
 import { Failure, isFailure, messageOf, printable, systemCodeOf } from '#common';
 import { parseRetryAfterMs } from '#common/http/retry-after';
 import {
@@ -11,7 +11,8 @@ import {
   sendS3,
 } from '#common/http/s3-client';
 import { type RetryTiming, retryRequest } from '#common/http/store-client';
-import { backupObjectTooLarge } from './backup-stores.ts';
+import { backupObjectBytesMax } from '../backups.ts';
+import { backupObjectTooLarge } from './backup-failures.ts';
 
 /** All requests of a backup are idempotent, so any of them can be retried. */
 export async function requestS3(

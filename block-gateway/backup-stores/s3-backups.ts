@@ -1,7 +1,6 @@
 /** A backup store in a bucket of an external S3 endpoint. */
 
 import { Buffer } from 'node:buffer';
-import type { BackupStore } from '#block-gateway/backups';
 import { isFailure } from '#common';
 import {
   defaultRegion,
@@ -10,8 +9,9 @@ import {
   type S3Response,
 } from '#common/http/s3-client';
 import type { RetryTiming } from '#common/http/store-client';
+import type { BackupStore } from '../backups.ts';
+import { backupObjectMissing, badBackupName } from './backup-failures.ts';
 import { expectStatus, requestS3 } from './backup-requests.ts';
-import { backupObjectMissing, badBackupName } from './backup-stores.ts';
 
 export type S3BackupStore = BackupStore & { delete(name: string): Promise<void> };
 

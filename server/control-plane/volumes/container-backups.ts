@@ -1,0 +1,47 @@
+/** A backup store in a container of this cluster. */
+import { join } from 'node:path';
+import { backupObjectTooLarge } from '#block-gateway/backup-stores/backup-failures';
+import { type BackupStore, backupObjectBytesMax } from '#block-gateway/backups';
+import { isFailure } from '#common';
+import type { Container } from '#objects';
+import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+
+/** Objects `<prefix><name>` of a container. */
+export function containerBackups(
+  objects: ObjectStore,
+  container: Container,
+  prefix = '',
+): BackupStore {
+  const refOf = (name: string) => ({ container, name: join(prefix, name) });
+  return {
+    async put(name, chunks) {
+      const body = Buffer.concat(chunks);
+      await objects.objects.put({ ...refOf(name), body, length: body.length });
+    },
+    async get(name) {
+      const object = await objects.objects.get(refOf(name));
+      if (object.info.size > backupObjectBytesMax) throw backupObjectTooLarge(name);
+      const pieces: Buffer[] = [];
+      for await (const piece of object.read(0, object.info.size)) pieces.push(piece);
+      return Buffer.concat(pieces);
+    },
+    has: (name) => isFound(() => objects.objects.get(refOf(name))),
+    async delete(name) {
+      try {
+        await objects.objects.delete(refOf(name));
+      } catch (error) {
+        if (!isFailure(error, 'missing')) throw error;
+      }
+    },
+  };
+}
+
+export async function isFound(get: () => Promise<unknown>): Promise<boolean> {
+  try {
+    await get();
+    return true;
+  } catch (error) {
+    if (!isFailure(error, 'missing')) throw error;
+    return false;
+  }
+}
