@@ -12,7 +12,7 @@ import { weightedDevices } from '#membership/ring/code-width';
 import { createObjectService, type ImportHost, type ObjectService } from '#objects';
 import { createS3Server, createSwiftServer, defaultEncryptionOf, noteExpiry } from '#proxy';
 import { feedReplication } from '#replicator/feed/lazy-replication';
-import { replicationTargets } from '../foreign/replication-targets.ts';
+import { replicationTargets } from '#replicator/foreign/replication-targets';
 import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
 import type { RoleContext, SharedCounters } from '../process/context.ts';
 
@@ -68,7 +68,7 @@ export function createObjects(
     replication: feedReplication({ open: cluster.openFeed }),
     deletions: { disk: systemDisk, path: folder.path('replicator', 'deletions') },
     importHost: async (): Promise<ImportHost> => {
-      const { sourceOpener } = await import('../foreign/import/import-host.ts');
+      const { sourceOpener } = await import('#replicator/foreign/sources/open-source');
       return {
         open: sourceOpener(folder.path('import-sources.yaml'), { clock: systemClock, random }),
         defaultEncryption: (container) =>
