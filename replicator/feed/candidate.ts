@@ -1,11 +1,8 @@
-/**
- * Elects the one process that follows the feed. The lease is the checkpoint row: its holder rewrites it every second, and another process takes it
- * after seeing it unchanged for a while, by its own monotonic clock. Two followers at once only repeat work.
- */
+/** Elects the one process that follows the change feed. The checkpoint row is its lease. */
 import type { StoredRow } from '#cluster';
-import { isFailure, messageOf, reportSuccess } from '#common';
+import { messageOf, reportSuccess } from '#common';
 import type { ObjectContext, Progress } from '#objects';
-import { sameVersion, type Version } from '#wire';
+import { leaseInRow, type Observation, RowLease, whileLeased } from '../lease/row-lease.ts';
 import { type Checkpoint, checkpointRef, checkpointRow } from './feed-rows.ts';
 import { checkpointPolls, Follower, type FollowerOptions } from './follower.ts';
 
@@ -25,11 +22,17 @@ const empty: Checkpoint = {
 export class Candidate {
   private readonly context: ObjectContext;
   follower: Follower | undefined;
-  private seen: { readonly version: Version; readonly atMs: number } | undefined;
+  private readonly lease: RowLease<Checkpoint>;
   private cached: { readonly progress: Promise<Progress>; readonly atMs: number } | undefined;
 
   constructor(context: ObjectContext) {
+    const { tables, clock, processId: holder } = context;
+    const codec = { encode: checkpointRow.encode, decode: checkpointOf };
     this.context = context;
+    this.lease = new RowLease(leaseInRow<Checkpoint>(tables, checkpointRef, codec), {
+      clock,
+      holder,
+    });
   }
 
   async progress(): Promise<Progress> {
@@ -43,73 +46,54 @@ export class Candidate {
 
   /** Follows the feed for as long as this process holds the lease; returns at once if another does. */
   async run(options: FollowerOptions): Promise<void> {
-    const { tables, processId: holder } = this.context;
-    const found = await tables.get(checkpointRef);
-    if (found !== undefined && !this.mayTake(found, options)) return;
+    const { context, lease } = this;
+    const observed = await lease.observe();
+    if (!this.mayTake(observed, options)) return;
     const consumers = options.consumers.map(({ name }) => name);
-    const last = checkpointOf(found);
+    const last = observed.value;
     const isKnown = consumers.every((name) => last.consumers.includes(name));
-    const taken = { ...last, holder, consumers, throughUs: isKnown ? last.throughUs : 0 };
-    const { changed } = await tables.update(
-      checkpointRef,
-      (row) => (sameVersion(row?.version, found?.version) ? checkpointRow.encode(taken) : 'keep'),
-      { frees: true },
-    );
-    if (!changed) return;
-    const ended = new AbortController();
-    const signal = AbortSignal.any([options.signal, ended.signal]);
+    const throughUs = isKnown ? last.throughUs : 0;
+    const taken = { ...last, holder: context.processId, consumers, throughUs };
+    if (!(await lease.take(observed, taken))) return;
     const reader = await options.open(taken.cursors);
-    const follower = new Follower(this.context, { ...options, signal, reader }, taken);
-    this.follower = follower;
-    const tasks = [follower.run(), this.renew(follower, { ...options, signal })];
     try {
-      await Promise.race(tasks);
+      await whileLeased(options.signal, (signal) => {
+        const follower = new Follower(context, { ...options, signal, reader }, taken);
+        this.follower = follower;
+        return [follower.run(), this.keepLease(follower, { ...options, signal })];
+      });
     } finally {
-      ended.abort();
-      await Promise.allSettled(tasks);
+      const { follower } = this;
       this.follower = undefined;
-      await this.store({ ...follower.checkpoint(), holder: '' });
+      if (follower !== undefined) await lease.renew({ ...follower.checkpoint(), holder: '' });
     }
   }
 
-  private mayTake(row: StoredRow, { consumers, pollMs }: FollowerOptions): boolean {
-    const { clock, processId, sole } = this.context;
-    const last = checkpointRow.decode(row);
-    if (this.seen === undefined || !sameVersion(this.seen.version, row.version))
-      this.seen = { version: row.version, atMs: clock.monotonicMs() };
-    const silentPolls = (clock.monotonicMs() - this.seen.atMs) / pollMs;
+  private mayTake(
+    observed: Observation<Checkpoint>,
+    { consumers, pollMs }: FollowerOptions,
+  ): boolean {
+    const { value: last, unchangedMs, isFree } = observed;
+    const silentPolls = unchangedMs / pollMs;
     if (last.consumers.some((name) => !consumers.some((ours) => ours.name === name)))
       return silentPolls >= lackingLeasePolls;
-    const isFree = last.holder === '' || last.holder === processId || sole.isActive;
-    return isFree || consumers.length > last.consumers.length || silentPolls >= leasePolls;
+    if (isFree || this.context.sole.isActive) return true;
+    return consumers.length > last.consumers.length || silentPolls >= leasePolls;
   }
 
   /** Returns when another process has the lease, and fails when it cannot be renewed. */
-  private async renew(follower: Follower, { pollMs, signal }: FollowerOptions): Promise<void> {
-    const { clock, log } = this.context;
-    for (let renewedMs = clock.monotonicMs(); ; ) {
-      await clock.sleep(pollMs * checkpointPolls, signal);
+  private keepLease(follower: Follower, { pollMs, signal }: FollowerOptions): Promise<void> {
+    const { log } = this.context;
+    const onFailure = (error: unknown) =>
+      log.info({ reason: messageOf(error) }, 'the change feed checkpoint will be retried');
+    const limits = { everyMs: pollMs * checkpointPolls, failingMsMax: pollMs * leasePolls };
+    return this.lease.keep({ ...limits, signal, onFailure }, async () => {
       const checkpoint = follower.checkpoint();
-      try {
-        if (!(await this.store(checkpoint))) return;
-        follower.stored(checkpoint);
-        renewedMs = clock.monotonicMs();
-        reportSuccess(log, { name: 'change feed' });
-      } catch (error) {
-        if (!isFailure(error) || clock.monotonicMs() - renewedMs > pollMs * leasePolls) throw error;
-        log.info({ reason: messageOf(error) }, 'the change feed checkpoint will be retried');
-      }
-    }
-  }
-
-  private async store(checkpoint: Checkpoint): Promise<boolean> {
-    const { tables, processId } = this.context;
-    const { changed } = await tables.update(
-      checkpointRef,
-      (row) => (checkpointOf(row).holder === processId ? checkpointRow.encode(checkpoint) : 'keep'),
-      { frees: true, wasRead: true },
-    );
-    return changed;
+      if (!(await this.lease.renew(checkpoint))) return false;
+      follower.stored(checkpoint);
+      reportSuccess(log, { name: 'change feed' });
+      return true;
+    });
   }
 }
 

@@ -9,6 +9,7 @@ import { type Static, Type } from 'typebox';
 import type { Rows } from '#cluster';
 import { ControlRecords } from '#cluster/control-records';
 import { type Clock, messageOf, unlessLate } from '#common';
+import { type LeaseStore, RowLease } from '../lease/row-lease.ts';
 import type { RegionEntry } from './directory.ts';
 import type { Lag } from './region-interfaces.ts';
 
@@ -39,6 +40,7 @@ const SenderRecord = Type.Object({
   renewals: Type.Integer(),
   peers: Type.Array(PeerReport),
 });
+type SenderRecord = Static<typeof SenderRecord>;
 
 export interface LagBoardParts {
   readonly tables: Rows;
@@ -66,17 +68,19 @@ const errorLengthMax = 300;
 
 export class LagBoard {
   private readonly parts: LagBoardParts;
-  private readonly records: ControlRecords<typeof SenderRecord>;
+  private readonly lease: RowLease<SenderRecord>;
   private readonly sources: Source[] = [];
   private readonly heartbeats = new Map<string, { atUs: number; receivedUntilUs: number }>();
-  private stored: Static<typeof SenderRecord> | undefined;
-  private changedAtMs = 0;
+  private stored: SenderRecord | undefined;
   private claimedUntilMs = Number.NEGATIVE_INFINITY;
   private heldUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: LagBoardParts) {
     this.parts = parts;
-    this.records = new ControlRecords(parts.tables, 'region', SenderRecord);
+    this.lease = new RowLease(senderStore(parts.tables), {
+      clock: parts.clock,
+      holder: parts.member,
+    });
   }
 
   get isSender(): boolean {
@@ -101,27 +105,20 @@ export class LagBoard {
 
   /** Renews the lease, or takes one that is unchanged for `takeoverMs`. Uses no wall clock. */
   async renew(): Promise<void> {
-    const { clock, member, peers } = this.parts;
+    const { member, peers } = this.parts;
     await this.poll();
-    const seen = await this.records.find('sender');
-    const nowMs = clock.monotonicMs();
-    if (seen?.renewals !== this.stored?.renewals) this.changedAtMs = nowMs;
-    this.stored = seen;
-    if (seen !== undefined && seen.holder !== member) {
+    const observed = await this.lease.observe();
+    this.stored = observed.value;
+    if (!observed.isFree) {
       this.heldUntilMs = Number.NEGATIVE_INFINITY;
-      if (nowMs - this.changedAtMs < takeoverMs && nowMs > this.claimedUntilMs) return;
+      if (observed.unchangedMs < takeoverMs && observed.atMs > this.claimedUntilMs) return;
     }
     const reports = peers().map((peer, _at, all) => {
       const report = this.reportOf(peer);
       return { ...report, resources: report.resources.slice(0, storedResourcesMax / all.length) };
     });
-    const next = { holder: member, renewals: (seen?.renewals ?? 0) + 1, peers: reports };
-    let isHeld = false;
-    await this.records.update('sender', (present) => {
-      isHeld = present?.renewals === seen?.renewals || present?.holder === member;
-      return isHeld ? next : undefined;
-    });
-    if (isHeld) this.heldUntilMs = nowMs + leaseMs;
+    const next = { holder: member, renewals: observed.value.renewals + 1, peers: reports };
+    if (await this.lease.take(observed, next)) this.heldUntilMs = observed.atMs + leaseMs;
   }
 
   /** Polls the lag sources. A slow source keeps its previous result. */
@@ -181,6 +178,25 @@ export class LagBoard {
       source.error = messageOf(error);
     }
   }
+}
+
+function senderStore(tables: Rows): LeaseStore<SenderRecord> {
+  const records = new ControlRecords(tables, 'region', SenderRecord);
+  const leaseOf = (record: SenderRecord | undefined) => ({
+    value: record ?? { holder: '', renewals: 0, peers: [] },
+    revision: record?.renewals,
+  });
+  return {
+    read: async () => leaseOf(await records.find('sender')),
+    writeIf: async (value, condition) => {
+      let isWritten = false;
+      await records.update('sender', (present) => {
+        isWritten = condition(leaseOf(present));
+        return isWritten ? value : undefined;
+      });
+      return isWritten;
+    },
+  };
 }
 
 /** A source reports 0 until it has loaded its position. The last stored time is used instead. */

@@ -6,8 +6,7 @@
  * 3. `comparing` compares both listings and corrects the copies. It repeats until it finds no difference.
  * 4. `verifying` also compares each object's fields. A difference leads back to step 3; without one the import is completed.
  *
- * The progress row is the lease: its holder rewrites it every second, and another process takes it after seeing it unchanged for `leaseMs`.
- * Two holders at once only repeat work.
+ * The progress row is also the lease that selects one process for the job.
  */
 import {
   type Gate,
@@ -31,7 +30,7 @@ import {
   progressRow,
   readContainer,
 } from '#objects/for-replicator';
-import { sameVersion } from '#wire';
+import { leaseInRow, RowLease, whileLeased } from '../../lease/row-lease.ts';
 import { changeConfig } from './import-config.ts';
 import { pauseMsMax, runPass } from './run-pass.ts';
 
@@ -52,12 +51,19 @@ export const workOf = ({ account, name }: DutyPlace) => ({
 
 export class ImportJob {
   private readonly parts: JobParts;
+  private readonly lease: RowLease<ImportProgress>;
   private container: Container;
   private progress: ImportProgress;
   private pace: Pace;
 
   constructor(parts: JobParts, container: Container) {
+    const { tables, clock, processId: holder } = parts.context;
+    const store = leaseInRow<ImportProgress>(tables, progressRef(container), {
+      encode: progressRow.encode,
+      decode: (row) => progressOf(container, row),
+    });
     this.parts = parts;
+    this.lease = new RowLease(store, { clock, holder });
     this.container = container;
     this.progress = progressOf(container, undefined);
     this.pace = this.newPace();
@@ -66,51 +72,40 @@ export class ImportJob {
   /** Returns when the import has ended, or another process has the lease. */
   async run(closing: AbortSignal): Promise<void> {
     if (!(await this.takeLease(closing))) return;
-    const ended = new AbortController();
-    const signal = AbortSignal.any([closing, ended.signal]);
     const job = trackJob(this.parts.context.log, { ...workOf(this.container), name: 'import' });
-    const tasks = [this.runPasses(signal), this.renewLease(job, signal)];
-    await Promise.race(tasks).finally(() => {
-      ended.abort();
-      return Promise.allSettled(tasks).then(job.close);
-    });
+    await whileLeased(closing, (signal) => [
+      this.runPasses(signal),
+      this.keepLease(job, signal),
+    ]).finally(job.close);
   }
 
   private async takeLease(signal: AbortSignal): Promise<boolean> {
-    const { tables, clock, sole, processId: holder } = this.parts.context;
+    const { clock, sole, processId: holder } = this.parts.context;
     // An API node that lacks the source's credentials fails here, and leaves the job to others.
     this.parts.host.open({ ...configOf(this.container), isImported: async () => false });
-    const ref = progressRef(this.container);
-    const seen = await tables.get(ref);
-    const last = progressOf(this.container, seen);
-    if (last.holder !== '' && last.holder !== holder && !sole.isActive)
-      await clock.sleep(leaseMs, signal);
-    this.progress = { ...last, holder };
-    const value = progressRow.encode(this.progress);
-    const { changed } = await tables.update(
-      ref,
-      (row) => (sameVersion(row?.version, seen?.version) ? value : 'keep'),
-      { frees: true },
-    );
-    return changed && (await this.refresh());
+    const observed = await this.lease.observe();
+    if (!observed.isFree && !sole.isActive) await clock.sleep(leaseMs, signal);
+    this.progress = { ...observed.value, holder };
+    return (await this.lease.take(observed, this.progress)) && (await this.refresh());
   }
 
-  private async renewLease(job: JobTracker, signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.parts.context;
-    for (let renewedMs = clock.monotonicMs(); ; ) {
-      await clock.sleep(renewMs, signal);
-      try {
-        if (!(await this.refresh()) || !(await this.save())) return;
-        renewedMs = clock.monotonicMs();
-      } catch (error) {
-        if (!isFailure(error) || clock.monotonicMs() - renewedMs > leaseMs) throw error;
-      }
-      const { pass, lastPass } = this.progress;
-      job.report({ done: pass.objects, total: lastPass.objects || undefined, unit: 'objects' });
-      const problem = this.progress.error || this.progress.lastPass.failures[0]?.reason;
-      if (problem) reportFailure(log, workOf(this.container), new Error(problem));
-      else reportSuccess(log, workOf(this.container));
-    }
+  private keepLease(job: JobTracker, signal: AbortSignal): Promise<void> {
+    const report = () => this.report(job);
+    const renewals = { everyMs: renewMs, failingMsMax: leaseMs, signal, onFailure: report };
+    return this.lease.keep(renewals, async () => {
+      const isHeld = (await this.refresh()) && (await this.save());
+      if (isHeld) report();
+      return isHeld;
+    });
+  }
+
+  private report(job: JobTracker): void {
+    const { log } = this.parts.context;
+    const { pass, lastPass, error } = this.progress;
+    job.report({ done: pass.objects, total: lastPass.objects || undefined, unit: 'objects' });
+    const problem = error || lastPass.failures[0]?.reason;
+    if (problem) reportFailure(log, workOf(this.container), new Error(problem));
+    else reportSuccess(log, workOf(this.container));
   }
 
   /** False when the import has ended. */
@@ -128,17 +123,8 @@ export class ImportJob {
   }
 
   /** False when the lease is lost. */
-  private async save(): Promise<boolean> {
-    const { tables, clock, processId } = this.parts.context;
-    const { changed } = await tables.update(
-      progressRef(this.container),
-      (row) =>
-        progressOf(this.container, row).holder === processId
-          ? progressRow.encode({ ...this.progress, updatedUs: clock.nowUs() })
-          : 'keep',
-      { frees: true, wasRead: true },
-    );
-    return changed;
+  private save(): Promise<boolean> {
+    return this.lease.renew({ ...this.progress, updatedUs: this.parts.context.clock.nowUs() });
   }
 
   private async runPasses(signal: AbortSignal): Promise<void> {
