@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { dataFolder } from '#membership/folder/data-folder';
-import { ensureMap } from '#server/data-plane/devices';
+import { ensureMap } from '#membership/ring/first-map';
 import { settingsOf } from '#server/settings';
 import { packFolder, unpackInto } from './contents.ts';
 import { emptyDevices } from './device-links.ts';
@@ -123,18 +123,21 @@ test("a restore refuses another cloud's folder and an unrelated folder", () => {
   expect(fs.readdirSync(foreign.root)).toEqual(['thesis.odt']);
 });
 
-test.each(['127.0.0.1', '0.0.0.0'])("refuses to back up to the cloud's own endpoint on %s", async (host) => {
-  const folder = madeFolder('own', 'cluster-1');
-  fs.writeFileSync(folder.path('openrc'), "export AWS_ENDPOINT_URL='https://cloud.test/s3'\n");
-  const check = (url: string) => refuseOwnEndpoint(url, folder, { host, portBase: 8080 });
-  for (const url of [
-    'https://CLOUD.test:443',
-    'http://localhost:8081/',
-    'http://127.0.0.1:8082/s3',
-  ])
-    await expect(check(url), url).rejects.toThrow('own S3 endpoint');
-  for (const url of ['http://127.0.0.1:9081', 'https://other.test']) await check(url);
-});
+test.each(['127.0.0.1', '0.0.0.0'])(
+  "refuses to back up to the cloud's own endpoint on %s",
+  async (host) => {
+    const folder = madeFolder('own', 'cluster-1');
+    fs.writeFileSync(folder.path('openrc'), "export AWS_ENDPOINT_URL='https://cloud.test/s3'\n");
+    const check = (url: string) => refuseOwnEndpoint(url, folder, { host, portBase: 8080 });
+    for (const url of [
+      'https://CLOUD.test:443',
+      'http://localhost:8081/',
+      'http://127.0.0.1:8082/s3',
+    ])
+      await expect(check(url), url).rejects.toThrow('own S3 endpoint');
+    for (const url of ['http://127.0.0.1:9081', 'https://other.test']) await check(url);
+  },
+);
 
 test('a restore links an added disk again, and stops while that disk is missing', async () => {
   const folder = madeFolder('linked', 'cluster-1');

@@ -1,6 +1,7 @@
 /**
- * A backup in an S3 bucket (docs/formats/control-backup.md). One PUT of `NAME.00000` replaces the previous backup of that name: the object holds either the
- * whole backup, or the manifest of parts that were uploaded under new names.
+ * A backup in an S3 bucket (docs/formats/control-backup.md). One PUT of `NAME.00000` replaces the
+ * previous backup of that name: the object holds either the whole backup, or the manifest of parts
+ * that were uploaded under new names.
  */
 
 import type { S3BackupStore } from '#block-gateway/backup-stores/s3-backups';

@@ -27,17 +27,20 @@ export async function* encrypt(
   const head = Buffer.concat([magic, Buffer.from([version, costLog2]), salt]);
   const key = await keyOf(passphrase, salt, costLog2);
   yield head;
-  let place = 0;
+  let index = 0;
   const piece = (bytes: Buffer, isLast: boolean): Buffer => {
-    const message = encryptGcm(key, bytes, { nonce: nonceOf(place++, isLast), aad: head }).subarray(
+    const message = encryptGcm(key, bytes, { nonce: nonceOf(index++, isLast), aad: head }).subarray(
       gcmNonceBytes,
     );
     // This format stores no nonce, and has the tag last.
-    const sealed = Buffer.concat([message.subarray(gcmTagBytes), message.subarray(0, gcmTagBytes)]);
+    const ciphertext = Buffer.concat([
+      message.subarray(gcmTagBytes),
+      message.subarray(0, gcmTagBytes),
+    ]);
     const length = Buffer.alloc(5);
-    length.writeUInt32BE(sealed.length);
+    length.writeUInt32BE(ciphertext.length);
     length[4] = isLast ? 1 : 0;
-    return Buffer.concat([length, sealed]);
+    return Buffer.concat([length, ciphertext]);
   };
   let waiting: Buffer = Buffer.alloc(0);
   for await (const chunk of plain) {
@@ -51,10 +54,10 @@ export async function* encrypt(
 }
 
 export async function* decrypt(
-  sealed: Bytes,
+  ciphertext: Bytes,
   passphrase: string,
 ): AsyncGenerator<Buffer, void, undefined> {
-  const input = new Reader(sealed);
+  const input = new Reader(ciphertext);
   const head = await input.take(headBytes);
   if (head === undefined || !head.subarray(0, magic.length).equals(magic))
     throw new Failure(
@@ -62,8 +65,8 @@ export async function* decrypt(
       'no-backup',
       'The file is not a control plane backup. Name a file that pileus backup wrote',
     );
-  const [found = 0, cost = 0] = head.subarray(magic.length);
-  if (found > version)
+  const [headVersion = 0, cost = 0] = head.subarray(magic.length);
+  if (headVersion > version)
     throw new Failure(
       'invalid',
       'newer-backup',
@@ -71,7 +74,7 @@ export async function* decrypt(
     );
   if (cost > costLog2Max) throw damaged();
   const key = await keyOf(passphrase, head.subarray(headBytes - saltBytes), cost);
-  for (let place = 0; ; place++) {
+  for (let index = 0; ; index++) {
     const length = await input.take(5);
     const bytes = length?.readUInt32BE() ?? 0;
     if (length === undefined || bytes < gcmTagBytes || bytes > pieceBytes + gcmTagBytes)
@@ -80,12 +83,12 @@ export async function* decrypt(
     const piece = await input.take(bytes);
     if (piece === undefined) throw damaged();
     const parts = [
-      nonceOf(place, isLast),
+      nonceOf(index, isLast),
       piece.subarray(-gcmTagBytes),
       piece.subarray(0, -gcmTagBytes),
     ];
     const plain = decryptGcm(key, Buffer.concat(parts), head);
-    if (plain === undefined && place > 0) throw damaged();
+    if (plain === undefined && index > 0) throw damaged();
     if (plain === undefined)
       throw new Failure(
         'denied',
@@ -105,9 +108,9 @@ const damaged = (): Failure =>
     'The backup is damaged or truncated. Copy it again, or restore another backup',
   );
 
-function nonceOf(place: number, isLast: boolean): Buffer {
+function nonceOf(index: number, isLast: boolean): Buffer {
   const nonce = Buffer.alloc(12);
-  nonce.writeUInt32BE(place);
+  nonce.writeUInt32BE(index);
   nonce[4] = isLast ? 1 : 0;
   return nonce;
 }

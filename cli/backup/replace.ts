@@ -14,31 +14,31 @@ import { restoreDeviceLinks } from './device-links.ts';
  * interrupted restore leaves no valid data folder, and repeating the command completes it.
  */
 export function replaceWith(folder: DataFolder, restored: DataFolder): string | undefined {
-  const wanted = findCluster(restored);
-  if (wanted === undefined)
+  const backupCluster = findCluster(restored);
+  if (backupCluster === undefined)
     throw new Failure(
       'corrupt',
       'backup-damaged',
       'The backup does not contain pileus.json. Restore another backup',
     );
-  const found = fs.existsSync(folder.path('pileus.json')) ? findCluster(folder) : undefined;
-  if (found !== undefined && found.clusterId !== wanted.clusterId)
+  const folderCluster = fs.existsSync(folder.path('pileus.json')) ? findCluster(folder) : undefined;
+  if (folderCluster !== undefined && folderCluster.clusterId !== backupCluster.clusterId)
     throw new Failure(
       'conflict',
       'another-cloud',
       `The backup is of a different cloud than the one in ${folder.root}. Restore it into a new folder with --data`,
-      { facts: { found: found.clusterId, backup: wanted.clusterId } },
+      { facts: { found: folderCluster.clusterId, backup: backupCluster.clusterId } },
     );
   const marker = markerPathIn(restored);
   fs.mkdirSync(dirname(marker), { recursive: true, mode: 0o700 });
   writePrivate(marker, '');
-  if (found !== undefined && findMemberId(folder) !== undefined)
+  if (folderCluster !== undefined && findMemberId(folder) !== undefined)
     return replaceDatabase(folder, restored);
   const names = fs.readdirSync(restored.root).filter((name) => name !== 'pileus.json');
   names.push('pileus.json');
   const foreign = fs
     .readdirSync(folder.root)
-    .find((name) => found === undefined && !names.includes(name) && !leftOut.test(name));
+    .find((name) => folderCluster === undefined && !names.includes(name) && !leftOut.test(name));
   if (foreign !== undefined)
     throw new Failure(
       'invalid',

@@ -1,4 +1,4 @@
-/** Backups to MinIO if `PILEUS_TEST_PATH` has it (Debian does not), otherwise to a second Pileus. */
+/** Backups to MinIO if it is in `PILEUS_TEST_PATH`, and otherwise to a second Pileus. */
 
 import { hash, randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
