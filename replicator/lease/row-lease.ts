@@ -6,7 +6,7 @@
  * compared. The lease is not a fence: two processes may briefly both work, which must be harmless.
  */
 
-import type { RowRef, Rows, RowValue, StoredRow } from '#cluster';
+import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
 import { type Clock, isFailure } from '#common';
 import { epochOf } from '#wire';
 
@@ -105,7 +105,7 @@ export class RowLease<T extends Leased> {
 
 /** A lease in an ordinary row, whose version is its revision. It is writable on full devices. */
 export function leaseInRow<T>(
-  tables: Pick<Rows, 'get' | 'update'>,
+  tables: Pick<Tables, 'get' | 'update'>,
   ref: RowRef,
   codec: { encode(value: T): RowValue; decode(row: StoredRow | undefined): T },
 ): LeaseStore<T> {

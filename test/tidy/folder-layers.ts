@@ -4,13 +4,13 @@
  */
 export const folderLayers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   failover: [['.'], ['managed', 'external', 'ring-log'], ['election', 'database', 'address']],
+  replicator: [['.'], ['devices', 'regions', 'foreign', 'feed'], ['lease']],
   server: [
     ['start'],
     ['member'],
     ['planes'],
     ['control-plane', 'data-plane'],
     ['workers'],
-    ['foreign'],
     ['interfaces', 'host'],
     ['operator'],
     ['process'],

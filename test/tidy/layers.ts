@@ -90,6 +90,8 @@ export function folderRefusal(path: string, imported: string): string | undefine
   const module = moduleOf(path);
   const layers = folderLayers[module];
   if (layers === undefined || moduleOf(imported) !== module) return undefined;
+  // Settings are declarations, which every folder reads.
+  if (imported === `${module}/settings.ts`) return undefined;
   const folderOf = (file: string) => /^([^/]+)\//.exec(file.slice(module.length + 1))?.[1] ?? '.';
   const [own, other] = [folderOf(path), folderOf(imported)];
   const rankOf = (folder: string) => layers.findIndex((layer) => layer.includes(folder));

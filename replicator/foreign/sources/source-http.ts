@@ -1,4 +1,5 @@
 /** Requests to an import source. Paths are sent as they are, redirects are not followed, and errors never quote a credential. */
+
 import type { Dispatcher } from 'undici';
 import { type Failure, isFailure, messageOf, systemCodeOf } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
@@ -9,6 +10,7 @@ import {
   retryRequest,
   sendToStore,
 } from '#common/http/store-client';
+import { type Fields, sourceFailure } from '#objects';
 import type { SourceSettings } from './import-sources.ts';
 import { etagOf } from './source-fields.ts';
 
