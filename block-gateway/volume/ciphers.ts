@@ -1,11 +1,11 @@
-/** The data keys of a volume and of the volumes whose segments it shares, each wrapped by a key from the key store. Rekeying rewrites no data. */
+/** Per-volume data keys, each wrapped by a key from the key store. Rekeying rewrites no data. */
 import { Failure, type Random } from '#common';
 import type { HeadEncryption } from './head/head.ts';
 import { dataKeyBytes, LineCipher } from './line-cipher.ts';
 
 /** Holds the keys that must not be stored with the data. */
 export interface KeyStore {
-  /** Wraps a data key with the key `keyId`. Fails as `missing` key-missing if that key does not exist. */
+  /** Fails with `key-missing` if the key `keyId` does not exist. */
   wrap(keyId: string, dataKey: Buffer): Promise<string>;
   unwrap(keyId: string, wrapped: string): Promise<Buffer>;
 }
@@ -39,7 +39,7 @@ export class Ciphers {
   }
 }
 
-/** What a new volume's head says: a data key of its own, and the keys of what it is made from. */
+/** Generates a data key for a new volume, and carries over the keys of its source. */
 export async function newEncryption(
   keys: KeyStore,
   random: Random,
@@ -51,7 +51,7 @@ export async function newEncryption(
   return { keyId, cipher: 'aes-256-xts', keys: { ...shared, [volumeId]: own } };
 }
 
-/** The same data keys under another key of the store. */
+/** Wraps the same data keys with the key `keyId`. */
 export async function rewrap(
   keys: KeyStore,
   from: HeadEncryption,

@@ -26,16 +26,16 @@ export interface EngineContext {
   readonly cache: LineCache;
   readonly cacheIds: CacheIds;
   readonly fetcher: LineFetcher;
-  /** One volume at a time brings its boot set in. */
+  /** Limits boot prefetch to one volume at a time. */
   readonly boots: Gate;
   readonly logFiles: LogFiles;
   readonly openNotes: OpenNotes;
   readonly kept: KeptSegments;
   readonly keys: KeyStore;
   readonly compress: Compress;
-  /** Who we are, for the head row. */
+  /** This gateway's name in head rows. */
   readonly gateway: string;
 }
 
-/** How many segments may be on their way to the store at once; recovery counts on it, so it is part of the format. */
+/** Concurrent segment uploads. Recovery relies on this limit, so it is part of the format. */
 export const uploadWindow = 4;

@@ -1,7 +1,7 @@
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from './context.ts';
 
-/** Waits no longer than closing a volume may take; what is not done by then goes on by itself, and `givenUp` tells it that nobody waits. */
+/** Waits at most `closeTimeoutMs`. Late work keeps running, with its signal aborted. */
 export async function withinDeadline(
   { clock, settings, log }: Pick<EngineContext, 'clock' | 'settings' | 'log'>,
   volumeId: string,

@@ -25,18 +25,18 @@ export interface EngineOptions {
   /** One machine by default. */
   readonly cluster?: ClusterTraits;
   readonly disk: Disk;
-  /** This gateway's own folder for the write log. */
+  /** The write-log folder, private to this gateway. */
   readonly folder: string;
-  /** Where unflushed writes outlive this process; without it they are lost with it. */
+  /** Shared memory. Without it, unflushed writes are lost when the process dies. */
   readonly memory?: KeptMemory | undefined;
   readonly clock: Clock;
   readonly settings: BlockGatewaySettings;
   readonly log: Logger;
   /** Needed for encrypted volumes only. */
   readonly keys?: KeyStore;
-  /** The memory of the machine; its eighth bounds what waits for the store. */
+  /** The host's memory. Segment buffers take at most an eighth of it. */
   readonly memoryBytes?: number | undefined;
-  /** How lines that reclaim moved are compressed; by zstd in the thread pool when left out. */
+  /** Compresses data that garbage collection moves. The default is zstd in the thread pool. */
   readonly compress?: Compress;
   /** This gateway's name in head rows; stable across restarts. */
   readonly gateway: string;
@@ -116,7 +116,7 @@ function buffersMaxOf({ settings, memoryBytes = Number.POSITIVE_INFINITY }: Engi
   return Math.min(settings.segmentBuffersMax, Math.max(affordable, buffersMin));
 }
 
-/** Contradictions that the ranges of single settings can't tell. */
+/** Checks the constraints that a single setting's range cannot express. */
 function checkSettings(settings: BlockGatewaySettings): void {
   const { segmentBytes, logFileBytes } = settings;
   if (segmentBytes % sectorBytes !== 0 || logFileBytes % pageBytes !== 0) {

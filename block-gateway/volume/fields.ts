@@ -1,4 +1,4 @@
-/** Reading JSON rows: every field is asked for by the type it must have. */
+/** Typed access to the fields of a volume's JSON rows. */
 import { Failure } from '#common';
 
 export type Json = Readonly<Record<string, unknown>>;
@@ -7,7 +7,6 @@ function isObject(value: unknown): value is Json {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Fields of a JSON object, each asked for by the type it must have. */
 export class Fields {
   private readonly values: Json;
 
@@ -37,7 +36,7 @@ export class Fields {
     return Object.keys(this.values);
   }
 
-  /** Absent means no. */
+  /** An absent field is false. */
   flag(name: string): boolean {
     const value = this.values[name] ?? false;
     if (typeof value !== 'boolean') throw headFailure(name);

@@ -1,6 +1,7 @@
 /**
- * Volume encryption: AES-256-XTS over lines of 64 KiB, with the line's position as the tweak. Data in segments and in the write log is encrypted.
- * Headers, entries and the extent map are not, so they reveal which sectors a guest wrote.
+ * Volume encryption: AES-256-XTS per cache block, with the block's position as the tweak. Data in
+ * segments and in the write log is encrypted. Headers, entries and the extent map are not, so they
+ * reveal which sectors a guest wrote.
  */
 import { type Cipheriv, createCipheriv, createDecipheriv, type Decipheriv } from 'node:crypto';
 import { lineBytes } from './units.ts';
@@ -52,7 +53,7 @@ export class LineCipher {
   }
 }
 
-/** XTS takes a line in one piece and leaves nothing for the end. */
+/** XTS processes a data unit in one `update`, so `final` returns no bytes. */
 function whole(cipher: Cipheriv | Decipheriv, data: Buffer): Buffer {
   const changed = cipher.update(data);
   cipher.final();

@@ -2,15 +2,15 @@
 import type { Clock } from '#common';
 import type { BufferPool } from './segments/buffers.ts';
 
-/** A write that would wait for less does not wait. */
+/** Shorter delays are skipped. */
 const slackMs = 4;
-/** Nor for longer: when the store takes next to nothing, memory is full soon, and that is what they wait for then. */
+/** If uploads stall, memory soon fills up and writes wait for buffers instead. */
 const waitMsMax = 1000;
 
 export class Pace {
   private readonly buffers: BufferPool;
   private readonly clock: Clock;
-  /** When the next write may go. */
+  /** The monotonic time at which the next write may proceed. */
   private nextMs = 0;
 
   constructor(buffers: BufferPool, clock: Clock) {
@@ -18,7 +18,7 @@ export class Pace {
     this.clock = clock;
   }
 
-  /** Takes a turn for so many bytes, unless that has to wait. */
+  /** Admits a write, or returns false if it would have to wait. */
   take(bytes: number): boolean {
     if (!this.buffers.isFilling) return true;
     const nowMs = this.clock.monotonicMs();
@@ -27,7 +27,7 @@ export class Pace {
     return true;
   }
 
-  /** Resolves when it is the turn of so many bytes. */
+  /** Resolves when the write may proceed. */
   async turn(bytes: number): Promise<void> {
     if (this.take(bytes)) return;
     const nowMs = this.clock.monotonicMs();

@@ -1,4 +1,4 @@
-/** A segment that is not in the store yet: being filled, or sealed and waiting. */
+/** A segment that is not stored yet: open, or sealed and awaiting upload. */
 
 import { assert } from '#common';
 import type { KeptRecord } from './head/kept-record.ts';
@@ -10,10 +10,10 @@ import { coldLines } from './segments/packing.ts';
 import { type SegmentExtent, segmentHeaderBytes } from './segments/segment-format.ts';
 import type { Segment } from './segments/segments.ts';
 
-/** A write may bring a note of the time with it. */
+/** A write may add a timestamp entry as well as its own. */
 const spareEntries = 2;
 
-/** A segment of the previous run that the store did not accept under the new epoch. */
+/** A segment of the previous run that a full cluster rejected under the new epoch. */
 export interface RecoveredSegment {
   readonly segment: Segment;
   readonly previous: SegmentExtent;
@@ -26,46 +26,44 @@ export interface RecoveredSegment {
 export class Pending {
   readonly segment: Segment;
   readonly buffer: Buffer;
-  /** Of data in the buffer. */
+  /** The buffer's capacity for data, without trailers. */
   readonly capacityBytes: number;
   readonly previous: SegmentExtent;
   readonly entries: EntryList;
-  /** False when its buffer is not the pool's. */
   readonly isPooled: boolean;
-  /** Recovery found it and could not store it (`log/backlog.ts`). */
+  /** Recovered, but rejected by a full cluster (`log/backlog.ts`). */
   readonly isRecovered: boolean;
-  /** The store has it under an earlier epoch, and that blob is deleted once this one counts. */
+  /** A copy is stored under an earlier epoch, and is deleted when recovery completes. */
   readonly replacesBlob: boolean;
-  /** The same for the next process, if this one is killed. */
+  /** The copy of the entries in shared memory, for the next process. */
   private readonly record: KeptRecord | undefined;
   /** Its batches go to the storage nodes instead of this host's log. */
   readonly replicated: boolean;
-  /** When the last note of the time was made among its entries, in milliseconds. */
+  /** The value of the last timestamp entry. */
   notedMs = 0;
   usedBytes: number;
-  /** Which lines hold nothing new and may be packed; none when empty. */
+  /** The cache blocks that hold only moved data and may be compressed. Empty if there is none. */
   coldLines: readonly boolean[] = [];
-  /** So many segments that follow have parts of the same writes: it counts only with all of them. */
+  /** The number of later segments in the same write group. */
   together = 0;
-  /** The log file that holds its batches, once there is one. */
   logFile: LogFile | undefined;
   logPosition = 0;
   logBatches = 0;
   loggedEntries = 0;
   loggedBytes = 0;
-  /** A batch did not get there, so those that follow it would be worth nothing: only the store makes the segment safe. */
+  /** A batch failed. Later ones would follow a gap, so only the upload makes it durable. */
   isLogBroken = false;
-  /** A batch is being written: the log file can't be let go. */
+  /** A batch is being written, so the log file must not be released. */
   logging = false;
   /** Uploads whose replicas may still read the buffer. */
   uploads = 0;
-  /** A replica was out of reach in the middle of an upload: the buffer may still be read, and is never filled again. */
+  /** A replica became unreachable mid-upload and may still read the buffer: never reuse it. */
   mayBeRead = false;
-  /** The volume was closed meanwhile: the buffer goes back to the pool when the last upload lets go of it. */
+  /** The volume is closed. The last upload to finish returns the buffer to the pool. */
   abandoned = false;
   /** A checkpoint has replaced it before it was stored. */
   isDropped = false;
-  /** A full store has refused it. */
+  /** A full cluster has rejected it. */
   isRefused = false;
   /** Set while a write is being received into the memory after `usedBytes`. */
   onRevoked: (() => void) | undefined;
@@ -95,21 +93,21 @@ export class Pending {
     this.previous = previous;
   }
 
-  /** Takes the memory after `usedBytes` back from the write that is being received there. */
+  /** Revokes the reservation of the memory after `usedBytes`, if there is one. */
   revoke(): void {
     const { onRevoked } = this;
     this.onRevoked = undefined;
     onRevoked?.();
   }
 
-  /** Records a write whose data is already in the buffer. From now on it survives a process crash. */
+  /** Records a write whose data is in the buffer. It then survives a process crash. */
   add(start: number, sectors: number, kind: number): void {
     assert(this.segment.headerBytes === 0, 'nothing is added to a sealed segment');
     this.entries.add(start, sectors, kind);
     this.record?.add(start, sectors, kind);
   }
 
-  /** Nothing is added any more. What is packed is decided here, because a checkpoint may name the segment before it is stored. */
+  /** Decides on compression now, because a checkpoint may list the segment before its upload. */
   seal(mayPack: boolean): void {
     const { segment, entries, usedBytes } = this;
     assert(usedBytes <= this.capacityBytes, 'the data of a segment fits its buffer');
@@ -124,7 +122,7 @@ export class Pending {
     return { entries: this.entries.count, dataBytes: this.usedBytes };
   }
 
-  /** Whether one more entry with so many bytes fits, the log file included. */
+  /** Whether another write of `bytes` fits both the buffer and the log file. */
   fits(bytes: number, logFileBytes: number): boolean {
     if (
       this.usedBytes + bytes > this.capacityBytes ||

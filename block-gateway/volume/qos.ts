@@ -1,4 +1,4 @@
-/** How much guests may ask of one volume: buckets that fill with time and are emptied by requests. */
+/** QoS limits of a volume, as token buckets. */
 import type { Clock } from '#common';
 import { headFailure, type Json } from './fields.ts';
 
@@ -12,7 +12,7 @@ export interface VolumeQos {
   readonly writeBytesPerS?: number;
   readonly iopsPerGib?: number;
   readonly bytesPerSPerGib?: number;
-  /** How many seconds' worth may be spent at once after a rest; 1 when left out. */
+  /** The bucket size, in seconds of the rate. The default is 1. */
   readonly burstS?: number;
 }
 
@@ -56,7 +56,7 @@ class Bucket {
     this.filledAt = clock.monotonicMs();
   }
 
-  /** Milliseconds until anything may be taken. */
+  /** The time until the bucket has tokens. */
   delayMs(): number {
     const now = this.clock.monotonicMs();
     this.level = Math.min(this.most, this.level + (now - this.filledAt) * this.perMs);
@@ -64,13 +64,13 @@ class Bucket {
     return this.level > 0 ? 0 : (1e-6 - this.level) / this.perMs;
   }
 
-  /** May go below zero, so that a request larger than the bucket is not starved; the next ones wait for it. */
+  /** The level may go negative, so that a request larger than the bucket does not starve. */
   take(amount: number): void {
     this.level -= amount;
   }
 }
 
-/** The buckets of one volume: a request has to find all of its own open. */
+/** A request waits until all buckets that apply to it have tokens. */
 export class QosLimits {
   private readonly clock: Clock;
   private readonly operations: Record<Direction, readonly Bucket[]>;
@@ -98,7 +98,7 @@ export class QosLimits {
     );
   }
 
-  /** Takes what the request costs, or nothing when it has to wait. */
+  /** Takes the request's tokens, or none if it has to wait. */
   tryTake(direction: Direction, bytes: number): boolean {
     if (this.unlimited) return true;
     if (this.delayMs(direction) > 0) return false;
@@ -106,12 +106,12 @@ export class QosLimits {
     return true;
   }
 
-  /** What was taken was not used after all. */
+  /** Refunds the tokens of a request that did not run. */
   giveBack(direction: Direction, bytes: number): void {
     if (!this.unlimited) this.change(direction, -1, -bytes);
   }
 
-  /** Fails `closed` when the signal says that nobody asks any more. */
+  /** Fails with `closed` if `signal` is aborted. */
   async take(direction: Direction, bytes: number, signal?: AbortSignal): Promise<void> {
     while (!this.tryTake(direction, bytes))
       await this.clock.sleep(Math.max(1, Math.ceil(this.delayMs(direction))), signal);

@@ -1,22 +1,22 @@
-/** The units of the volume engine. Addresses inside it are sectors; the outside world speaks bytes. */
+/** The units of the volume engine. It addresses sectors internally, and its API takes bytes. */
 import { Failure } from '#common';
 
 export const sectorBytes = 512;
-/** A line is what is read from the store, checked and cached as one. */
+/** A cache block is the unit of fetching, checksums, encryption and caching. */
 export const lineBytes = 64 * 1024;
 export const lineTrailerBytes = 16;
-/** A line as it is stored in the blob. */
+/** A cache block with its trailer. */
 export const storedLineBytes = lineBytes + lineTrailerBytes;
 export const sectorsPerLine = lineBytes / sectorBytes;
-/** Log batches begin on such a boundary, so that no later write touches a page that was promised to be on disk. */
+/** Log batches are page-aligned, so that a later write never tears a synced page. */
 export const pageBytes = 4096;
 
-/** An extent's offset and length are 16 bits each (`extent-map.ts`), hence at most 32 MiB of data in a segment. */
+/** An extent's offset and length have 16 bits each (`map/leaf.ts`), hence 32 MiB. */
 export const segmentBytesMax = 65_536 * sectorBytes;
-/** 2^52 sectors would be exact, but nobody has tried that. 1 PiB. */
+/** 1 PiB. Sector numbers are exact up to 2^52, but larger volumes are untested. */
 export const volumeBytesMax = 2 ** 50;
 
-/** A write is appended in pieces of at most this size, each of them whole or not at all after a crash. */
+/** Writes are split into pieces of at most this size, each atomic across a crash. */
 export function pieceBytesOf({ segmentBytes }: { readonly segmentBytes: number }): number {
   return Math.min(1024 * 1024, segmentBytes);
 }
@@ -29,7 +29,7 @@ export function roundUp(value: number, unit: number): number {
   return Math.ceil(value / unit) * unit;
 }
 
-/** Refuses what is not made of whole sectors inside a volume of `sizeBytes`. */
+/** Rejects a range that is not sector-aligned or exceeds the volume. */
 export function checkRange(offset: number, length: number, sizeBytes: number): void {
   const whole = offset % sectorBytes === 0 && length % sectorBytes === 0;
   if (whole && offset >= 0 && length >= 0 && offset + length <= sizeBytes) return;

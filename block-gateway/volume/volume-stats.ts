@@ -14,7 +14,7 @@ export interface VolumeStats {
   readonly storedBytes: number;
   readonly writtenBytes: number;
   readonly uploadedBytes: number;
-  /** What compression kept from the store. */
+  /** Bytes saved by compression. */
   readonly savedBytes: number;
   readonly rewrittenBytes: number;
   readonly flushRounds: number;

@@ -1,6 +1,6 @@
 /**
- * An open volume: a disk of sectors with the promises of NBD. A write is acknowledged when it is in memory; what a FLUSH (or FUA) answered
- * survives the loss of this process and of the machine's power; after a crash the content is that of a prefix of the writes.
+ * An open volume. A write is acknowledged once it is in memory, and FLUSH or FUA makes it survive a
+ * power loss. After a crash, the volume holds a prefix of its writes.
  */
 import { Failure, isFailure, type RunningWorker, startWorker } from '#common';
 import type { Reservation } from '../nbd/exports.ts';
@@ -176,7 +176,7 @@ export class Volume {
     return this.keeper.now;
   }
 
-  /** Fills the target if that needs no waiting; false when it does, and then the target holds anything. */
+  /** False if the read would have to wait. The content of `target` is then undefined. */
   readNow(offset: number, length: number, target: Buffer, at: number): boolean {
     this.check(offset, length);
     this.readAhead.noteRead(offset, length);
@@ -189,7 +189,7 @@ export class Volume {
     await this.reader.read(offset, length, target, at);
   }
 
-  /** Takes the data if that needs no waiting and it is not too long for one step; false when not, and nothing is taken. */
+  /** False, without writing anything, if the write must wait or is longer than one piece. */
   writeNow(offset: number, source: Buffer, from: number, length: number): boolean {
     if (!this.admits(offset, length) || length > this.pieceBytes) return false;
     return this.pace.take(length) && this.writer.writeNow(offset, source, from, length);
@@ -208,7 +208,7 @@ export class Volume {
     return !this.backlog.isPending && this.lease.holds();
   }
 
-  /** The source may not be changed until this has resolved. Nothing is written after `gone` has said that nobody asks any more. */
+  /** `source` must not change until this resolves. Nothing is written after `gone` aborts. */
   async write(
     offset: number,
     source: Buffer,
@@ -241,7 +241,7 @@ export class Volume {
     for (let isDone = false; !isDone; ) {
       await this.reader.read(start, sectorBytes, sector, 0);
       await this.taken(() => {
-        // From here to the append nothing waits. If the cache was too short to keep what was read just now, it is read again.
+        // No await from here to the append. If the sector was evicted already, read it again.
         if (!this.reader.readNow(start, sectorBytes, sector, 0)) return true;
         source.copy(sector, offset - start, from, from + length);
         isDone = this.writer.writeNow(start, sector, 0, sectorBytes);
@@ -250,7 +250,7 @@ export class Volume {
     }
   }
 
-  /** Makes the range read as zeros and gives its space back. */
+  /** Unmaps the range. False if that would have to wait. */
   zeroNow(offset: number, length: number): boolean {
     const isAdmitted = this.admits(offset, length);
     return length === 0 || (isAdmitted && this.cut(offset, length));
@@ -259,7 +259,7 @@ export class Volume {
   async zero(offset: number, length: number, gone?: AbortSignal): Promise<void> {
     this.check(offset, length);
     await this.taken(() => length === 0 || this.cut(offset, length), gone);
-    // It is applied before the recovered segments are stored, because it may be what makes room for them.
+    // The trim is applied first, because it may free the space for the recovered segments.
     if (this.backlog.isPending) await this.unblock();
   }
 
@@ -279,59 +279,56 @@ export class Volume {
     await this.confirm();
   }
 
-  /** Whether it should stay open although nobody uses it, because the store is full. */
+  /** Whether an idle volume must stay open because the cluster is full. */
   isWaitingForSpace(): Promise<boolean> {
     return this.freer.isNeeded();
   }
 
-  /** Waits for memory until there is enough. Whether the volume is ours, and somebody still asks, is looked at in the turn in which it changes. */
+  /** Retries `take` as buffers become free. Each attempt checks the lease and `gone` first. */
   private async taken(take: () => boolean, gone: AbortSignal | undefined): Promise<void> {
     for (;;) {
       await this.confirm();
       gone?.throwIfAborted();
       if (take()) return;
-      // Nobody knows for how long it would have to be waited.
+      // The wait would be unbounded.
       if (this.context.storeSpace.isFull) throw storeFull();
       await this.room();
     }
   }
 
-  /** Resolves when everything that was acknowledged before is on stable storage. */
+  /** Resolves when all previously acknowledged writes are on stable storage. */
   async flush(): Promise<void> {
     this.check(0, 0);
     if (!this.lease.holds()) await this.confirm();
     if (this.backlog.isPending && !this.backlog.isFlushed) await this.unblock();
     if (!this.backlog.isPending) await this.flusher.flush();
-    // Writing the log may have taken as long as anything.
+    // The lease may have expired while the log was written.
     if (this.lease.holds()) this.check(0, 0);
     else await this.confirm();
   }
 
-  /** Waits until the volume is known to be ours. */
+  /** Waits until the lease is valid. */
   private async confirm(): Promise<void> {
     if (!this.lease.holds()) await this.lease.confirm();
     this.check(0, 0);
   }
 
-  /** Begins to bring the range into the cache. */
   prefetch(offset: number, length: number): void {
     this.check(offset, length);
     this.reader.ahead(offset, length);
   }
 
-  /** True when nothing is stored for the range: it reads as zeros. */
   isHole(offset: number, length: number): boolean {
     this.check(offset, length);
     return this.state.map.isHole(offset / sectorBytes, length / sectorBytes);
   }
 
-  /** What the range is made of, in order, at most `runsMax` runs. */
   allocation(offset: number, length: number, runsMax: number): AllocationRun[] {
     this.check(offset, length);
     return allocationOf(this.state.map, { offset, length, runsMax });
   }
 
-  /** Pins what is there now, or was at an instant of the retained past. */
+  /** Pins the current state, or a point in time within the retention period. */
   pin(request: PinRequest): Promise<Pin> {
     this.check(0, 0);
     if (!this.backlog.isPending) return this.pinning.pin(request);
@@ -348,7 +345,7 @@ export class Volume {
     return this.pinning.dropDrafts();
   }
 
-  /** Changes what the head says of the volume; a larger size, a retained past and the `durability` that it sets are in force at once. */
+  /** Updates the head row. Size, QoS, retention and `durability` take effect immediately. */
   change(change: (head: VolumeHead) => VolumeHead, durability?: Durability): Promise<VolumeHead> {
     return this.terms.change(change, durability);
   }
@@ -362,12 +359,11 @@ export class Volume {
     return this.queue.replicated;
   }
 
-  /** What its clients may ask of it. */
   get limits(): QosLimits {
     return this.terms.limits;
   }
 
-  /** Where the range may differ from what it was at a point. */
+  /** The ranges that may differ from `point`. */
   changedSince(point: ReadOnlyVolume, range: DifferenceRange): DifferenceRun[] {
     this.check(range.offset, range.length);
     return differenceOf(this.state, point.state, range);
@@ -378,14 +374,14 @@ export class Volume {
     return statsOf({ state, writer, uploader, movers, flusher, checkpointer });
   }
 
-  /** Why nothing works any more, if so. */
+  /** Set once the volume is closed or lost. */
   get failed(): Failure | undefined {
     return this.queue.failure;
   }
 
   /**
-   * Everything goes to the store, the map is checkpointed, the head row says that nobody has the volume open. Fails when neither the store nor the log
-   * takes what was written: then it is here alone, and the volume stays open.
+   * Uploads all segments, checkpoints the map and clears the holder. If neither the cluster nor the
+   * write log accepts the data, it fails and the volume stays open.
    */
   close(): Promise<void> {
     this.closing ??= this.closeOnce().catch((error: unknown) => {
@@ -395,7 +391,7 @@ export class Volume {
     return this.closing;
   }
 
-  /** Closes it when nobody wants what was written any more. */
+  /** Closes the volume without storing its pending writes. */
   async discard(): Promise<void> {
     await this.closing?.catch(() => undefined);
     this.closing ??= this.stop().then(() => this.end());
@@ -409,7 +405,7 @@ export class Volume {
         await withinDeadline(this.context, this.id, (givenUp) => this.finish(givenUp));
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // What is not in the store is in the log; the next opening on this host finds it.
+      // Fall back to the write log, from which the next open recovers.
       const facts = { err: error, volumeId: this.id };
       this.context.log.warn(facts, 'closing a volume with segments that are not uploaded yet');
       if (this.failed === undefined && !this.backlog.isPending) await this.secure();
@@ -443,14 +439,14 @@ export class Volume {
     this.letGo();
   }
 
-  /** Everything that was acknowledged is on a majority of storage nodes. */
+  /** Resolves when all acknowledged writes are on a quorum of storage nodes. */
   async settle(): Promise<void> {
     this.check(0, 0);
     await this.queue.drain();
     await this.backlog.stored();
   }
 
-  /** No step starts after `givenUp`: by then the volume accepts writes again, has released its segments, or was reopened. */
+  /** No step starts after `givenUp`: the volume may be in use again, released or reopened. */
   private async finish(givenUp: AbortSignal): Promise<void> {
     await this.bootSet.close();
     givenUp.throwIfAborted();
@@ -464,7 +460,7 @@ export class Volume {
     await this.context.openNotes.remove(this.id);
   }
 
-  /** Gives back what is shared with other volumes. */
+  /** Releases the resources that are shared with other volumes. */
   private letGo(): void {
     const { buffers, cache, kept } = this.context;
     kept.closed(this.id, this.epoch);

@@ -1,4 +1,4 @@
-/** Fixed-width words of the stored formats, little-endian, as the extent map's own words are. */
+/** Integers, checksums and IDs in the stored formats. All integers are little-endian. */
 import { crc32c, Failure } from '#common';
 
 const zeroWord = Buffer.alloc(4);

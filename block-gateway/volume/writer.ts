@@ -21,7 +21,7 @@ export interface ReservationRequest {
   readonly offset: number;
   readonly length: number;
   readonly onRevoked: () => void;
-  /** Whether the volume takes a write in this turn. */
+  /** Whether the volume accepts a write right now. */
   readonly mayCommit: () => boolean;
 }
 
@@ -33,7 +33,7 @@ export class Writer {
     this.options = options;
   }
 
-  /** Takes the data, if there is space for it now. Bytes; at most a segment. `kind`: whose writing it is (`entries.ts`). */
+  /** False if no buffer is available. `length` must fit a segment. For `kind`, see `entries.ts`. */
   writeNow(
     offset: number,
     source: Buffer,
@@ -52,7 +52,7 @@ export class Writer {
     }
     const open = queue.withSpace(length, !isGuests);
     if (open === undefined) return false;
-    // What reclaim moved says when it was first written, and so would what took its place.
+    // An overwrite of moved data would inherit its birth, and backups would miss the change.
     if (!isGuests) open.segment.absorbs = false;
     copyToLines(open.buffer, open.usedBytes, { buffer: source, at: from, length });
     this.append(open, start, sectors, kind);
@@ -60,8 +60,8 @@ export class Writer {
   }
 
   /**
-   * Lends the end of the open segment to a write that is still arriving. Undefined when there is no space, when another write has
-   * it, and when the data belongs in the place of older data.
+   * Reserves the end of the open segment for a write that is still arriving. Undefined if there is
+   * no space, another reservation exists, or the write should overwrite in place.
    */
   reserve({ offset, length, onRevoked, mayCommit }: ReservationRequest): Reservation | undefined {
     const { queue, context } = this.options;
@@ -101,7 +101,7 @@ export class Writer {
     queue.noteWrite();
   }
 
-  /** Makes the range read as zeros, if there is space to say so now. */
+  /** Unmaps the range. False if no segment is available for the entry. */
   zeroNow(offset: number, length: number): boolean {
     const { queue, state } = this.options;
     const start = offset / sectorBytes;
@@ -116,13 +116,13 @@ export class Writer {
     return true;
   }
 
-  /** Begins a segment that changes nothing, if there is space for one. */
+  /** Opens a segment without data, if a buffer is available. */
   beginSegment(): void {
     const open = this.options.queue.withSpace(0, true);
     if (open !== undefined) this.noteTime(open);
   }
 
-  /** Overwrites older data in place. All of it is still only in memory, from segment `oldest` on. */
+  /** Overwrites data that is still only in memory, in segment `oldest` and later ones. */
   private overwrite(bytes: NewBytes, oldest: number): void {
     const { queue } = this.options;
     const draft = this.draft(bytes);
@@ -132,7 +132,7 @@ export class Writer {
     queue.noteWrite();
   }
 
-  /** Puts the bytes where the next process finds them, if this one is killed before they have taken their place. */
+  /** Stages the bytes in shared memory, in case the process is killed during the overwrite. */
   private draft({ start, sectors, source, from }: NewBytes): KeptRecord | undefined {
     const { context, queue } = this.options;
     const { draft } = context.kept;
@@ -142,7 +142,7 @@ export class Writer {
     return draft;
   }
 
-  /** Says among the entries what time it is, when the last such note says another. */
+  /** Adds a timestamp entry if the last one is `instantMs` or more from now. */
   private noteTime(open: Pending): void {
     const { clock, settings } = this.options.context;
     const nowMs = Math.floor(clock.nowUs() / 1000);

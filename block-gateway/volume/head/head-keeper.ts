@@ -1,4 +1,4 @@
-/** The head row of an open volume as its gateway last wrote it, and the only way in which the gateway changes it. */
+/** Caches the head row of an open volume. All of the holder's updates go through it. */
 import type { Tables } from '#cluster';
 import type { PinSet } from '../points/pin-set.ts';
 import type { VolumeHead } from './head.ts';
@@ -23,7 +23,7 @@ export class HeadKeeper {
     return this.head;
   }
 
-  /** `denied` when someone opened the volume since. One after another: what is remembered must be what was written last. */
+  /** Serialized, so the cache holds the last write. Fails with `denied` after a takeover. */
   change(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
     const run = this.queue.then(() => this.changeNow(change));
     this.queue = run.catch(() => undefined);

@@ -15,7 +15,10 @@ export async function findHead(tables: Tables, volumeId: string): Promise<Volume
   return row === undefined ? undefined : decodeHead(row.meta);
 }
 
-/** Changes the head by compare-and-set; `change` may be called again with a newer one. Opening, trimming and deleting all need it, so it may use the reserve. */
+/**
+ * Compare-and-set: `change` may run again on a newer head. It may use the devices' reserve, because
+ * opening, trimming and deleting must work on a full cluster.
+ */
 export async function changeHead(
   tables: Tables,
   volumeId: string,
@@ -35,13 +38,13 @@ export async function changeHead(
   return changed;
 }
 
-/** Identifies a volume's writer. The epoch is not enough: a volume that is recreated under the same ID restarts its epochs. */
+/** Identifies a volume's writer. Epochs restart when an ID is reused, hence `createdUs`. */
 export type Holder = Pick<VolumeHead, 'id' | 'createdUs' | 'epoch'>;
 
 export const isHeldBy = (head: Holder, { createdUs, epoch }: Holder): boolean =>
   head.createdUs === createdUs && head.epoch === epoch;
 
-/** The same for who has the volume open: `denied` when someone opened it since. */
+/** `changeHead` for the holder. Fails with `denied` if the volume was reopened since. */
 export function changeOwnHead(
   tables: Tables,
   holder: Holder,
@@ -53,7 +56,7 @@ export function changeOwnHead(
   });
 }
 
-/** A blob that the holder misses is no damage when somebody has taken the volume and deleted what it no longer needs: then this says `denied`. */
+/** Reports a missing blob as `denied` after a takeover: the new holder may have deleted it. */
 export async function checkNotTaken(tables: Tables, holder: Holder, error: unknown): Promise<void> {
   if (!isFailure(error, 'corrupt') && !isFailure(error, 'missing')) return;
   const head = await findHead(tables, holder.id);
@@ -61,7 +64,7 @@ export async function checkNotTaken(tables: Tables, holder: Holder, error: unkno
   if (!isHeldBy(head, holder)) throw lostVolume(holder.id, holder.epoch, head.epoch);
 }
 
-/** Changes the head while it is this volume: another may have been made under its id since. */
+/** Fails with `missing` if the ID has been reused for another volume. */
 export function changeThisHead(
   tables: Tables,
   { id, createdUs }: Pick<VolumeHead, 'id' | 'createdUs'>,

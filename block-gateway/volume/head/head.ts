@@ -8,8 +8,8 @@ import { sectorBytes, volumeBytesMax } from '../units.ts';
 export const volumeTable = 'volume';
 
 /**
- * Segments `first`, `first + 1` … written under `epoch`; up to `end` (exclusive), or open-ended while its writer may add more.
- * `volume` wrote them, when that is another one; of the last segment only the first `entries` count, when that is there.
+ * Segments `first` to `end` (exclusive) of one epoch; no `end` while the writer may add more.
+ * `volume` is set if another volume wrote them. `entries` truncates the last segment.
  */
 export interface Run {
   readonly volume?: string;
@@ -20,7 +20,7 @@ export interface Run {
 }
 
 export interface CheckpointRef {
-  /** Whose checkpoint it is, when it is another volume's. */
+  /** Set if the checkpoint belongs to another volume. */
   readonly volume?: string;
   readonly epoch: number;
   readonly serial: number;
@@ -30,23 +30,23 @@ export interface CheckpointRef {
   readonly next: number;
 }
 
-/** All of a volume's content at one point: a checkpoint and the segments after it, in order. */
+/** A volume's content at one point: a checkpoint and the segments after it, in order. */
 export interface Manifest {
   readonly checkpoint?: CheckpointRef;
   readonly tail: readonly Run[];
 }
 
-/** What a volume was made of from `atUs` on, until the next entry (or the head's own `sinceUs`). All runs are closed. */
+/** The base from `atUs` until the next entry, or the head's `sinceUs`. All runs are closed. */
 export interface HistoryEntry extends Manifest {
   readonly atUs: number;
 }
 
-/** `gone`: deleted, and kept only for what clones of it share. */
+/** `gone`: deleted, but retained for the segments that its clones share. */
 export type HeadState = 'creating' | 'ready' | 'deleting' | 'gone';
 const headStates: readonly HeadState[] = ['creating', 'ready', 'deleting', 'gone'];
 export type Durability = 'local' | 'replicated';
 
-/** The cipher, the key of the key store, and the data keys of the volume and of those it shares segments with, wrapped by it. */
+/** `keys` has the data key of each volume whose segments are used, wrapped by `keyId`. */
 export interface HeadEncryption {
   readonly keyId: string;
   readonly cipher: 'aes-256-xts';
@@ -56,21 +56,21 @@ export interface HeadEncryption {
 export interface Parent {
   readonly volume: string;
   readonly pin: string;
-  /** Under which name it uses the pin; without one, under the volume's id. */
+  /** The name under which the clone uses the pin. The default is the clone's ID. */
   readonly user?: string;
 }
 
-/** What a volume was made of that is not its own. */
+/** Data that a volume references but does not own. */
 export interface Lent {
-  /** What its first content was, and which of its parent's pins keeps that. */
+  /** A clone's source, and the pin that protects the shared segments. */
   readonly parent?: Parent;
-  /** Holders of blobs that are no segments: the images this volume was made from. */
+  /** The hold that protects the blobs of the image from which the volume was created. */
   readonly hold?: string;
 }
 
 export interface VolumeHead extends Manifest, Lent {
   readonly id: string;
-  /** The id of the volume whose content this is, when it replaced that volume's first content. */
+  /** The volume's ID, if this content replaced the volume's first one. */
   readonly contentOf?: string;
   readonly name: string;
   readonly project: string;
@@ -80,42 +80,42 @@ export interface VolumeHead extends Manifest, Lent {
   readonly durability: Durability;
   /** Otherwise `local` becomes `replicated` on several machines. */
   readonly durabilityChosen?: boolean;
-  /** Never written again. */
+  /** Permanently read-only. */
   readonly sealed?: boolean;
   /** Only another region's updates may change it, so NBD exports are read-only. */
   readonly mirror?: boolean;
   readonly qos?: VolumeQos;
   readonly encryption?: HeadEncryption;
   readonly retentionS?: number;
-  /** When the retention began, if later than the volume: what was written before carries no times. */
+  /** When retention was enabled, if after creation. Earlier writes have no timestamps. */
   readonly keptSinceUs?: number;
-  /** The same of volumes that were deleted under this id, as long as clones of them may need it. */
+  /** The references of deleted volumes with this ID, retained while their clones need them. */
   readonly former?: readonly Lent[];
-  /** Raised by each opening; the store refuses segments of an older one. */
+  /** Raised by each open. Storage nodes reject segments of older epochs. */
   readonly epoch: number;
-  /** Who opened it last; empty after a clean close. */
+  /** The gateway that opened it last; empty after a clean close. */
   readonly gateway: string;
-  /** Until the volume is closed: its replicated write log is a journal. */
+  /** Set while the volume is open: its replicated write log is a journal. */
   readonly journal?: boolean;
-  /** Until the volume is closed: the attachment and nonce, as `ID.NONCE`, of a guest whose unflushed writes only `gateway` has. */
+  /** While open: `ATTACHMENT.NONCE` of a guest whose unflushed writes only `gateway` has. */
   readonly writeBack?: string;
-  /** Since when `checkpoint` and `tail` are what the volume is made of. */
+  /** When `checkpoint` and `tail` became the volume's base. */
   readonly sinceUs?: number;
   /** Time of the last revert to a point in time, which abandoned part of a segment. */
   readonly revertedUs?: number;
-  /** The id of the last revert: its repeat changes nothing. */
+  /** The ID of the last revert, which makes its retries idempotent. */
   readonly revertedBy?: string;
-  /** The ids of the reverts before it, newest first: their repeats change nothing either. */
+  /** The IDs of earlier reverts, newest first, for the same purpose. */
   readonly revertedEarlierBy?: readonly string[];
-  /** Checkpoints that nothing needs any more, until their blobs are deleted. */
+  /** Obsolete checkpoints whose blobs are not deleted yet. */
   readonly retired?: readonly CheckpointRef[];
-  /** What it was made of before, back to the beginning of its retention. Oldest first. */
+  /** Earlier bases within the retention period, oldest first. */
   readonly history?: readonly HistoryEntry[];
-  /** What it was made of before it was reverted: the next opening takes over the segments. */
+  /** The content before reverts. The next open adopts its segments as dead. */
   readonly abandoned?: readonly Manifest[];
 }
 
-/** Who has a volume that was taken from its gateway by force: nobody, but it was not closed. */
+/** The `gateway` of a volume after a forced detach: it has no holder, but was not closed. */
 export const nobody = '-';
 
 export const runsMax = 1024;
@@ -125,7 +125,7 @@ export function headRef(volumeId: string): RowRef {
   return { table: volumeTable, partition: volumeId, sort: '' };
 }
 
-/** The number of the first segment that a volume nobody has open doesn't have. */
+/** The next segment number of a closed volume. */
 export function endOf(head: VolumeHead): number {
   const last = head.tail.at(-1);
   return last === undefined ? (head.checkpoint?.next ?? 1) : (last.end ?? last.first);
@@ -275,7 +275,7 @@ function checkHead(head: VolumeHead): void {
   checkTail(head);
 }
 
-/** Numbers only rise; after a revert they rise by more than one, since those in between are others' names. */
+/** Segment numbers only increase. A revert skips those of the abandoned segments. */
 export function checkTail(manifest: Manifest): void {
   if (manifest.tail.length > runsMax) throw headFailure('tail');
   let next = manifest.checkpoint?.next ?? 1;

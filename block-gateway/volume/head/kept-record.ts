@@ -1,4 +1,4 @@
-/** A segment in shared memory (docs/formats/volume-memory.md). The entry count is written last, and commits an entry. */
+/** A segment in shared memory (docs/formats/volume-memory.md). The count commits an entry. */
 
 import type { LoggedSegment, LogLabel } from '../log/log-format.ts';
 import { dataEntry, EntryList, entriesMax, entryBytes } from '../map/entries.ts';
@@ -14,11 +14,10 @@ const entriesAt = pageBytes;
 const countAt = 56;
 const validAt = 60;
 
-/** Where the data begins. */
 export const keptDataAt = entriesAt + entriesMax * entryBytes;
 
 export interface KeptLabel {
-  /** The 16 bytes of its id. */
+  /** The volume ID as 16 bytes. */
   readonly volume: Buffer;
   readonly number: number;
   readonly epoch: number;
@@ -29,7 +28,7 @@ export class KeptRecord {
   /** A segment buffer. */
   readonly data: Buffer;
   private readonly memory: Buffer;
-  /** The same memory. Every write of a guest comes through here, and words cost a fraction of what a buffer's methods do. */
+  /** A view of `memory` for the write path, where `Buffer` methods are several times slower. */
   private readonly words: Uint32Array;
   private volume: Buffer | undefined;
   private epoch = 0;
@@ -43,7 +42,7 @@ export class KeptRecord {
     memory.writeUInt16LE(version, 4);
   }
 
-  /** From now on it is this segment's, which has nothing yet. */
+  /** Starts an empty segment in this record. */
   begin(label: KeptLabel): void {
     this.end();
     this.name(label);
@@ -52,7 +51,7 @@ export class KeptRecord {
     Atomics.store(this.words, validAt / 4, 1);
   }
 
-  /** It is this segment's, which has one write; its data is there already. Ended it is before. */
+  /** Commits a segment of one write. The record must be ended, and the data already copied. */
   hold(label: KeptLabel, start: number, sectors: number): void {
     this.name(label);
     this.putEntry(0, start, sectors, dataEntry);
@@ -72,13 +71,13 @@ export class KeptRecord {
     this.words[52 / 4] = previous.dataBytes;
   }
 
-  /** Its data, if any, is there already. */
+  /** The entry's data must already be copied. */
   add(start: number, sectors: number, kind: number): void {
     this.putEntry(this.count++, start, sectors, kind);
     Atomics.store(this.words, countAt / 4, this.count);
   }
 
-  /** It is nobody's. */
+  /** Marks the record as unused. */
   end(): void {
     Atomics.store(this.words, validAt / 4, 0);
   }
@@ -96,7 +95,7 @@ export class KeptRecord {
   }
 }
 
-/** Whose memory this is; undefined when it is nobody's. `source` need hold one page only. */
+/** Undefined if the record is unused. `source` needs only the first page. */
 export function peekKept(source: Buffer): LogLabel | undefined {
   if (source.length < pageBytes || source.readUInt32LE(0) !== magic) return undefined;
   const its = source.readUInt16LE(4);
@@ -109,7 +108,7 @@ export function peekKept(source: Buffer): LogLabel | undefined {
   };
 }
 
-/** What was written to the segment until the process ended. */
+/** Decodes the segment that a dead process left. */
 export function decodeKept(source: Buffer): LoggedSegment | undefined {
   const label = peekKept(source);
   if (label === undefined) return undefined;

@@ -10,11 +10,11 @@ export interface LeaseOptions {
   readonly tables: Tables;
   readonly clock: Clock;
   readonly holder: Holder;
-  /** When the opening began, on the monotonic clock: the volume may have been taken at any moment since. */
+  /** Monotonic time at which the open began. A takeover is possible at any moment after it. */
   readonly sinceMs: number;
   readonly leaseMs: number;
   readonly retryMs: number;
-  /** Someone else has the volume. */
+  /** Called when the volume was taken over or deleted. */
   readonly lost: (failure: ReturnType<typeof lostVolume>) => void;
 }
 
@@ -34,12 +34,12 @@ export class Lease {
     this.confirmedMs = options.sinceMs;
   }
 
-  /** Something succeeded that only the holder can do, begun at `sinceMs`. */
+  /** Renews the lease, after a holder-only operation that began at `sinceMs` succeeded. */
   note(sinceMs: number): void {
     this.confirmedMs = Math.max(this.confirmedMs, sinceMs);
   }
 
-  /** False when nothing may be acknowledged before `confirm` has answered. */
+  /** If false, nothing may be acknowledged until `confirm` resolves. */
   holds(): boolean {
     const ageMs = this.options.clock.monotonicMs() - this.confirmedMs;
     const { leaseMs } = this.options;
@@ -47,7 +47,7 @@ export class Lease {
     return ageMs <= leaseMs && this.pause === undefined;
   }
 
-  /** Resolves when the volume is known to be ours; fails when it isn't. A store that can't say is asked again. */
+  /** Resolves once the lease is valid, and fails if it is lost. Retries transient errors. */
   async confirm(): Promise<void> {
     for (let delayMs = firstRetryMs; !this.holds(); ) {
       try {

@@ -21,7 +21,7 @@ export class OpenNotes {
     this.noted = noted;
   }
 
-  /** The folder must be there. */
+  /** The folder must exist. */
   static async open(options: OpenNotesOptions): Promise<OpenNotes> {
     const entries = await options.disk.list(options.folder);
     const ids = entries.flatMap(({ name }) => notePattern.exec(name)?.[1] ?? []);
@@ -42,7 +42,7 @@ export class OpenNotes {
       this.noted.add(volumeId);
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // The volume works here all the same.
+      // The volume is usable without the marker.
       const facts = { err: error, volumeId };
       log.warn(
         facts,
@@ -57,7 +57,7 @@ export class OpenNotes {
       await this.options.disk.remove(this.pathOf(volumeId));
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // The next start looks at the volume once more than it would have to.
+      // A leftover marker only costs the next start one head lookup.
       this.options.log.debug({ err: error, volumeId }, 'could not remove an open-volume marker');
     }
   }

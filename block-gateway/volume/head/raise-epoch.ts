@@ -11,7 +11,7 @@ import { changeHead, isHeldBy } from './head-row.ts';
 
 type Store = Pick<EngineContext, 'tables' | 'blobs'>;
 
-/** Returns the head as it is now. `denied` (fenced) when somebody else took the volume meanwhile. */
+/** Returns the updated head. Fails with `fenced` if another gateway took over meanwhile. */
 export async function raiseEpoch(
   { tables, blobs }: Store,
   volumeId: string,

@@ -1,4 +1,4 @@
-/** Changes to the head of an open volume, and putting them into force: size, limits, retention and durability. */
+/** Applies changes of size, QoS, retention and durability to an open volume. */
 import { type Clock, Gate } from '#common';
 import type { Backlog } from '../log/backlog.ts';
 import { QosLimits } from '../qos.ts';
@@ -16,12 +16,11 @@ export interface TermsOptions {
 }
 
 export class Terms {
-  /** What its clients may ask of the volume. */
   limits: QosLimits;
   private readonly options: TermsOptions;
-  /** One at a time: the end of a change puts its head into force, and would undo what the next has begun. */
+  /** Serialized: a finishing change applies its head, which would undo the start of the next. */
   private readonly changes = new Gate({ name: 'volume-changes', inFlightMax: 1, waitingMax: 1024 });
-  /** The head whose limits and size were last put into force; a change that failed may be in the keeper's already. */
+  /** The head whose limits and size were last applied. A failed change may be in `keeper`. */
   private inForce: VolumeHead;
 
   constructor(options: TermsOptions) {
@@ -34,7 +33,7 @@ export class Terms {
     const { check, backlog } = this.options;
     return this.changes.within(async () => {
       check();
-      // The row may be written and its answer lost, so the volume keeps the promise before the head makes it.
+      // The write may succeed and its reply be lost, so replication starts before the update.
       if (durability === 'replicated') await backlog.stored().then(() => this.replicate());
       return await this.changeNow(change);
     });
@@ -44,7 +43,7 @@ export class Terms {
     const { keeper, queue } = this.options;
     const head = await keeper.change((present) => {
       const changed = change(present);
-      // From this moment, and whether or not the row's answer comes.
+      // Timestamps start here, because the update may succeed without a reply.
       if ((changed.retentionS ?? 0) > 0) queue.timed = true;
       return changed;
     });
@@ -58,7 +57,7 @@ export class Terms {
     return head;
   }
 
-  /** FLUSH now waits for storage nodes. A segment's log cannot be split, so segments that started with a local log are uploaded. */
+  /** A segment's log cannot be split, so segments that started with a local log are uploaded. */
   private async replicate(): Promise<void> {
     const { queue } = this.options;
     queue.replicated = true;

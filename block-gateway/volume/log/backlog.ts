@@ -1,8 +1,10 @@
 /**
- * Segments that recovery found and a full store did not accept. They wait in the segment queue, and the volume can be read meanwhile.
+ * Recovered segments that a full cluster rejected. They wait in the segment queue, and the volume
+ * is readable meanwhile.
  *
- * Until all of them are stored, the head row still names the previous run, and the previous write log and memory remain its source of truth. Nothing
- * that this opening logs would be found after a crash, so no change is acknowledged before `stored` has resolved.
+ * Until all are stored, the head row names the previous run, whose write log and shared memory
+ * remain authoritative. A crash would lose anything logged under the new epoch, so no change is
+ * acknowledged before `stored` resolves.
  */
 import { type Failure, isFailure } from '#common';
 import type { EngineContext } from '../context.ts';
@@ -23,7 +25,7 @@ export class Backlog implements SegmentListener {
   private readonly options: BacklogOptions;
   private readonly mark: StoredMark;
   private finishing: Promise<void> | undefined;
-  /** The segments that this opening recovered and has not stored. */
+  /** The number of recovered segments that are not stored yet. */
   private left: number;
 
   constructor(options: BacklogOptions) {
@@ -40,12 +42,12 @@ export class Backlog implements SegmentListener {
     return this.mark.through === 0;
   }
 
-  /** Whether a FLUSH has nothing to wait for, because everything came from the write log or the store. */
+  /** True if all segments came from the write log or the cluster, so FLUSH need not wait. */
   get isFlushed(): boolean {
     return this.options.unfinished?.isFromMemory !== true;
   }
 
-  /** Resolves when the volume accepts changes. Fails `store-full` like any other wait for the store. */
+  /** Resolves when the volume accepts changes. May fail with `store-full`. */
   async stored(): Promise<void> {
     if (!this.isPending) return;
     const { failure } = this.options.queue;

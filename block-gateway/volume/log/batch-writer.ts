@@ -1,4 +1,4 @@
-/** Writes a batch to its log file by direct I/O, which costs a third of a buffered write and its sync. The page cache is the fallback. */
+/** Writes a batch by direct I/O where possible, at a third of the cost of write and sync. */
 import { alignedPool, giveBack } from '#common';
 import { bytesOf, pageBytes, roundUp } from '../units.ts';
 import type { LogFile } from './log-files.ts';
@@ -9,7 +9,7 @@ const stepBytesMax = 2 * 1024 * 1024;
 export interface BatchWrite {
   readonly chunks: readonly Buffer[];
   readonly position: number;
-  /** True once the segment is stored. The batch is then unnecessary, and the chunks may already hold another volume's data. */
+  /** True once the segment is stored. The chunks may then hold another volume's data. */
   readonly isObsolete: () => boolean;
 }
 

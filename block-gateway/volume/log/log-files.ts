@@ -1,6 +1,7 @@
 /**
- * The write-log files of a gateway: a folder of files of one size, zero-filled when made so that a later write and sync of them change
- * no file-system metadata, each lent to one segment at a time. After a crash a file is kept for the volume its first batch names.
+ * The pool of write-log files, each used by one segment at a time. Files are zero-filled in
+ * advance, so a synced write changes no file system metadata. After a crash, a file is reserved for
+ * the volume that its first batch names.
  */
 import {
   assert,
@@ -24,7 +25,7 @@ export interface LogFilesOptions {
 
 export interface LogFile {
   readonly file: DiskFile;
-  /** What was found in it at start. */
+  /** Set while the file holds batches that recovery needs. */
   label: LogLabel | undefined;
   /** The file system has refused direct I/O. */
   isBuffered?: boolean;
@@ -47,11 +48,11 @@ export class LogFiles {
     this.options = options;
   }
 
-  /** Opens the folder, creating it when it is not there. */
+  /** Creates the folder if necessary. */
   static async open(options: LogFilesOptions): Promise<LogFiles> {
     const files = new LogFiles(options);
     await options.disk.makeDirectory(options.folder);
-    // A process that was killed may have made a file and not synced its name.
+    // A killed process may have created a file without syncing its directory entry.
     await options.disk.syncDirectory(options.folder);
     for (const entry of await options.disk.list(options.folder)) {
       if (namePattern.test(entry.name)) await files.adopt(entry.name);
@@ -67,13 +68,13 @@ export class LogFiles {
     return this.all.length;
   }
 
-  /** The files that hold batches of this volume since before the start, by segment number. */
+  /** The files that await this volume's recovery, ordered by segment number. */
   claimsOf(volumeHex: string): LogFile[] {
     const claims = [...this.claimed].filter((file) => file.label?.volume === volumeHex);
     return claims.sort((a, b) => (a.label?.number ?? 0) - (b.label?.number ?? 0));
   }
 
-  /** The volumes whose batches were found at start and not released yet. */
+  /** The volumes that have files awaiting recovery. */
   claimants(): ReadonlySet<string> {
     return new Set([...this.claimed].flatMap((file) => file.label?.volume ?? []));
   }
@@ -84,7 +85,10 @@ export class LogFiles {
     return whole.subarray(0, got);
   }
 
-  /** A file to write to; undefined when there is none to be had. Unless `isPatient`, it waits for one new file at most, which another caller may take. */
+  /**
+   * Undefined if no file is available. Unless `isPatient`, it waits for at most one new file, which
+   * another caller may take.
+   */
   async acquire(isPatient = false): Promise<LogFile | undefined> {
     while (this.free.length === 0) {
       const { made } = this;
@@ -92,7 +96,7 @@ export class LogFiles {
       if (!isPatient || this.made === made) break;
     }
     const file = this.free.pop();
-    // The next one is made while this one is in use: making one takes as long as writing it full.
+    // Create the next file ahead of need: that takes as long as filling one.
     if (this.free.length === 0) void this.make();
     return file;
   }
@@ -104,7 +108,7 @@ export class LogFiles {
     if (!this.closed) this.free.push(file);
   }
 
-  /** The file holds batches that the next opening of their volume will want. */
+  /** Reserves the file for the next open of its volume. */
   claim(file: LogFile, label: LogLabel): void {
     file.label = label;
     this.claimed.add(file);
@@ -139,7 +143,7 @@ export class LogFiles {
       await disk.syncDirectory(folder);
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // FLUSH falls back on the store, so a gateway with a full disk is slower and nothing worse.
+      // FLUSH falls back to uploading, so a full disk only slows the gateway down.
       log.warn({ err: error, path }, 'could not create a write-log file');
       await this.abandon(path);
       return;

@@ -1,7 +1,4 @@
-/**
- * The bytes of the write log (docs/formats/volume-log.md): batches, each with the entries and the data that
- * its segment got since the batch before.
- */
+/** The write-log format (docs/formats/volume-log.md): batches of a segment's new entries. */
 
 import type { LineCipher } from '../line-cipher.ts';
 import { EntryList, entriesMax, entryBytes } from '../map/entries.ts';
@@ -17,9 +14,9 @@ const journalVersion = 4;
 const fixedBytes = 96;
 const crcAt = 88;
 
-/** Whose batches a log file holds. */
+/** Identifies the segment whose batches a log file holds. */
 export interface LogLabel {
-  /** The 16 bytes of the volume's id as hexadecimal. */
+  /** The volume ID as 32 hexadecimal digits. */
   readonly volume: string;
   readonly number: number;
   readonly epoch: number;
@@ -31,13 +28,13 @@ export interface Batch {
   readonly epoch: number;
   readonly index: number;
   readonly previous: SegmentExtent;
-  /** How many segments must follow its own, or that doesn't count either. */
+  /** The number of later segments in the same write group. */
   readonly together: number;
   readonly entries: EntryList;
-  /** Which of the entries are in this batch. */
+  /** The batch has the entries [from, until). */
   readonly from: number;
   readonly until: number;
-  /** Where the batch's data begins in the segment's. */
+  /** The offset of the batch's data in the segment's data. */
   readonly dataOffset: number;
   readonly data: readonly Buffer[];
 }
@@ -46,7 +43,7 @@ export function batchHeaderBytes(entryCount: number): number {
   return roundUp(fixedBytes + entryCount * entryBytes, pageBytes);
 }
 
-/** What a batch takes in the log file. */
+/** A batch's size in the log file. */
 export function batchBytes(entryCount: number, dataBytes: number): number {
   return batchHeaderBytes(entryCount) + roundUp(dataBytes, pageBytes);
 }
@@ -55,7 +52,7 @@ export function encodeBatchHeader(batch: Batch): Buffer {
   return writeHeader(Buffer.alloc(batchHeaderBytes(batch.until - batch.from)), batch, fileVersion);
 }
 
-/** Copies the data, because a slow replica may still read it after the segment's buffer is reused. */
+/** Copies the data, which a slow replica may read after the segment's buffer is reused. */
 export function encodeJournalRecord(batch: Batch): Buffer {
   const headerBytes = fixedBytes + (batch.until - batch.from) * entryBytes;
   const record = Buffer.allocUnsafe(headerBytes + bytesOf(batch.data));
@@ -90,7 +87,7 @@ function writeHeader(target: Buffer, batch: Batch, version: number): Buffer {
   return target;
 }
 
-/** What a log file holds of a segment: all batches from the first that follow one another without a gap. */
+/** The logged part of a segment: its batches from the first up to the first gap. */
 export interface LoggedSegment {
   readonly label: LogLabel;
   readonly previous: SegmentExtent;
@@ -99,7 +96,7 @@ export interface LoggedSegment {
   readonly data: Buffer;
 }
 
-/** Whose batches begin here; undefined when there is no valid batch header. `source` need hold one page only. */
+/** Undefined without a batch header. `source` needs only the first page. */
 export function peekLabel(source: Buffer): LogLabel | undefined {
   if (source.length < fixedBytes || source.readUInt32LE(0) !== magic) return undefined;
   const its = source.readUInt16LE(4);
@@ -111,7 +108,7 @@ export function peekLabel(source: Buffer): LogLabel | undefined {
   };
 }
 
-/** Reads a whole log file; a torn or stale tail ends it. Undefined when not even the first batch is whole. */
+/** Decodes a log file up to a torn or stale batch. Undefined if that is the first one. */
 export function decodeLog(source: Buffer, cipher?: LineCipher): LoggedSegment | undefined {
   const entries = new EntryList();
   const pieces: Buffer[] = [];

@@ -28,7 +28,7 @@ export class WriteGroup {
   private first = Number.POSITIVE_INFINITY;
   private last = 0;
   private sinceMs = 0;
-  /** No segment has begun since the last freeze. A guest that flushes often is then spared a look-up in the map for each write. */
+  /** No segment has begun since the last freeze. Saves a map lookup per write after FLUSH. */
   private isFrozen = true;
 
   constructor(state: VolumeState, clock: EngineContext['clock']) {
@@ -54,7 +54,7 @@ export class WriteGroup {
     this.isFrozen = false;
   }
 
-  /** Nothing of these is changed in its place any more. */
+  /** Ends the group and all in-place overwrites of these segments. */
   freeze(unstored: readonly Pending[]): void {
     for (const pending of unstored) {
       const { segment } = pending;
@@ -66,7 +66,7 @@ export class WriteGroup {
     this.isFrozen = true;
   }
 
-  /** The first segment that has part of the range; undefined when some of it may not be overwritten. */
+  /** The oldest segment with data of the range; undefined if any of it is not overwritable. */
   oldestOf(start: number, sectors: number): number | undefined {
     if (this.isFrozen && sectors > 0) return undefined;
     let oldest = Number.POSITIVE_INFINITY;

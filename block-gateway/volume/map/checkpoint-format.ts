@@ -1,6 +1,6 @@
 /**
- * The bytes of a checkpoint (docs/formats/volume-checkpoint.md): parts, each a blob that can be read by itself, made of sections:
- * rows of the segment table first, then the extents of each region in order.
+ * The checkpoint format (docs/formats/volume-checkpoint.md). Each part is a self-contained blob of
+ * sections: first the segment table, then the extents of each region in order.
  */
 
 import type { LineCipher } from '../line-cipher.ts';
@@ -29,7 +29,7 @@ const extentWords = 3;
 const extentBytes = extentWords * Uint32Array.BYTES_PER_ELEMENT;
 /** The owner of a raw segment: all bits set. */
 const rawOwner = 0xff;
-/** Beside the bytes of data, which are 2^25 at most. */
+/** A flag in the field of `dataBytes`, which is at most 2^25. */
 const packedMark = 2 ** 31;
 const segmentSection = 1;
 const extentSection = 2;
@@ -42,7 +42,7 @@ export interface SegmentRow extends Omit<SegmentName, 'cipher'> {
   readonly death: number;
   readonly headerBytes: number;
   readonly dataBytes: number;
-  /** Its lines are stored at lengths of their own. */
+  /** Its cache blocks may be compressed, so their stored lengths vary. */
   readonly packed?: boolean;
 }
 
@@ -146,12 +146,12 @@ export interface CheckpointTarget {
   readonly segments: SegmentTable;
   readonly map: ExtentMap;
   readonly sizeBytes: number;
-  /** Whose volume is being put together: what others wrote is told apart. */
+  /** The volume being loaded. Segments of other volumes get an `owner`. */
   readonly volumeId: string;
   readonly cipherOf?: (owner: string) => LineCipher | undefined;
 }
 
-/** Adds what a part holds to the table and the map. Parts come in order. */
+/** Adds a part to the segment table and the map. Parts must be decoded in order. */
 export function decodeCheckpointPart(
   source: Buffer,
   identity: CheckpointIdentity,
@@ -232,7 +232,7 @@ function decodeSegmentRows(section: Buffer, writer: string, into: CheckpointTarg
     };
     const headerBytes = section.readUInt32LE(at + 40);
     const segment = segments.addAt(section.readUInt32LE(at), named, headerBytes);
-    // Another volume's dead are not ours to bury.
+    // Only a segment's owner tracks its death and deletes it.
     if (segment.owner === undefined) segment.death = section.readUInt32LE(at + 4);
     const dataBytes = section.readUInt32LE(at + 44);
     segment.packed = dataBytes >= packedMark;
@@ -245,7 +245,7 @@ function decodeSegmentRows(section: Buffer, writer: string, into: CheckpointTarg
 const zeroOwner = Buffer.alloc(16);
 const rawOwnerBytes = Buffer.alloc(16, rawOwner);
 
-/** `writer` wrote the checkpoint; zeros stand for itself. */
+/** Zeros stand for `writer`, the volume that wrote the checkpoint. */
 function ownerOf(bytes: Buffer, writer: string, into: CheckpointTarget): Partial<SegmentName> {
   if (bytes.equals(rawOwnerBytes)) return { raw: true, owner: writer };
   const owner = bytes.equals(zeroOwner) ? writer : volumeIdText(bytes);
@@ -256,7 +256,7 @@ function ownerOf(bytes: Buffer, writer: string, into: CheckpointTarget): Partial
   };
 }
 
-/** There may be tens of millions: rows are what leaves are made of, so they are looked at and taken as they are. */
+/** Rows have the layout of leaves, so tens of millions are validated without conversion. */
 function decodeExtents(section: Buffer, region: number, into: CheckpointTarget): void {
   const { map, segments } = into;
   const words = new Uint32Array(section.length / Uint32Array.BYTES_PER_ELEMENT);

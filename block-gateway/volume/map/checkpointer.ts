@@ -1,11 +1,12 @@
 /**
- * Checkpoints: the segment table and the map as they are at the border between two segments.
- *   1. At the border, at once: take a snapshot (leaves are copied on write from then on); segments without live data died here.
- *   2. Wait until every segment that the snapshot points to is durable. On a full store, dead segments at the end are left out.
- *   3. Write the parts; point the head row to them, with what comes after as its tail. What it was before becomes the past, or is retired.
- *   4. Delete the retired checkpoints and the dead segments that no pin and no instant of the retained past refers to.
- * The parts may use the reserve of full devices, since they replace the previous checkpoint.
- * A crash between two steps leaves blobs that the next opening finds by their derived ids, or by the head's `retired`.
+ * Checkpoints the segment table and the extent map at a segment boundary.
+ *   1. Snapshot both synchronously (leaves are copy-on-write). Segments without live data are
+ *      marked dead at this boundary.
+ *   2. Wait until the snapshot's segments are stored. A full cluster skips trailing dead ones.
+ *   3. Write the parts and update the head row. The old base joins the history or is retired.
+ *   4. Delete retired checkpoints, and dead segments that neither pins nor retention need.
+ * The parts may use the devices' reserve, since they replace the previous checkpoint. After a crash
+ * the next open finds leftover blobs by their derived IDs, or in the head's `retired`.
  */
 import { assert, Failure, isFailure, reportFailure, reportSuccess } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
@@ -26,7 +27,7 @@ export interface CheckpointerOptions {
   readonly keeper: HeadKeeper;
   readonly pins: PinSet;
   readonly queue: SegmentQueue;
-  /** Names this opening's run in a head that recovery could not change yet. */
+  /** Adds this epoch's run to a head that recovery could not update yet (`backlog.ts`). */
   readonly withNewRun: (head: VolumeHead) => VolumeHead;
 }
 
@@ -37,7 +38,7 @@ interface Snapshot extends CheckpointContent {
   readonly storeThrough: number;
 }
 
-/** A head with more runs than this is checkpointed at the next border, however little was written. */
+/** A head with more runs is checkpointed at the next boundary, however little was written. */
 const runsBeforeCheckpoint = 64;
 
 export class Checkpointer implements SegmentListener {
@@ -48,7 +49,7 @@ export class Checkpointer implements SegmentListener {
   next: number;
   /** The size of the last checkpoint. */
   bytes: number;
-  /** The border that is being made gets its checkpoint from the caller. */
+  /** Suppresses `onBorder` while `now` seals the segment that it will checkpoint. */
   private isBordering = false;
   count = 0;
 
@@ -64,13 +65,13 @@ export class Checkpointer implements SegmentListener {
     );
   }
 
-  /** Begins a checkpoint when enough was written since the last. */
+  /** Starts a checkpoint if enough was written since the last one. */
   onBorder(number: number): void {
-    // One that waits for a full store would only stand in the way of one that frees space.
+    // A checkpoint that waits for a full cluster would block one that frees space.
     if (this.running !== undefined || this.isBordering || this.options.queue.isRefused) return;
     const { context, keeper } = this.options;
     const { settings } = context;
-    // Writing the map again costs at most an eighth of what was written meanwhile.
+    // A checkpoint costs at most an eighth of the data written since the last one.
     const due = Math.max(
       settings.checkpointSegments,
       Math.ceil((8 * this.bytes) / settings.segmentBytes),
@@ -78,18 +79,18 @@ export class Checkpointer implements SegmentListener {
     const crowded = keeper.now.tail.length > runsBeforeCheckpoint;
     const fresh = number + 1 - this.next;
     if (!crowded && fresh < due) return;
-    // Data in memory can be overwritten in place only until it is part of a checkpoint.
+    // A checkpoint ends in-place overwrites, so defer it while much data is in memory.
     if (this.options.queue.behind > 2 * uploadWindow && fresh < 4 * due) return;
     this.run(number).catch((error: unknown) => this.noteFailure(error));
   }
 
-  /** A checkpoint of all that was written. The border is made in the turn of the snapshot: a volume may take writes, or end, while this waits. */
+  /** Checkpoints all writes. It seals only after waiting, since writes may arrive meanwhile. */
   async finish(): Promise<void> {
     const { queue } = this.options;
     while (this.running !== undefined) await this.idle();
     if (queue.failure !== undefined) throw queue.failure;
     const next = queue.border();
-    // The border itself may have begun one.
+    // Sealing may have started a checkpoint.
     if (next > this.next) await (this.running ?? this.run(next - 1));
   }
 
@@ -97,7 +98,7 @@ export class Checkpointer implements SegmentListener {
     return this.running !== undefined;
   }
 
-  /** A checkpoint in this turn; none may be running. The segments after `storeThrough` must be dead. */
+  /** Snapshots synchronously. None may be running; segments after `storeThrough` must be dead. */
   async now(storeThrough: number): Promise<void> {
     const { queue } = this.options;
     if (queue.failure !== undefined) throw queue.failure;
@@ -115,7 +116,7 @@ export class Checkpointer implements SegmentListener {
   private noteFailure(error: unknown): void {
     if (!isFailure(error) || error.kind === 'bug') throw error;
     const { context, volumeId } = this.options;
-    // The next border tries again; until then recovery has more segments to look at, and nothing is lost.
+    // The next boundary retries. Until then, recovery only has more segments to replay.
     context.log.warn({ err: error, volumeId }, 'volume checkpoint failed');
     reportFailure(context.log, checkpointOf(volumeId), error);
   }
@@ -183,7 +184,7 @@ export class Checkpointer implements SegmentListener {
     await keeper.change((row) => {
       const present = withNewRun(row);
       const { checkpoint: now } = present;
-      // Asked again after an answer was lost, the head may hold this checkpoint already.
+      // A retry after a lost reply may find this checkpoint in the head already.
       if (now !== undefined && sameCheckpoint(now, checkpoint)) return present;
       if (storeThrough < next - 1 && (present.retentionS ?? 0) > 0) {
         const message =
@@ -195,15 +196,15 @@ export class Checkpointer implements SegmentListener {
     });
   }
 
-  /** Deletes what nothing needs. Called where pins don't change meanwhile. */
+  /** Deletes unreferenced blobs. The caller must be inside `pins.exclusive`. */
   async sweep(): Promise<void> {
     await this.deleteRetired();
     const { context, state, pins } = this.options;
     for (const segment of state.segments.all()) {
       const { death, number, readers, durable, liveSectors } = segment;
-      // What died after the stored checkpoint still lives there.
+      // A segment that died after the stored checkpoint is still live in that checkpoint.
       if (death === 0 || death > this.next || liveSectors > 0) continue;
-      // One that is being read stays for the next time.
+      // A segment that is being read is left for the next sweep.
       if (readers > 0 || !durable) continue;
       if (segment.owner === undefined) {
         if (pins.needsSegment(number, death)) continue;
@@ -219,7 +220,7 @@ export class Checkpointer implements SegmentListener {
     const { retired = [] } = keeper.now;
     if (retired.length === 0) return;
     for (const checkpoint of retired) {
-      // The last pin that needs it deletes it. A revert to such a pin may have made it the head's again.
+      // Releasing its last pin deletes it. A revert to such a pin may have made it current.
       if (pins.needsCheckpoint(checkpoint) || headNeeds(keeper.now, checkpoint)) continue;
       await deleteCheckpoint(context, volumeId, checkpoint);
     }

@@ -1,9 +1,9 @@
 /**
- * The writes of one segment in the order in which they happened: each a run of sectors that got data or was zeroed. The data
- * is one after another in the same order, so an entry's place in the data is the sum of those before it.
+ * A segment's entries: its writes in order, each a range of sectors. The data follows in the same
+ * order, so an entry's offset is the sum of the earlier data entries' lengths.
  *
- * A kind is a number: 0 data that a guest wrote, 1 zeros, 2 a note of the time (its start is milliseconds since 1970), and
- * 4 × birth + 3 data that reclaim moved here, first written in segment `birth` at the earliest.
+ * Kinds: 0 is guest data, 1 zeros, 2 a timestamp (`start` is Unix time in milliseconds), and 4 ×
+ * birth + 3 data moved by garbage collection, first written in segment `birth`.
  */
 import { corruptFormat, readU64, writeU64 } from '../words.ts';
 
@@ -16,7 +16,7 @@ export const timeEntry = 2;
 const movedMark = 3;
 const birthMax = 2 ** 30 - 1;
 
-/** The kind of data that was first written in segment `birth`. */
+/** The kind for moved data that was first written in segment `birth`. */
 export function movedEntry(birth: number): number {
   return birth > birthMax ? dataEntry : birth * 4 + movedMark;
 }
@@ -29,7 +29,7 @@ export function isMoved(kind: number): boolean {
   return kind % 4 === movedMark;
 }
 
-/** In which segment the data of an entry of segment `number` was first written. */
+/** The segment in which the data of an entry of segment `number` was first written. */
 export function birthOf(kind: number, number: number): number {
   return isMoved(kind) ? Math.floor(kind / 4) : number;
 }
@@ -75,7 +75,7 @@ export class EntryList {
     }
   }
 
-  /** Reads `count` entries and returns the sectors of data they stand for. */
+  /** Appends `count` entries and returns the total length of their data, in sectors. */
   decode(source: Buffer, at: number, count: number): number {
     let dataSectors = 0;
     for (let index = 0, position = at; index < count; index++, position += entryBytes) {

@@ -1,8 +1,8 @@
 /**
- * Where a volume's sectors are: extents (start, length) → (segment slot, offset), sorted, in typed arrays.
- * Twelve bytes an extent, about fourteen with the slack; a hole costs nothing and reads as zeros.
+ * The extent map: (start, length) → (segment slot, offset), sorted, in typed arrays. An extent
+ * takes 12 bytes, about 14 with slack. Holes take no memory and read as zeros.
  *
- * Invariant: extents don't overlap, and none crosses a region's border.
+ * Invariant: extents do not overlap, and none crosses a region boundary.
  */
 import { ExtentRegion, type Found, type Freed, regionSectors } from './extent-region.ts';
 import type { Leaf } from './leaf.ts';
@@ -10,7 +10,7 @@ import type { Leaf } from './leaf.ts';
 export type { Found, Freed } from './extent-region.ts';
 
 export interface MapSnapshot {
-  /** Leaves of each region, in order; unchanged by what happens to the map later. */
+  /** Each region's leaves in order. Later changes to the map do not affect them. */
   readonly regions: ReadonlyMap<number, readonly Leaf[]>;
   readonly extents: number;
 }
@@ -18,11 +18,11 @@ export interface MapSnapshot {
 export class ExtentMap {
   private readonly regions = new Map<number, ExtentRegion>();
   private readonly freed: Freed;
-  // Nearly every volume has one region only.
+  // Caches the last lookup: most volumes have only one region.
   private lastRegion: ExtentRegion | undefined;
   private lastIndex = -1;
 
-  /** `freed` hears of every sector that stops being mapped. */
+  /** `freed` is called for every range that is unmapped or overwritten. */
   constructor(freed: Freed) {
     this.freed = freed;
   }
@@ -58,7 +58,6 @@ export class ExtentMap {
     });
   }
 
-  /** True when nothing is mapped in the range. */
   isHole(start: number, sectors: number): boolean {
     const found: Found = { slot: -1, offset: 0, sectors: 0 };
     for (let at = start; at < start + sectors; at += found.sectors) {
@@ -68,12 +67,12 @@ export class ExtentMap {
     return true;
   }
 
-  /** Where the last extent of a region ends. */
+  /** The end of the region's last extent. */
   endOf(regionIndex: number): number {
     return this.regionOf(regionIndex)?.end ?? 0;
   }
 
-  /** Adds extents behind all others of the region, in the words of leaves, as they come out of a checkpoint. */
+  /** Appends extents from a checkpoint, in the layout of leaves. */
   append(regionIndex: number, words: Uint32Array): void {
     if (words.length > 0) this.ensureRegion(regionIndex).append(words);
   }

@@ -1,17 +1,17 @@
-/** The extents of one region (1 TiB) of a volume: leaves in order, with their first sectors beside them for the search. */
+/** The extents of one region (1 TiB): sorted leaves, indexed by their first sectors. */
 import { assert } from '#common';
 import { Leaf, leafExtentsMax, leavesOf } from './leaf.ts';
 
 export const regionSectors = 2 ** 31;
 const extentSectorsMax = 65_536;
 
-/** What a lookup found; one is reused, since a lookup happens for every request. */
+/** The result of a lookup. Callers reuse one object, to avoid an allocation per request. */
 export interface Found {
   /** -1 for a hole. */
   slot: number;
   /** Offset in the segment's data, in sectors. */
   offset: number;
-  /** How far what was found reaches from where one looked, in sectors. */
+  /** Sectors from the queried position to the end of the extent or hole. */
   sectors: number;
 }
 
@@ -42,7 +42,7 @@ export class ExtentRegion {
     if (following !== undefined) found.sectors = following - start;
   }
 
-  /** Maps the range; what it pointed to before is told to `freed`. */
+  /** Maps the range, and reports the extents that it replaces to `freed`. */
   put(start: number, sectors: number, slot: number, offset: number, freed: Freed): void {
     this.cut(start, start + sectors, freed);
     this.insert(start, sectors, slot, offset);
@@ -66,7 +66,7 @@ export class ExtentRegion {
     }
   }
 
-  /** True when the cut may go on in the next leaf. */
+  /** Returns whether the range may continue in the next leaf. */
   private cutLeaf(li: number, start: number, end: number, freed: Freed): boolean {
     let leaf = this.leaves[li];
     if (leaf === undefined) return false;
@@ -104,7 +104,7 @@ export class ExtentRegion {
     return reaches;
   }
 
-  /** Adds an extent where nothing is mapped. */
+  /** The range must be unmapped. */
   insert(start: number, sectors: number, slot: number, offset: number): void {
     if (this.leaves.length === 0) this.addLeaf(0, new Leaf(this.generation), start);
     let li = this.leafAt(start);
@@ -118,7 +118,7 @@ export class ExtentRegion {
       }
     }
     if (leaf.count >= leafExtentsMax) {
-      // Appending at the very end leaves full leaves behind; in the middle a leaf is halved.
+      // An append starts a new leaf, so sequential writes fill leaves. Otherwise split in half.
       const appending = at === leaf.count && li === this.leaves.length - 1;
       const right = leaf.splitAt(appending ? leaf.count : leaf.count >>> 1);
       this.addLeaf(li + 1, right, appending ? start : right.start(0));
@@ -138,7 +138,6 @@ export class ExtentRegion {
     return last === undefined ? 0 : last.start(last.count - 1) + last.sectors(last.count - 1);
   }
 
-  /** Adds extents behind all others. */
   append(words: Uint32Array): void {
     for (const leaf of leavesOf(words, this.generation)) {
       this.leaves.push(leaf);
@@ -147,7 +146,7 @@ export class ExtentRegion {
     }
   }
 
-  /** The leaves as they are now; they won't change afterwards. */
+  /** The returned leaves are immutable: later changes copy them first. */
   snapshot(): readonly Leaf[] {
     this.generation++;
     return this.leaves.slice();
@@ -166,7 +165,7 @@ export class ExtentRegion {
     this.firsts.splice(li, 0, first);
   }
 
-  /** The leaf, fit to be changed. */
+  /** Returns a writable leaf, copying it if a snapshot shares it. */
   private own(li: number): Leaf {
     const leaf = this.leaves[li];
     assert(leaf !== undefined, 'a leaf that was found is there');

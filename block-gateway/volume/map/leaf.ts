@@ -1,14 +1,16 @@
 /**
- * A leaf of the extent map: up to 512 extents in one typed array, three words each:
- * start sector inside the region · length-1 (upper 16 bits) and offset in the segment (lower 16), in sectors · segment slot.
+ * A leaf of the extent map: up to 512 extents of three 32-bit words each, counted in sectors.
+ *   1. The start within the region.
+ *   2. The length minus 1 (upper 16 bits) and the offset in the segment (lower 16 bits).
+ *   3. The segment's slot.
  */
 
 export const leafExtentsMax = 512;
 const stride = 3;
-// Arrays grow in such steps, so that a leaf that is two thirds full does not pay for the rest.
+// Arrays grow in steps, so that a partly filled leaf wastes little memory.
 const growExtents = 48;
 
-/** Full leaves, and what is left, with a copy of the words. */
+/** Copies the extents into leaves, all full except the last. */
 export function* leavesOf(words: Uint32Array, generation: number): Generator<Leaf> {
   for (let at = 0; at < words.length; at += leafExtentsMax * stride) {
     const leaf = new Leaf(generation, 0);
@@ -21,7 +23,7 @@ export function* leavesOf(words: Uint32Array, generation: number): Generator<Lea
 export class Leaf {
   words: Uint32Array;
   count = 0;
-  /** The map's generation that may change this leaf in place; older ones are shared with a snapshot. */
+  /** A leaf of an older generation than its region's is shared with a snapshot. */
   generation: number;
 
   constructor(generation: number, capacity = growExtents) {

@@ -15,7 +15,7 @@ import { holdsData, zeroEntry } from './entries.ts';
 import { ExtentMap } from './extent-map.ts';
 
 const headersAtOnce = 8;
-/** Of a checkpoint; each has about 8 MiB. */
+/** Each checkpoint part has about 8 MiB. */
 const partsAtOnce = 4;
 
 export interface LoaderOptions {
@@ -43,7 +43,7 @@ export class ManifestLoader {
     this.state = newState(options.context);
   }
 
-  /** All of a manifest whose runs are closed. */
+  /** All runs of the manifest must be closed. */
   async load(manifest: Manifest): Promise<VolumeState> {
     if (manifest.checkpoint !== undefined) await this.loadCheckpoint(manifest.checkpoint);
     for (const run of manifest.tail) await this.replay(run);
@@ -66,7 +66,7 @@ export class ManifestLoader {
     }
   }
 
-  /** Applies segments that are known to be in the store. */
+  /** Applies a closed run, whose segments must all be stored. */
   async replay(run: Run): Promise<void> {
     for await (const header of this.headers(run)) {
       const last = header.number === (run.end ?? 0) - 1;
@@ -90,7 +90,6 @@ export class ManifestLoader {
     }
   }
 
-  /** Applies the first `count` entries of a segment, all when left out. */
   apply(header: SegmentHeader, count = header.entries.count): Segment {
     const { map, segments } = this.state;
     const { sizeBytes, ciphers, volumeId: own } = this.options;
@@ -126,7 +125,7 @@ export class ManifestLoader {
     return segment;
   }
 
-  /** Gives back what the table holds of shared things. */
+  /** Releases the segment table's cache IDs. */
   drop(): void {
     dropState(this.options.context, this.state);
   }

@@ -1,7 +1,4 @@
-/**
- * A volume's first checkpoint over blobs that are no segments: their bytes, one blob after the other, are its content. Nothing is copied; the volume's
- * own segments follow as in any other.
- */
+/** The first checkpoint of a volume created from an object. It maps the object's blobs in place. */
 
 import type { EngineContext } from '../context.ts';
 import type { CheckpointRef } from '../head/head.ts';
@@ -20,14 +17,14 @@ export interface RawContent {
   readonly map: ExtentMap;
 }
 
-/** Undefined if a blob other than the last ends inside a sector, which would then span two blobs. */
+/** Undefined if a blob other than the last ends inside a sector. */
 export function rawContent(blobs: readonly RawBlob[]): RawContent | undefined {
   const map = new ExtentMap(() => undefined);
   const segments: SegmentRow[] = [];
   let sector = 0;
   for (const [index, { id, length }] of blobs.entries()) {
     if (length % sectorBytes !== 0 && index < blobs.length - 1) return undefined;
-    // A blob may be larger than a segment: then it is several, which begin in its midst.
+    // A blob larger than a segment maps to several, with `headerBytes` as their offsets.
     for (let from = 0; from < length; from += segmentBytesMax) {
       const dataBytes = roundUp(Math.min(length - from, segmentBytesMax), sectorBytes);
       const slot = segments.length;
@@ -53,7 +50,6 @@ export interface EncodedCheckpoint {
   readonly parts: readonly Buffer[][];
 }
 
-/** The volume's first checkpoint, of this epoch. */
 export function rawCheckpoint(
   volume: { readonly id: string; readonly epoch: number },
   { segments, map }: RawContent,

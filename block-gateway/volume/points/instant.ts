@@ -8,7 +8,7 @@ import { timeEntry } from '../map/entries.ts';
 import type { ManifestLoader } from '../map/manifest-loader.ts';
 import { closeRuns } from './past.ts';
 
-/** The oldest instant that can be asked for, in milliseconds; undefined when no past is kept. */
+/** The oldest recoverable time, or undefined without retention. */
 export function oldestInstantMs(head: VolumeHead, nowMs: number): number | undefined {
   if ((head.retentionS ?? 0) === 0) return undefined;
   const base = head.history?.[0]?.atUs ?? head.sinceUs ?? head.createdUs;
@@ -19,7 +19,7 @@ export function oldestInstantMs(head: VolumeHead, nowMs: number): number | undef
   );
 }
 
-/** `end`: the first segment that is not in the store, and thus not looked at. */
+/** `end` is the first segment that is not stored. It and later ones are ignored. */
 export async function findInstant(
   head: VolumeHead,
   loader: ManifestLoader,
@@ -52,7 +52,7 @@ async function runsUntil(
   atMs: number,
 ): Promise<readonly Run[]> {
   const before: Run[] = [];
-  /** What was written by then, while what is looked at was written later. */
+  /** The runs up to `atMs`. Set while the scan is among later entries. */
   let known: readonly Run[] | undefined;
   for (const run of runs) {
     for await (const header of loader.headers(run)) {

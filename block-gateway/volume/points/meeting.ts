@@ -2,7 +2,7 @@
 export interface Seat {
   /** Resolves when all volumes are ready. */
   readonly arrive: () => Promise<void>;
-  /** For a group on several gateways: called with writes paused, and resolves when those of all volumes are. */
+  /** For a group on several gateways: called with writes paused, resolves when all are. */
   readonly paused?: () => Promise<void>;
 }
 
@@ -18,7 +18,7 @@ export class Meeting implements GroupCut {
 
   constructor(count: number) {
     this.missing = count;
-    // Called off with nobody there yet is no error of its own.
+    // Cancellation before any volume arrives must not be an unhandled rejection.
     this.all.promise.catch(() => undefined);
   }
 
@@ -32,7 +32,7 @@ export class Meeting implements GroupCut {
     return this.all.promise;
   }
 
-  /** One of them will not come: the others fail for the same reason. */
+  /** Fails all waiting volumes with the error of one that cannot take part. */
   callOff(why: unknown): void {
     this.all.reject(why);
   }

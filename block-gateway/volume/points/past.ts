@@ -10,7 +10,7 @@ import {
 } from '../head/head.ts';
 import { headNeeds } from './pin-set.ts';
 
-/** Joins runs that are one: the same writer, without a gap, and none of it left out. */
+/** Merges adjacent runs of the same volume and epoch, unless the first is truncated. */
 export function joinRuns(runs: readonly Run[]): Run[] {
   const joined: Run[] = [];
   for (const run of runs) {
@@ -38,7 +38,7 @@ export function closeRuns(runs: readonly Run[], end: number): Run[] {
   return joinRuns(closed);
 }
 
-/** What is left of the runs from segment `first` on. */
+/** The runs from segment `first` on. */
 export function runsFrom(runs: readonly Run[], first: number): Run[] {
   return runs.flatMap((run) => {
     if (run.end !== undefined && run.end <= first) return [];
@@ -48,16 +48,16 @@ export function runsFrom(runs: readonly Run[], first: number): Run[] {
 
 export interface NewBase {
   readonly manifest: Manifest;
-  /** The first segment that `manifest` stands for in place of what the head was made of. */
+  /** The segment at which the previous base ends. */
   readonly next: number;
   readonly nowUs: number;
-  /** What a revert leaves behind. Without it the new base is a checkpoint, whose table has what earlier reverts left. */
+  /** The content that a revert abandons. Unset for a checkpoint, which lists those segments. */
   readonly abandons?: Manifest;
 }
 
 /**
- * The head with a new base: what it was made of until now goes into the past while the volume keeps one, and what nothing refers to any more
- * is retired.
+ * Replaces the head's base. With retention, the old base joins the history. Checkpoints that are no
+ * longer referenced are retired.
  */
 export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
   const { checkpoint: old, history: before = [], retired = [], abandoned = [], ...rest } = head;
@@ -69,7 +69,7 @@ export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
     tail: closeRuns(head.tail, base.next),
   };
   const retention = (head.retentionS ?? 0) * 1e6;
-  // After a revert the base is not what the runs before lead to, even where their numbers meet.
+  // After a revert the base does not continue the earlier runs, even if their numbers meet.
   const all =
     abandoned.length > 0 ? [...before, entry] : join(before, entry, retention / historyMax);
   const history = retention === 0 ? [] : prune(all, nowUs, nowUs - retention);
@@ -92,7 +92,7 @@ function some<K extends string, T>(name: K, list: readonly T[]): { [k in K]?: re
   return list.length === 0 ? {} : ({ [name]: list } as { [k in K]: readonly T[] });
 }
 
-/** An entry that follows soon after the last one gives its runs to that one. */
+/** Merges an entry into the last one if it follows within `spacingUs`. */
 function join(
   before: readonly HistoryEntry[],
   entry: HistoryEntry,
@@ -109,7 +109,7 @@ function continues(last: HistoryEntry, { checkpoint }: HistoryEntry): boolean {
   return end === checkpoint?.next && checkpoint.volume === undefined;
 }
 
-/** Drops what ended before `oldestUs`, and the oldest of too many. */
+/** Drops entries that ended before `oldestUs`, and the oldest ones beyond the limits. */
 function prune(entries: readonly HistoryEntry[], nowUs: number, oldestUs: number): HistoryEntry[] {
   const kept = entries.filter((_entry, at) => (entries[at + 1]?.atUs ?? nowUs) > oldestUs);
   while (kept.length > 2 * historyMax || runsOf(kept) > runsMax) kept.shift();

@@ -1,12 +1,13 @@
 /**
- * Pins (docs/formats/volume-pin.md): points of a volume that something still refers to: a snapshot that a user sees, what a clone was made of, what a
- * backup or a reader is at. A pin is a row under its volume's partition key; who uses it (clones) are rows beside it.
+ * Pin rows (docs/formats/volume-pin.md). A pin protects one state of a volume for a snapshot,
+ * clone, backup or reader. Each user of a pin has a row of its own.
  *
- * Invariant: who begins to use a pin writes its own row first and reads the pin's afterwards; who ends a pin marks it first and looks for users
- * afterwards. So one of the two always sees the other.
+ * Invariant: a new user writes its row and then reads the pin's; a deletion marks the pin and then
+ * lists its users. At least one of the two therefore sees the other.
  *
- * Invariant: a row is a draft until its writer has seen, after writing it, that nobody has opened the volume since the point was taken. Every later
- * opening finds such a row and keeps what it refers to. A row whose write failed may come to light after an opening has missed it, and stays a draft.
+ * Invariant: a row is a draft until its writer has verified, after writing it, that the volume was
+ * not reopened since the cut. Every later open then finds the row and retains its data. A row whose
+ * write failed may surface after an open has missed it, and remains a draft.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { RowRef, StoredRow, Tables } from '#cluster';
@@ -18,7 +19,7 @@ const pinTable = 'volume-pin';
 const userTable = 'volume-pin-user';
 const pageRows = 1000;
 
-/** `live`: a snapshot; `hidden`: only its users keep it; `ending`: no one may begin to use it any more. */
+/** `live`: a snapshot. `hidden`: exists only for its users. `ending`: accepts no new users. */
 export type PinState = 'live' | 'hidden' | 'ending';
 
 export interface Pin extends Manifest {
@@ -28,11 +29,11 @@ export interface Pin extends Manifest {
   readonly state: PinState;
   readonly sizeBytes: number;
   readonly createdUs: number;
-  /** The number of the first segment that is not in it: what it refers to was written before. */
+  /** The first segment that the pin does not include. */
   readonly border: number;
   /** A client has seen the pin, so its creator must not roll it back after a later failure. */
   readonly isTold?: boolean;
-  /** What it refers to may be gone: nobody sees or uses it. */
+  /** Its data may be deleted already, so it is neither listed nor usable. */
   readonly isDraft?: boolean;
 }
 
@@ -86,12 +87,15 @@ export function isSamePoint(a: Pin, b: Pin): boolean {
   return isDeepStrictEqual(pointOf(a), pointOf(b));
 }
 
-/** Whether one attempt made both; an id may be used again. */
+/** Whether both come from the same attempt. IDs can be reused. */
 export function isSamePin(a: Pin, b: Pin): boolean {
   return a.createdUs === b.createdUs && isSamePoint(a, b);
 }
 
-/** Writes a draft where there is no row, or in the place of `stray`; returns what is there now. A reader's pin may use the reserve of full devices. */
+/**
+ * Writes a draft if the row is absent or equals `stray`, and returns the resulting row. A hidden
+ * pin may use the devices' reserve, so that a full cluster stays readable.
+ */
 export async function draftPin(tables: Tables, pin: Pin, stray?: Pin): Promise<Pin> {
   let now = pin;
   await tables.update(
@@ -107,7 +111,7 @@ export async function draftPin(tables: Tables, pin: Pin, stray?: Pin): Promise<P
   return now;
 }
 
-/** Makes a draft count; undefined when it was taken back meanwhile. */
+/** Undefined if the draft was withdrawn meanwhile. */
 export async function confirmPin(tables: Tables, pin: Pin): Promise<Pin | undefined> {
   const now = await changePin(tables, pin.volume, pin.id, (present) => {
     const { isDraft: _draft, ...confirmed } = present;
@@ -121,7 +125,7 @@ export function tellOfPin(tables: Tables, volume: string, id: string): Promise<P
   return changePin(tables, volume, id, (present) => ({ ...present, isTold: true }));
 }
 
-/** Deletes the row of this pin while it is a draft; returns it when it counts already. */
+/** Deletes the pin's row if it is still a draft. Returns the pin if it is confirmed. */
 export async function takeBackDraft(tables: Tables, pin: Pin): Promise<Pin | undefined> {
   let confirmed: Pin | undefined;
   await tables.update(pinRef(pin.volume, pin.id), (row) => {
@@ -135,14 +139,14 @@ export async function takeBackDraft(tables: Tables, pin: Pin): Promise<Pin | und
   return confirmed;
 }
 
-/** Another pin that has its id by now stays. */
+/** Leaves a newer pin with the same ID untouched. */
 export async function deletePinRow(tables: Tables, pin: Pin): Promise<void> {
   await tables.update(pinRef(pin.volume, pin.id), (row) =>
     row !== undefined && isSamePin(decodePin(row.meta), pin) ? 'delete' : 'keep',
   );
 }
 
-/** Changes the state; undefined when there is no such pin. */
+/** Undefined if the pin does not exist. */
 export async function changePin(
   tables: Tables,
   volume: string,
@@ -196,7 +200,7 @@ function userRef(volume: string, pin: string, user: string): RowRef {
   return { table: userTable, partition: volume, sort: `${pin}/${user}` };
 }
 
-/** Begins to use a pin: it stays until `stopUsing`. `missing` when it is a draft, ending or gone. */
+/** Holds the pin until `stopUsing`. Fails with `missing` for a draft, ending or deleted pin. */
 export async function usePin(
   tables: Tables,
   volume: string,

@@ -10,10 +10,10 @@ import type { Pin } from './pin-rows.ts';
 
 export class PinSet {
   private readonly pins = new Map<string, Pin>();
-  /** The pins' borders, ascending, and beside each the lowest checkpoint of its pin and all behind it. */
+  /** The pins' boundaries, ascending, and the lowest checkpoint of that pin and all later ones. */
   private borders: number[] = [];
   private bases: number[] = [];
-  /** Segments that died at or before this border are not part of the retained past. */
+  /** Retention does not need segments that died at or before this boundary. */
   private pastFrom = Number.POSITIVE_INFINITY;
   private queue: Promise<unknown> = Promise.resolve();
 
@@ -26,7 +26,7 @@ export class PinSet {
     return this.pins.size;
   }
 
-  /** Each as it was when it was read or added. */
+  /** The results are cached copies, and may be older than the rows. */
   where(isWanted: (pin: Pin) => boolean): readonly Pin[] {
     return [...this.pins.values()].filter(isWanted);
   }
@@ -45,7 +45,7 @@ export class PinSet {
     return this.pins.get(id);
   }
 
-  /** The head has changed: how far the retained past reaches. */
+  /** Updates the retention horizon after a change of the head. */
   notePast(head: VolumeHead): void {
     const base = head.history?.[0] ?? head;
     const kept = (head.retentionS ?? 0) > 0 || (head.history?.length ?? 0) > 0;
@@ -56,12 +56,12 @@ export class PinSet {
     return Number.isFinite(this.pastFrom);
   }
 
-  /** Whether a segment that died at border `death` must stay. */
+  /** Whether pins or retention need a segment that died at boundary `death`. */
   needsSegment(number: number, death: number): boolean {
     return death > this.pastFrom || this.pinned(number, death);
   }
 
-  /** Whether a pin refers to segment `number` although the present content doesn't since `death`. */
+  /** Whether a pin references a segment that died at boundary `death`. */
   pinned(number: number, death: number): boolean {
     const { borders, bases } = this;
     let low = 0;
@@ -80,7 +80,7 @@ export class PinSet {
     return false;
   }
 
-  /** Runs one after another whatever changes or relies on the pins. */
+  /** Serializes all work that changes the pins or relies on them. */
   exclusive<T>(work: () => Promise<T>): Promise<T> {
     const run = this.queue.then(work);
     this.queue = run.catch(() => undefined);
@@ -100,7 +100,7 @@ export function sameCheckpoint(a: CheckpointRef, b: CheckpointRef): boolean {
   return a.volume === b.volume && a.epoch === b.epoch && a.serial === b.serial;
 }
 
-/** Whether the head itself refers to a checkpoint, its past and what it left behind included. */
+/** Whether the head's base, history or abandoned content references the checkpoint. */
 export function headNeeds(head: VolumeHead, checkpoint: CheckpointRef): boolean {
   const manifests = [head, ...(head.history ?? []), ...(head.abandoned ?? [])];
   return manifests.some(

@@ -35,9 +35,9 @@ export interface PinRequest {
   readonly id: string;
   readonly name: string;
   readonly state: PinState;
-  /** An instant of the retained past instead of now. */
+  /** Pins a point in time within the retention period instead of the current state. */
   readonly atMs?: number;
-  /** Where the volumes that are cut with this one are waited for. */
+  /** The barrier of a group snapshot. */
   readonly meeting?: Seat;
 }
 
@@ -51,14 +51,14 @@ export interface PinningOptions {
   readonly lease: Lease;
 }
 
-/** A pin's row is written again only when somebody else has changed it meanwhile. */
+/** A pin's row is rewritten only after a concurrent change. */
 const attemptsMax = 8;
-/** After so long the request that wrote a draft has failed, and nobody is about to confirm it. */
+/** After this time, the request that wrote a draft has failed and will not confirm it. */
 export const draftLifeMs = 60_000;
 
 export class Pinning {
   private readonly options: PinningOptions;
-  /** Pins whose rows could not be written, or nobody knows. */
+  /** Pins whose row write failed or has an unknown outcome. */
   private readonly unsure = new Set<string>();
 
   constructor(options: PinningOptions) {
@@ -83,7 +83,7 @@ export class Pinning {
   private async again(known: Pin, { meeting }: PinRequest): Promise<Pin | undefined> {
     const { context } = this.options;
     if (this.unsure.has(known.id) && meeting === undefined) return await this.store(known);
-    // The row decides: who pinned the volume at rest may have confirmed it, or taken it back, since the volume was opened.
+    // Reread the row: a gateway that pinned the closed volume may have confirmed or deleted it.
     if ((await takeBackDraft(context.tables, known)) === undefined) {
       await this.letGo(known);
       return undefined;
@@ -95,7 +95,7 @@ export class Pinning {
     });
   }
 
-  /** Gives back the room that failed requests have kept. */
+  /** Frees the space that the drafts of failed requests hold. */
   dropDrafts(): Promise<void> {
     return this.options.pins.exclusive(() => this.takeBackOldDrafts());
   }
@@ -116,24 +116,27 @@ export class Pinning {
     if (drafts.length > 0) await checkpointer.sweep();
   }
 
-  /** Resolves when no pin is being made or let go. */
+  /** Resolves when no pin is being created or released. */
   idle(): Promise<void> {
     return this.options.pins.exclusive(() => Promise.resolve());
   }
 
-  /** Lets a pin go, and what only it needed. */
+  /** Deletes a pin, and the blobs that only it needed. */
   release(pin: Pin): Promise<void> {
     const { pins, context, checkpointer } = this.options;
     return pins.exclusive(async () => {
       const known = pins.get(pin.id);
-      // Somebody else may have let it go already, and made another under its id.
+      // Another request may have released it already, and reused its ID.
       if (known !== undefined && isSamePin(known, pin)) await this.letGo(pin);
       await deletePinRow(context.tables, pin);
       await checkpointer.sweep();
     });
   }
 
-  /** Of a pin that nobody can begin to use any more. Until then somebody may have taken the volume and reverted it to the pin. */
+  /**
+   * The pin must accept no new users. Until then, another gateway could have taken over the volume
+   * and reverted it to the pin, hence the ownership check.
+   */
   private async letGo(pin: Pin): Promise<void> {
     const { pins, context, keeper } = this.options;
     await this.checkOurs();
@@ -142,7 +145,7 @@ export class Pinning {
     await releaseCheckpoint(context, keeper.now, pins, pin);
   }
 
-  /** `denied` when the volume was taken or reverted since it was opened here. */
+  /** Fails with `denied` if the volume was taken over or reverted since this open. */
   private async checkOurs(): Promise<void> {
     const { keeper, queue } = this.options;
     try {
@@ -208,7 +211,7 @@ export class Pinning {
     const { id: volume, sizeBytes } = keeper.now;
     const { id, name, state } = request;
     const pin: Pin = { id, volume, name, state, sizeBytes, createdUs, border, ...manifest };
-    // Before the row: what a lost answer leaves behind is a pin that nothing sweeps away too early.
+    // Added before the row is written, so that its data is protected if the reply is lost.
     pins.add(pin);
     return await this.store(pin);
   }
@@ -219,7 +222,8 @@ export class Pinning {
     let stray: Pin | undefined;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const present = await draftPin(tables, pin, stray);
-      // When the volume was taken, another row is the next gateway's. Otherwise nothing here has kept what that one refers to.
+      // After a takeover, a different row is the new holder's. Otherwise it is an unprotected
+      // stray.
       await this.checkOurs();
       stray = isSamePin(present, pin) ? undefined : present;
       if (stray !== undefined || (await confirmPin(tables, pin)) === undefined) continue;

@@ -1,5 +1,6 @@
 /**
- * Boot prefetch. The boot set lists the first lines read after a volume is opened. It is stored under the clone's source, so all guests of an image share it.
+ * Boot prefetch. The boot set lists the first 64 KiB blocks read after a volume is opened. It is
+ * stored under the clone's source, so all guests of an image share it.
  *
  * 1. On open, the stored set is prefetched at a lower priority than the guest's reads.
  * 2. Meanwhile the first reads are recorded, up to a size and time limit.
@@ -11,7 +12,7 @@ import { Fields, headFailure, parseObject } from '../fields.ts';
 import { lineBytes } from '../units.ts';
 
 const table = 'volume-boot';
-/** Less than this is no boot. */
+/** A smaller set is not a boot, and is not stored. */
 const linesMin = 16;
 const pieceLines = 16;
 
@@ -19,12 +20,12 @@ export interface BootSetOptions {
   readonly tables: Tables;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Whose row it is: the parent's, or the volume's own. */
+  /** The volume under which the row is stored: the clone's source, or the volume itself. */
   readonly owner: string;
   readonly sizeBytes: number;
   readonly bytesMax: number;
   readonly learnMs: number;
-  /** One volume of a gateway at a time brings its set in. */
+  /** Limits prefetching to one volume of the gateway at a time. */
   readonly turn: <T>(work: () => Promise<T>) => Promise<T>;
   readonly read: (offset: number, length: number, target: Buffer) => Promise<void>;
 }
@@ -38,7 +39,7 @@ export class BootSet {
   private learning = false;
   private closed = false;
   private working: Promise<void> = Promise.resolve();
-  /** Lines that were brought in, for tests and metrics. */
+  /** The number of prefetched blocks, for tests and metrics. */
   fetched = 0;
 
   constructor(options: BootSetOptions) {
@@ -54,7 +55,7 @@ export class BootSet {
     this.working = this.guarded(() => this.fetch());
   }
 
-  /** Told of each read; afterwards this costs one look at a flag. */
+  /** Called for every read. */
   noteRead(offset: number, length: number): void {
     if (!this.learning) return;
     const last = Math.floor((offset + Math.max(length, 1) - 1) / lineBytes);
@@ -109,7 +110,7 @@ export class BootSet {
     });
   }
 
-  /** Without it everything is as right, and slower. */
+  /** Prefetching is only an optimization, so its failures are logged and ignored. */
   private async guarded(work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -131,7 +132,7 @@ function refOf(owner: string): RowRef {
   return { table, partition: owner, sort: '' };
 }
 
-/** Neighbours that follow each other are read as one. */
+/** Merges consecutive blocks into one read. */
 function* runsOf(lines: readonly number[]): Iterable<{ line: number; count: number }> {
   for (let at = 0; at < lines.length; ) {
     const line = lines[at] ?? 0;
@@ -142,7 +143,7 @@ function* runsOf(lines: readonly number[]): Iterable<{ line: number; count: numb
   }
 }
 
-/** Line numbers as text: `volume-boot.md`. */
+/** The format is in docs/formats/volume-boot.md. */
 export function encodeBootSet(lines: readonly number[]): Buffer {
   const text = { format: 'pileus-volume-boot', version: 1, lines: lines.join(' ') };
   return Buffer.from(JSON.stringify(text));

@@ -1,6 +1,6 @@
 /**
- * The read cache: lines of segments in slabs of fixed size, replaced by the clock rule (Corbató, 1968). Shared by all
- * volumes, keyed by segment, so that what one clone read is there for the others.
+ * The read cache: cache blocks in fixed-size slabs, evicted by CLOCK (Corbató, 1968). It is keyed
+ * by segment and shared by all volumes, so clones hit each other's blocks.
  */
 import { shrinkWhenIdle } from '#common';
 import { lineBytes, segmentBytesMax } from '../units.ts';
@@ -27,7 +27,7 @@ export class LineCache {
     shrinkWhenIdle(this);
   }
 
-  /** Keeps its lines if any was read since the last call. */
+  /** Empties the cache, unless it had a hit since the last call. */
   shrink(): number {
     const { bytes, hits, hitsAtShrink } = this;
     this.hitsAtShrink = hits;
@@ -51,7 +51,7 @@ export class LineCache {
     return this.places.has(key);
   }
 
-  /** Copies part of a line to `target`; false when it is not here. */
+  /** Copies part of a cache block to `target`. False on a miss. */
   copy(key: number, from: number, length: number, target: Buffer, at: number): boolean {
     const place = this.places.get(key);
     if (place === undefined) {
@@ -72,12 +72,12 @@ export class LineCache {
     const slab = this.slabOf(place);
     line.copy(slab, (place % slabLines) * lineBytes);
     this.keys[place] = key;
-    // A line earns its first reprieve by being read again, so that one long scan doesn't push out everything.
+    // Only a second read sets the reference bit, so a long scan does not flush the cache.
     this.used[place] = 0;
     this.places.set(key, place);
   }
 
-  /** Forgets all lines of a segment. */
+  /** Evicts all blocks of a segment. */
   drop(cacheId: number): void {
     for (let line = 0; line < linesPerSegmentMax; line++) {
       const key = LineCache.key(cacheId, line);

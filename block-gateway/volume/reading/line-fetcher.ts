@@ -1,4 +1,4 @@
-/** Fetches segment lines from the cluster into the cache. Concurrent readers of a line share one read, whose buffer is reused once all have copied their data. */
+/** Fetches cache blocks from the cluster. Concurrent readers of a block share one read. */
 import type { Blobs } from '#cluster';
 import { Gate, giveBack } from '#common';
 import { decodeSegmentHeader, openLine, placeOfLine } from '../segments/segment-format.ts';
@@ -7,7 +7,7 @@ import { lineBytes, storedLineBytes } from '../units.ts';
 import { corruptFormat } from '../words.ts';
 import { LineCache } from './line-cache.ts';
 
-// One read of the store is at most 1 MiB.
+// A blob read is limited to 1 MiB.
 const linesPerRead = Math.floor((1024 * 1024) / storedLineBytes);
 
 export interface LineFetcherOptions {
@@ -16,13 +16,13 @@ export interface LineFetcherOptions {
   readonly readsMax: number;
 }
 
-/** Given the checked data of a line, which it may look at until it returns. */
+/** Receives a block's verified data, which is valid only during the call. */
 export type TakeLine = (data: Buffer) => void;
 
-/** A line on its way. */
+/** A cache block that is being fetched. */
 interface Coming {
   readonly takers: TakeLine[];
-  /** Of the whole run. */
+  /** Shared by all blocks of the same blob read. */
   readonly read: Promise<void>;
 }
 
@@ -43,7 +43,7 @@ export class LineFetcher {
     });
   }
 
-  /** Resolves when `take` was called. Up to `wanted` lines from this one on come in the same read when none of them is here. */
+  /** Resolves after calling `take`. One read fetches up to `wanted` consecutive missing blocks. */
   use(segment: Segment, line: number, wanted: number, take: TakeLine): Promise<void> {
     const key = LineCache.key(segment.cacheId, line);
     const coming = this.coming.get(key) ?? this.fetch(segment, line, wanted);
@@ -51,7 +51,7 @@ export class LineFetcher {
     return coming.read;
   }
 
-  /** Fetches lines nobody waits for yet; what fails will fail again for the reader that needs it. */
+  /** Prefetches blocks. Errors are ignored: a reader that needs the block will retry. */
   ahead(segment: Segment, line: number, until: number): void {
     for (let at = line; at < until; ) {
       const key = LineCache.key(segment.cacheId, at);
@@ -112,7 +112,7 @@ export class LineFetcher {
     }
   }
 
-  /** The checkpoint says that lines are compressed, and the segment's header has their offsets. */
+  /** The checkpoint records only that blocks are compressed. The header has their offsets. */
   private async lineEndsOf(segment: Segment): Promise<Uint32Array> {
     const header = await this.gate.within(() =>
       this.blobs.read(segment.blobId, 0, segment.headerBytes),

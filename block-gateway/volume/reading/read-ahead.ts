@@ -1,9 +1,9 @@
 /** Detects sequential reads and computes the range to prefetch. */
 
 interface Stream {
-  /** Where the next read of this reader would begin. */
+  /** The offset of the stream's next sequential read. */
   next: number;
-  /** Up to where was fetched. */
+  /** The end of the prefetched range. */
   until: number;
   hits: number;
   usedAt: number;
@@ -28,7 +28,7 @@ export class ReadAhead {
     this.fetch = fetch;
   }
 
-  /** Told of each read; most of them are nobody's next and cost one look at eight numbers. */
+  /** Called for every read. A random read costs a scan of at most eight streams. */
   noteRead(offset: number, length: number): void {
     if (this.bytesMax === 0) return;
     this.turn++;

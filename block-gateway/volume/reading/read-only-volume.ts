@@ -1,4 +1,4 @@
-/** A read-only view of a snapshot, point in time or read-only volume. The caller holds a pin on it. */
+/** A read-only view of a snapshot, point in time or read-only volume. The caller pins it. */
 import { Failure } from '#common';
 import { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
@@ -103,7 +103,7 @@ export class ReadOnlyVolume {
     return Promise.resolve();
   }
 
-  /** The pin may be let go afterwards. */
+  /** The caller may release its pin afterwards. */
   close(): void {
     dropState(this.context, this.state);
   }

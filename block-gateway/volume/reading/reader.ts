@@ -1,4 +1,4 @@
-/** Volume reads: data in memory is copied synchronously, and the rest is fetched from the cluster by line. */
+/** Volume reads. Data in memory is copied synchronously; the rest is fetched by cache block. */
 import type { EngineContext } from '../context.ts';
 import type { ExtentMap, Found } from '../map/extent-map.ts';
 import { copyFromLines } from '../segments/line-memory.ts';
@@ -12,7 +12,7 @@ interface Miss {
   readonly from: number;
   readonly length: number;
   readonly at: number;
-  /** Lines from this one on that the same request wants. */
+  /** The number of blocks, from this one on, that the request needs. */
   readonly wanted: number;
 }
 
@@ -31,7 +31,7 @@ export class Reader {
     this.state = state;
   }
 
-  /** Fills `target` if everything is in memory; false when not, and then `target` holds anything. Bytes. */
+  /** False if any data is not in memory. The content of `target` is then undefined. */
   readNow(offset: number, length: number, target: Buffer, at: number): boolean {
     return this.gather(offset, length, target, at, undefined);
   }
@@ -39,7 +39,7 @@ export class Reader {
   async read(offset: number, length: number, target: Buffer, at: number): Promise<void> {
     const misses: Miss[] = [];
     this.gather(offset, length, target, at, misses);
-    // The first line of a run asks for the run, so asking for all before waiting makes one read of it.
+    // Requesting all blocks before the first await lets consecutive ones share a read.
     const coming = misses.map(({ segment, line, wanted, at, from, length }) =>
       this.context.fetcher.use(segment, line, wanted, (data) => {
         data.copy(target, at, from, from + length);
@@ -52,7 +52,7 @@ export class Reader {
     });
   }
 
-  /** Starts bringing the range into the cache. */
+  /** Starts to prefetch the range. */
   ahead(offset: number, length: number): void {
     const end = (offset + length) / sectorBytes;
     const found = this.found;
@@ -73,7 +73,7 @@ export class Reader {
     }
   }
 
-  /** Copies what is in memory; notes the rest in `misses`, or gives up at the first when there is no such list. */
+  /** Copies cached data and adds the rest to `misses`. Without that list, stops at a miss. */
   private gather(
     offset: number,
     length: number,

@@ -2,13 +2,12 @@
 import type { ExtentMap, Found } from '../map/extent-map.ts';
 import { sectorBytes } from '../units.ts';
 
-/** A run of bytes that has data, or reads as zeros because nothing was ever stored for it. */
+/** A range that either has data or is a hole, which reads as zeros. */
 export interface AllocationRun {
   readonly bytes: number;
   readonly hole: boolean;
 }
 
-/** In order, from the beginning of the range, at most `runsMax` runs. */
 export function allocationOf(
   map: ExtentMap,
   range: { readonly offset: number; readonly length: number; readonly runsMax: number },

@@ -1,7 +1,6 @@
 /** A volume's blob IDs are derived, so recovery can find segments and leftovers without a row for each. They include the epoch, so two gateways never write the same blob. */
 import { createHash } from 'node:crypto';
 
-/** Numbers beside the volume's id and the writer's epoch. */
 export function segmentBlobId(volumeId: string, number: number, epoch: number): string {
   return derived(`segment/${volumeId}/${number}/${epoch}`);
 }

@@ -1,17 +1,17 @@
-/** The pool of segment buffers that all volumes share. An uploaded segment's buffer serves reads until it is reused. */
+/** The segment buffers that all volumes share. After upload, one serves reads until reused. */
 import { assert, type Clock, shrinkWhenIdle, type Timer } from '#common';
 import type { Segment } from './segments.ts';
 
-/** Who fills a segment and can be asked to send it off early. */
+/** A volume that can seal its open segment early when the pool runs out. */
 export interface BufferOwner {
   yieldBuffer(): void;
 }
 
-/** Where buffers come from. */
+/** The allocator of segment buffers. */
 export interface SegmentMemory {
-  /** Undefined when there is no more; when there `must` be, there is. */
+  /** Undefined if memory is exhausted. With `must`, it always succeeds. */
   make(must: boolean): Buffer | undefined;
-  /** It is not needed any more, though somebody may still read from it. */
+  /** The memory must stay valid for readers that still reference it. */
   drop(buffer: Buffer): void;
 }
 
@@ -19,18 +19,18 @@ export interface BufferPoolOptions {
   readonly memory: SegmentMemory;
   readonly bufferBytes: number;
   readonly buffersMax: number;
-  /** So many stay when their segments are in the store; what was needed beyond goes back to the system. */
+  /** The number of buffers that an idle pool retains. The rest are freed. */
   readonly keptMax: number;
-  /** When nobody took one for so long. */
+  /** The pool is idle after this time without an allocation. */
   readonly idleMs: number;
   readonly clock: Clock;
 }
 
-/** With so many, writes go on whatever there is no memory for. */
+/** This many buffers are allocated even without shared memory, so that writes progress. */
 const neededMin = 2;
-/** A pool of fewer buffers has no steps between empty and full. */
+/** A smaller pool fills too abruptly for throttling. */
 const gradualMin = 16;
-/** From here on the uploader makes all haste. */
+/** Above this pressure the uploader runs at full speed. */
 export const busyPressure = 0.5;
 const fillingPressure = 0.6;
 const storedSpanMs = 4000;
@@ -42,13 +42,13 @@ export class BufferPool {
   private readonly keptMax: number;
   private trimming: Timer | undefined;
   private takenMs = 0;
-  /** How many there are. */
+  /** The number of allocated buffers. */
   made = 0;
   private free: Buffer[] = [];
   private readonly kept = new Set<Segment>();
   private readonly owners = new Set<BufferOwner>();
   private waiting: (() => void)[] = [];
-  /** What the store took since when, of the last seconds in which it had no rest. */
+  /** The bytes uploaded in the last seconds of full-speed uploading. */
   private stored = { bytes: 0, sinceMs: 0 };
 
   constructor(options: BufferPoolOptions) {
@@ -65,17 +65,17 @@ export class BufferPool {
     return (made - this.made) * this.bufferBytes;
   }
 
-  /** From 0, there is memory enough, to 1, all of it waits for the store. */
+  /** The share of `buffersMax` that holds unstored data, from 0 to 1. */
   get pressure(): number {
     return (this.made - this.free.length - this.kept.size) / this.buffersMax;
   }
 
-  /** Whether writes should slow down, so that it never gets full. */
+  /** Whether writes should be throttled. */
   get isFilling(): boolean {
     return this.buffersMax >= gradualMin && this.pressure > fillingPressure;
   }
 
-  /** How fast the store takes segments when it has all it can take: bytes in a millisecond. */
+  /** The upload rate at full speed, in bytes per millisecond. */
   get storedPerMs(): number {
     const elapsedMs = this.options.clock.monotonicMs() - this.stored.sinceMs;
     return Math.max(this.stored.bytes, this.bufferBytes) / Math.max(1, elapsedMs);
@@ -85,7 +85,7 @@ export class BufferPool {
     const nowMs = this.options.clock.monotonicMs();
     const { bytes, sinceMs } = this.stored;
     const spanMs = nowMs - sinceMs;
-    // Below, the uploader rests between segments, and says nothing of what the store could do.
+    // At low pressure the uploader pauses, so its rate does not reflect the cluster's.
     if (this.pressure < busyPressure) this.stored = { bytes: 0, sinceMs: nowMs };
     else if (spanMs < storedSpanMs) this.stored.bytes += this.bufferBytes;
     else this.stored = { bytes: bytes / 2 + this.bufferBytes, sinceMs: nowMs - spanMs / 2 };
@@ -99,12 +99,12 @@ export class BufferPool {
     this.owners.delete(owner);
   }
 
-  /** A buffer, or undefined when all are in use; then the others are asked to send theirs off. */
+  /** If all buffers are in use, makes other volumes seal their segments and returns undefined. */
   take(owner: BufferOwner): Buffer | undefined {
     this.takenMs = this.options.clock.monotonicMs();
     const spare = this.free.pop();
     if (spare !== undefined) return spare;
-    // The pool first grows to what it keeps, so that what was written last can be read from it.
+    // Grow to `keptMax` before reusing buffers, so that recent writes are read from memory.
     const early = this.made < this.keptMax ? this.make() : undefined;
     const buffer = early ?? this.unkeep() ?? this.make();
     if (buffer !== undefined) return buffer;
@@ -112,7 +112,7 @@ export class BufferPool {
     return undefined;
   }
 
-  /** The segment is in the store: its buffer may be taken from now on. */
+  /** Makes the buffer of a stored segment available for reuse. */
   keep(segment: Segment): void {
     assert(segment.durable, 'only the buffer of a stored segment may be reused');
     this.noteStored();
@@ -142,7 +142,7 @@ export class BufferPool {
     });
   }
 
-  /** Lets go of what is beyond what is kept and nobody needs now. */
+  /** Frees unused buffers down to `keptMax`. */
   private trim(keptMax: number): void {
     while (this.made > keptMax) {
       const buffer = this.free.pop() ?? this.unkeep();
@@ -173,13 +173,13 @@ export class BufferPool {
     return undefined;
   }
 
-  /** A buffer that was taken never comes back: it is left to the collector, and another may be made. */
+  /** Discards a buffer that must never be reused. The pool may allocate a replacement. */
   forgo(buffer: Buffer): void {
     this.drop(buffer);
     this.wake();
   }
 
-  /** The segment goes away. */
+  /** Takes back the buffer of a segment that is being removed. */
   forget(segment: Segment): void {
     if (!this.kept.delete(segment) || segment.buffer === undefined) return;
     const buffer = segment.buffer;
@@ -187,14 +187,13 @@ export class BufferPool {
     this.giveBack(buffer);
   }
 
-  /** Resolves when it may be worth trying again. */
+  /** Resolves when `take` is worth retrying. */
   available(): Promise<void> {
     return new Promise((resolve) => {
       this.waiting.push(resolve);
     });
   }
 
-  /** Those who wait look again. */
   wake(): void {
     const waiting = this.waiting;
     this.waiting = [];

@@ -21,7 +21,7 @@ import { volumeIdBytes } from '../words.ts';
 import { checkpointBlobId, segmentBlobId } from './blob-names.ts';
 import { readBlob } from './segment-source.ts';
 
-/** False when pins still need what the volume wrote. Fails `missing` when another volume has the id by now. */
+/** False if pins still need the volume's data. Fails with `missing` if the ID was reused. */
 export async function deleteVolumeBlobs(
   context: EngineContext,
   { id: volumeId, createdUs }: Pick<VolumeHead, 'id' | 'createdUs'>,
@@ -57,13 +57,14 @@ async function deleteNamed(
   try {
     for (let part = 0; part < checkpoint.parts; part++) {
       const id = checkpointBlobId(head.id, checkpoint, part);
-      // Parts go last to first, and after all segments: from a missing one on there is nothing to find.
+      // Parts are deleted last to first, after all segments, so no later part exists.
       if (!(await context.blobs.fenced.exists(id))) break;
       try {
         const source = await readBlob(context.blobs, id, checkpointPartBytesMax);
         decodeCheckpointPart(source, { volumeId: head.id, epoch, serial }, part, into);
       } catch (error) {
-        // Another attempt has deleted it since, or it is damaged. The replicator reclaims the segments that only a damaged part names.
+        // Another attempt deleted it, or it is corrupt. The replicator reclaims the segments that
+        // only a corrupt part lists.
         if (!isFailure(error, 'corrupt') && !isFailure(error, 'missing')) throw error;
         break;
       }
@@ -77,7 +78,8 @@ async function deleteNamed(
 
 async function deleteRun(context: EngineContext, head: VolumeHead, run: Run): Promise<void> {
   const end = run.end ?? (await lastOf(context, head.id, run)) + strayWindow;
-  // An opening that died may have stored some of them again under its own epoch. Nobody wrote under the deletion's, which the next volume of this id may have.
+  // A crashed recovery may have uploaded some again under its own epoch. The deletion's epoch has
+  // no blobs, and is skipped because the next volume with this ID may use it.
   const epochs = run.end === undefined ? head.epoch - 1 : run.epoch;
   for (let number = end - 1; number >= run.first; number--) {
     for (let epoch = run.epoch; epoch <= epochs; epoch++)

@@ -13,10 +13,10 @@ import type { SegmentMemory } from './buffers.ts';
 import { memoryBytesFor } from './line-memory.ts';
 
 export interface KeptSegmentsOptions {
-  /** Undefined: what was not flushed is lost with the process. */
+  /** If undefined, unflushed writes are lost when the process dies. */
   readonly memory: KeptMemory | undefined;
   readonly segmentBytes: number;
-  /** The longest write that may take the place of another. */
+  /** The longest in-place overwrite. */
   readonly draftBytes: number;
   readonly log: Logger;
 }
@@ -35,15 +35,15 @@ export class KeptSegments implements SegmentMemory {
   private readonly own = new Set<string>();
   /** Records that earlier processes left. */
   private readonly left = new Map<string, LogLabel>();
-  /** Names of the files that say that a volume is open, or was. */
+  /** The names of the marker files. */
   private readonly signs = new Set<string>();
   private nextName = 1;
   private isShort = false;
-  /** Whether some segments have other memory. */
+  /** Whether some segments are in private memory. */
   private isPartial: boolean;
   /**
-   * What is about to be written over something else, whole: a process that is killed in the midst of that leaves parts of both. It reads as
-   * the segment after the newest.
+   * Stages an in-place overwrite, which a kill could otherwise tear. Recovery reads it as the
+   * segment after the newest.
    */
   readonly draft: KeptRecord | undefined;
 
@@ -68,7 +68,7 @@ export class KeptSegments implements SegmentMemory {
     else memory?.remove(name);
   }
 
-  /** Memory for a segment. When there is no space for more that is kept, other memory only if it `must` be; when none can be kept any more, that. */
+  /** Falls back to private memory if shared memory is lost, or if it is full and `must` is set. */
   make(must: boolean): Buffer | undefined {
     const { segmentBytes, memory, log } = this.options;
     const made = this.makeRecord(segmentBytes);
@@ -84,11 +84,11 @@ export class KeptSegments implements SegmentMemory {
       this.isPartial = true;
       for (const sign of this.signs) this.removeSign(sign);
     }
-    // Shared memory is not counted by the collector, which would mark the whole heap for every 64 MiB of it.
+    // V8 does not count a SharedArrayBuffer. Other buffers cause a full GC every 64 MiB.
     return Buffer.from(new SharedArrayBuffer(memoryBytesFor(segmentBytes)));
   }
 
-  /** Memory outside the pool; undefined when it would not outlive this process although the rest does. */
+  /** A buffer outside the pool. Undefined if it would be the only one in private memory. */
   makeSpare(dataBytes: number): Buffer | undefined {
     const made = this.makeRecord(dataBytes)?.record.data;
     return made ?? (this.isPartial ? Buffer.alloc(memoryBytesFor(dataBytes)) : undefined);
@@ -104,7 +104,6 @@ export class KeptSegments implements SegmentMemory {
     return made;
   }
 
-  /** The buffer is not used for segments any more. */
   drop(buffer: Buffer): void {
     const made = this.made.get(buffer);
     if (made !== undefined) this.remove(made.name);
@@ -114,14 +113,14 @@ export class KeptSegments implements SegmentMemory {
     return this.made.get(buffer)?.record;
   }
 
-  /** What is written to the volume from now on is kept. */
+  /** Creates the volume's marker, unless some buffers are in private memory. */
   opened(volumeId: string, epoch: number): void {
     const sign = signOf({ volume: hexOf(volumeId), epoch });
     if (this.isPartial || this.options.memory?.make(sign, 0) === undefined) return;
     this.signs.add(sign);
   }
 
-  /** Its records may be used for other segments. */
+  /** Deletes the marker, after which the volume's records may be reused. */
   closed(volumeId: string, epoch: number): void {
     this.removeSign(signOf({ volume: hexOf(volumeId), epoch }));
   }
@@ -130,7 +129,7 @@ export class KeptSegments implements SegmentMemory {
     if (this.signs.delete(sign)) this.options.memory?.remove(sign);
   }
 
-  /** What the volume's segments of this epoch had in them when the process ended, by number; undefined when nobody kept that. */
+  /** The segments that a dead process left, by number. Undefined without a marker. */
   leftOf(volumeId: string, epoch: number): ReadonlyMap<number, () => LoggedSegment> | undefined {
     const volume = hexOf(volumeId);
     if (!this.signs.has(signOf({ volume, epoch }))) return undefined;
@@ -142,7 +141,7 @@ export class KeptSegments implements SegmentMemory {
   }
 
   private read(name: string): LoggedSegment {
-    // The process that made it may have had longer segments.
+    // The previous process may have had a larger `segmentBytes`.
     const whole = Buffer.allocUnsafeSlow(keptDataAt + memoryBytesFor(segmentBytesMax));
     const got = this.options.memory?.read(name, whole, 0) ?? 0;
     const segment = decodeKept(whole.subarray(0, got));
@@ -151,14 +150,14 @@ export class KeptSegments implements SegmentMemory {
     throw new Failure('bug', 'memory-changed', message);
   }
 
-  /** The volumes that earlier processes had open when they ended, as hexadecimal. */
+  /** The IDs of the volumes that have a marker, in hexadecimal. */
   claimants(): ReadonlySet<string> {
     return new Set([...this.signs].map((sign) => sign.split('-')[1] ?? ''));
   }
 
-  /** What earlier processes left of the volume is in the store, or worth nothing; `but` for that of one epoch. */
+  /** Deletes the volume's markers and leftover records, except those of epoch `but`. */
   release(volume: string, but?: number): void {
-    // The signs first: without its sign no record counts.
+    // Markers go first: recovery ignores records without one.
     for (const sign of this.signs)
       if (sign.startsWith(`open-${volume}-`) && sign !== signOf({ volume, epoch: but ?? -1 }))
         this.removeSign(sign);
@@ -174,7 +173,7 @@ export class KeptSegments implements SegmentMemory {
     this.options.memory?.remove(name);
   }
 
-  /** Leaves what is still wanted: of volumes that could not be closed, and of those that nobody opened since an earlier process ended. */
+  /** Leaves the records in place while any marker exists: a later recovery needs them. */
   close(): void {
     const { memory } = this.options;
     if (this.signs.size === 0) for (const name of this.own) memory?.remove(name);

@@ -1,6 +1,6 @@
 /**
- * A segment buffer has the layout of the blob: each line is followed by space for its trailer, so the buffer is uploaded as it is.
- * Offsets and lengths here count data only.
+ * A segment buffer has the blob's layout, with space for a trailer after each cache block, so it is
+ * uploaded without a copy. Offsets and lengths here count data only.
  */
 import { lineBytes, lineTrailerBytes, storedLineBytes } from '../units.ts';
 
@@ -19,7 +19,7 @@ export function capacityOf({ length }: Buffer): number {
   return length - Math.ceil(length / storedLineBytes) * lineTrailerBytes;
 }
 
-/** The memory of the data [from, until), one view for each line that it touches. */
+/** Views of the data [from, until), one for each cache block. */
 export function viewsOf(memory: Buffer, from: number, until: number): Buffer[] {
   const views: Buffer[] = [];
   for (let offset = from; offset < until; ) {

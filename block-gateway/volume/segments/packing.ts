@@ -1,6 +1,6 @@
 /**
- * Compresses the cold data that garbage collection moves, one line at a time in the thread pool, where that saves an eighth.
- * A sample of one sixteenth detects most incompressible data at a fifth of the cost.
+ * Compresses the cold data that garbage collection moves, per cache block, where that saves an
+ * eighth. A sample of one sixteenth detects most incompressible data at a fifth of the cost.
  */
 import { promisify } from 'node:util';
 import { zstdCompress, zstdDecompressSync } from 'node:zlib';
@@ -8,18 +8,18 @@ import { type EntryList, holdsData, isMoved } from '../map/entries.ts';
 import { lineBytes, sectorBytes } from '../units.ts';
 import { corruptFormat } from '../words.ts';
 
-/** Compresses one line; a function of its own so that tests may do without the thread pool. */
+/** Injectable, so that tests can avoid the thread pool. */
 export type Compress = (line: Buffer) => Promise<Buffer>;
 
 export const zstd: Compress = promisify(zstdCompress);
 
 const shareMax = 7 / 8;
-/** What XTS can seal. */
+/** The shortest input that XTS can encrypt. */
 const packedBytesMin = 16;
 const samplePieces = 4;
 const samplePieceBytes = lineBytes / 64;
 
-/** Of each line, whether nothing in it is new. */
+/** For each cache block, whether it holds only moved data. */
 export function coldLines(entries: EntryList, dataBytes: number): boolean[] {
   const cold = new Array<boolean>(Math.ceil(dataBytes / lineBytes)).fill(true);
   let from = 0;
@@ -33,7 +33,7 @@ export function coldLines(entries: EntryList, dataBytes: number): boolean[] {
   return cold;
 }
 
-/** The lines of a segment as they are to be stored; one as long as before is as it was. */
+/** Returns the blocks in stored form. A block of unchanged length is not compressed. */
 export async function packLines(
   lines: readonly Buffer[],
   cold: readonly boolean[],
@@ -58,7 +58,7 @@ function pays(packed: Buffer, plain: Buffer): boolean {
   return packed.length <= plain.length * shareMax;
 }
 
-/** Pieces from all over the line, since one half of it may be full and the other empty. */
+/** Samples several offsets, since one half of a block may be full and the other empty. */
 function sampleOf(line: Buffer): Buffer {
   const apart = line.length / samplePieces;
   const pieces = Array.from({ length: samplePieces }, (_, index) => {
@@ -68,7 +68,7 @@ function sampleOf(line: Buffer): Buffer {
   return Buffer.concat(pieces);
 }
 
-/** Its checksum was right, so what cannot be unpacked was never a line. */
+/** The checksum was verified already, so a failure here means invalid stored data. */
 export function unpackLine(packed: Buffer, dataBytes: number): Buffer {
   try {
     const line = zstdDecompressSync(packed, { maxOutputLength: dataBytes });

@@ -1,4 +1,4 @@
-/** Reclaim: segments with little live data are emptied in the background, and deleted by the next checkpoint. */
+/** Garbage collection: empties mostly dead segments, which the next checkpoint deletes. */
 import type { BackgroundWork, StepOutcome } from '#common';
 import type { EngineContext } from '../context.ts';
 import type { Checkpointer } from '../map/checkpointer.ts';
@@ -26,14 +26,14 @@ export class Reclaimer implements BackgroundWork {
 
   async step(signal: AbortSignal): Promise<StepOutcome> {
     const { context, mover } = this.options;
-    // Its copies would only wait in memory; `SpaceFreer` does this work on a full store.
+    // On a full cluster the copies would only wait in memory. `SpaceFreer` takes over.
     const segment = context.storeSpace.isRefusing ? undefined : this.choose();
     if (segment === undefined) return 'idle';
     await mover.empty(segment, signal);
     return 'busy';
   }
 
-  /** The emptiest segment, when enough of what the volume could give back is dead. */
+  /** The emptiest segment, if enough of the volume's own data is dead. */
   private choose(): Segment | undefined {
     const { state, context, checkpointer } = this.options;
     const { reclaimDeadShare, reclaimLiveShare } = context.settings;
@@ -46,7 +46,7 @@ export class Reclaimer implements BackgroundWork {
       const live = segment.liveSectors * sectorBytes;
       dataBytes += segment.dataBytes;
       liveBytes += live;
-      // Of what is dead already the next checkpoint takes care; what is younger than the last one has to stay for recovery.
+      // The next checkpoint deletes dead segments. Recovery needs those after the last one.
       if (!segment.durable || live === 0 || segment.number >= checkpointer.next) continue;
       const most = this.isPinned(segment) ? reclaimLiveShare / 2 : reclaimLiveShare;
       const merit = live / segment.dataBytes / most;
@@ -58,8 +58,8 @@ export class Reclaimer implements BackgroundWork {
   }
 
   /**
-   * Emptying a segment gives nothing back before the last pin that refers to it is gone. But where snapshots come and go there is always one, so such
-   * segments have their turn as well, when little has to be moved.
+   * A pinned segment frees no space yet. With rolling snapshots there is always a pin, however, so
+   * such segments are collected too, at half the threshold.
    */
   private isPinned(segment: Segment): boolean {
     return this.options.pins.pinned(segment.number, Number.MAX_SAFE_INTEGER);

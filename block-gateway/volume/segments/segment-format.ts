@@ -1,4 +1,4 @@
-/** The bytes of a segment blob (docs/formats/volume-segment.md): a header with all its entries, then the data in checked lines. */
+/** The segment format (docs/formats/volume-segment.md): a header, then checksummed blocks. */
 
 import type { LineCipher } from '../line-cipher.ts';
 import { EntryList, entriesMax, entryBytes } from '../map/entries.ts';
@@ -28,7 +28,7 @@ const magic = 0x47535650; // "PVSG"
 const version = 4;
 const fixedBytes = 64;
 const crcAt = 60;
-/** How long a packed line is. */
+/** The size of an entry in the header's table of block ends. */
 const lineLengthBytes = 4;
 const linesMax = segmentBytesMax / lineBytes;
 export const segmentHeaderBytesMax = roundUp(
@@ -36,7 +36,7 @@ export const segmentHeaderBytesMax = roundUp(
   pageBytes,
 );
 
-/** How much a segment holds: what the one after it must have seen to belong behind it. */
+/** A segment's length. Its successor records it, so that recovery detects truncation. */
 export interface SegmentExtent {
   readonly entries: number;
   readonly dataBytes: number;
@@ -49,14 +49,14 @@ export interface SegmentHeader {
   readonly headerBytes: number;
   readonly dataBytes: number;
   readonly previous: SegmentExtent;
-  /** How many segments must follow it, or it doesn't count either. */
+  /** The number of later segments in the same write group. */
   readonly together: number;
   readonly entries: EntryList;
-  /** Where each line ends behind the header, its trailer included, when lines are stored at lengths of their own. */
+  /** In a compressed segment: each block's end, after its trailer, relative to the data. */
   readonly lineEnds?: Uint32Array | undefined;
 }
 
-/** `dataBytes` of a segment whose lines are packed, 0 of any other. */
+/** `dataBytes` is 0 unless the segment is compressed. */
 export function segmentHeaderBytes(entryCount: number, dataBytes = 0): number {
   const lines = Math.ceil(dataBytes / lineBytes);
   return roundUp(fixedBytes + entryCount * entryBytes + lines * lineLengthBytes, pageBytes);
@@ -87,7 +87,7 @@ export function encodeSegmentHeader(header: Omit<SegmentHeader, 'headerBytes'>):
   return target;
 }
 
-/** How long the header is that begins with these bytes (64 at least). */
+/** `source` needs only the first 64 bytes. */
 export function segmentHeaderLength(source: Buffer): number {
   if (source.length < fixedBytes || source.readUInt32LE(0) !== magic)
     throw corruptFormat('segment-magic');
@@ -99,7 +99,7 @@ export function segmentHeaderLength(source: Buffer): number {
   return headerBytes;
 }
 
-/** `volumeId`: whose it must be, when who asks does not know its blob by that. */
+/** With `volumeId`, also verifies the segment's owner. */
 export function decodeSegmentHeader(source: Buffer, volumeId?: string): SegmentHeader {
   const headerBytes = segmentHeaderLength(source);
   if (source.length < headerBytes) throw corruptFormat('segment-header-short');
@@ -109,7 +109,7 @@ export function decodeSegmentHeader(source: Buffer, volumeId?: string): SegmentH
   const owner = volumeIdText(header.subarray(16, 32));
   if (volumeId !== undefined && owner !== volumeId.toLowerCase())
     throw corruptFormat('segment-of-another-volume');
-  // Before version 4 one number of 32 bits, at most 16,384.
+  // Before version 4 these two fields were one 32-bit count of at most 16,384.
   const count = header.readUInt16LE(12);
   const packed = header.readUInt16LE(14);
   const dataBytes = header.readUInt32LE(48);
@@ -160,7 +160,7 @@ export function lineEndsOf(lines: readonly Buffer[]): Uint32Array {
   });
 }
 
-/** Lines in their stored form, each followed by its trailer. The data is copied only if it is encrypted. */
+/** Cache blocks in stored form, each followed by its trailer. Copies only to encrypt. */
 export function encodeLines(
   lines: readonly Buffer[],
   segment: { readonly number: number; readonly epoch: number },
@@ -178,7 +178,7 @@ export function encodeLines(
   return chunks;
 }
 
-/** The same for plain lines in a segment buffer, without a copy: the trailers are written into its gaps. */
+/** Encodes unencrypted, uncompressed blocks by writing trailers into the buffer's gaps. */
 export function encodeLinesInPlace(memory: Buffer, dataBytes: number, number: number): Buffer {
   const stored = memory.subarray(0, memoryBytesFor(dataBytes));
   for (let line = 0, at = 0; at < stored.length; line++, at += storedLineBytes) {
@@ -201,9 +201,8 @@ function writeTrailer(
 
 export interface LinePlace {
   readonly offset: number;
-  /** How much data it holds. */
   readonly dataBytes: number;
-  /** How long it is in the blob, the trailer included. */
+  /** The length in the blob, including the trailer. */
   readonly storedBytes: number;
 }
 
@@ -211,7 +210,7 @@ type Placed = Pick<SegmentHeader, 'headerBytes' | 'dataBytes' | 'lineEnds'> & {
   readonly raw?: boolean;
 };
 
-/** A line's position in its blob. */
+/** A cache block's position in its blob. */
 export function placeOfLine(segment: Placed, line: number): LinePlace {
   const dataBytes = Math.min(lineBytes, segment.dataBytes - line * lineBytes);
   if (segment.raw === true)
@@ -226,7 +225,7 @@ export function placeOfLine(segment: Placed, line: number): LinePlace {
   return { offset, dataBytes, storedBytes: dataBytes + lineTrailerBytes };
 }
 
-/** The checked data of a line, out of its stored form. The store has checked the bytes of a raw segment itself. */
+/** Verifies, decrypts and decompresses a block. Raw segments rely on the devices' checksums. */
 export function openLine(
   stored: Buffer,
   place: Omit<LinePlace, 'offset'>,
@@ -236,7 +235,7 @@ export function openLine(
   const { number, epoch, cipher } = segment;
   const { dataBytes, storedBytes } = place;
   if (segment.raw === true) {
-    // The last sector of an image of odd length is filled up with zeros.
+    // An image may end inside a sector, which is padded with zeros.
     if (stored.length > dataBytes - sectorBytes) return padded(stored, dataBytes);
     throw corruptFormat('raw-line-short', { line });
   }

@@ -10,7 +10,7 @@ import { lineBytes, sectorBytes, sectorsPerLine } from '../units.ts';
 import { decodeSegmentHeader, segmentHeaderBytesMax } from './segment-format.ts';
 import type { Segment } from './segments.ts';
 
-/** Lines fetched at once, of which some are dead: the store answers one read of a MiB sooner than a few small ones in a row. */
+/** Prefetched blocks, live or not: one read of 1 MiB is faster than a few small ones. */
 const linesAhead = 16;
 
 export interface SegmentMoverOptions {
@@ -18,13 +18,13 @@ export interface SegmentMoverOptions {
   readonly volumeId: string;
   readonly state: VolumeState;
   readonly reader: Reader;
-  /** False when there is no memory for it. */
+  /** False if no buffer is available. */
   readonly write: (move: Move) => boolean;
-  /** Waits for memory; false gives the segment up. */
+  /** Waits for a buffer. Returns false to abandon the segment. */
   readonly room: () => Promise<boolean>;
 }
 
-/** Data to be written again; `kind` says in which segment it was written first. */
+/** Data to rewrite. `kind` records the segment in which it was first written. */
 export interface Move {
   readonly offset: number;
   readonly data: Buffer;
@@ -40,19 +40,19 @@ interface Piece {
   readonly kind: number;
 }
 
-/** One segment at a time. */
+/** Handles one segment at a time. */
 export class SegmentMover {
   private readonly options: SegmentMoverOptions;
   private scratch: Buffer | undefined;
   rewrittenBytes = 0;
-  /** Lines of the segment in hand that are here or on their way. */
+  /** The number of the current segment's blocks that are fetched or being fetched. */
   private fetchedLines = 0;
 
   constructor(options: SegmentMoverOptions) {
     this.options = options;
   }
 
-  /** False when it was given up. */
+  /** False if the segment was abandoned. */
   async empty(segment: Segment, signal: AbortSignal): Promise<boolean> {
     if (segment.liveSectors === 0) return true;
     const header = await this.headerOf(segment);
@@ -70,7 +70,7 @@ export class SegmentMover {
     return decodeSegmentHeader(await context.blobs.read(segment.blobId, 0, length), volumeId);
   }
 
-  /** Writes again what of the range [start, start + sectors) still is at `offset` of the segment. */
+  /** Rewrites the sectors of the piece that still map to this segment. */
   private async move(segment: Segment, piece: Piece): Promise<boolean> {
     const { start, sectors, offset, kind } = piece;
     const { state, reader, write, room } = this.options;
@@ -87,8 +87,8 @@ export class SegmentMover {
       await reader.read(at * sectorBytes, count * sectorBytes, this.scratch, 0);
       let moved = 0;
       while (moved < count) {
-        // From here to the append nothing waits: what the map says now is what the copy replaces.
-        // A dead segment may have been deleted, and its slot given to another.
+        // No await from here to the append, so the map cannot change in between. A dead segment may
+        // have been deleted, and its slot reused.
         if (segment.liveSectors === 0) return true;
         state.map.locate(at + moved, found);
         const run = Math.min(found.sectors, count - moved);
@@ -130,7 +130,7 @@ export class SegmentMover {
   }
 }
 
-/** Data entries with their place in the segment's data; zero entries have none. */
+/** The data entries, with their offsets in the segment's data. */
 function* pieces(entries: EntryList, number: number): Iterable<Piece> {
   let offset = 0;
   for (let at = 0; at < entries.count; at++) {

@@ -29,38 +29,36 @@ export interface SegmentQueueOptions {
   readonly cipher: LineCipher | undefined;
   /** The number of the first segment. */
   readonly first: number;
-  /** How much the segment before it holds. */
+  /** The length of the preceding segment. */
   readonly previous: SegmentExtent;
-  /** Whether the log of segments to come goes to the storage nodes instead of this host's disk. */
+  /** Whether new segments are logged on the storage nodes instead of this host's disk. */
   readonly replicated: boolean;
-  /** Whether every write is kept with its time; then none takes the place of another. */
+  /** Whether writes are timestamped for retention, which rules out in-place overwrites. */
   readonly timed: boolean;
 }
 
-/** A part of the volume that works on segments. */
 export interface SegmentListener {
-  /** There may be a segment for the store, or somebody waits for one to be there. */
+  /** A segment may be ready for upload, or a request has begun to wait for one. */
   onReady?(): void;
-  /** Nothing is added to this segment any more, and the next one has not begun. */
+  /** The segment was sealed, and the next one has not begun. */
   onBorder?(number: number): void;
   onStored?(pending: Pending): void;
-  /** The store has refused a segment for lack of space. */
+  /** The cluster has rejected a segment for lack of space. */
   onFull?(): void;
-  /** Waiting for the store is no use for now. */
+  /** Requests that wait for uploads must fail. */
   onRefused?(failure: Failure): void;
 }
 
-/** When a full store keeps the pool's memory occupied, a volume gets this many segments beyond it for moved data, */
+/** On a full cluster, a volume may use this many buffers beyond the pool for moved data. */
 export const spareSegmentsMax = 9;
-/** and this many without data for trims. */
+/** Likewise, it may use this many segments without data for trims. */
 const trimSegmentsMax = 64;
 
 export class SegmentQueue implements BufferOwner {
-  /** Segments that are bound together because of writes that took the place of others. */
   readonly group: WriteGroup;
   private readonly all: Pending[] = [];
   private open: Pending | undefined;
-  /** Those that the uploader has not taken yet. */
+  /** Sealed segments that the uploader has not taken yet. */
   private readonly sealed: Pending[] = [];
   private stored: StoredMark;
   private readonly options: SegmentQueueOptions;
@@ -79,7 +77,7 @@ export class SegmentQueue implements BufferOwner {
   /** Segments up to this one may use the reserve of full devices. */
   private lentThrough = 0;
   private patientUntilMs = 0;
-  /** Why nothing goes on its way any more. */
+  /** Why the queue has ended, if it has. */
   failure: Failure | undefined;
 
   constructor(options: SegmentQueueOptions) {
@@ -99,7 +97,7 @@ export class SegmentQueue implements BufferOwner {
     this.listeners.push(listener);
   }
 
-  /** Puts recovered segments in front; the queue is still empty. */
+  /** Enqueues the recovered segments that a full cluster rejected. */
   restore(segments: readonly RecoveredSegment[]): void {
     assert(this.all.length === 0, 'recovered segments precede all new ones');
     const { replicated } = this;
@@ -125,17 +123,17 @@ export class SegmentQueue implements BufferOwner {
     return usedBytes === 0 || segment.number <= this.lentThrough;
   }
 
-  /** Whether a segment waits because the store is full. */
+  /** Whether a segment is waiting because the cluster is full. */
   get isRefused(): boolean {
     return this.all.some(({ isRefused }) => isRefused);
   }
 
-  /** Space may be freed soon, so nobody who waits for the store is refused for a while. */
+  /** Defers `store-full` errors for a while, because space may be freed soon. */
   expectSpace(): void {
     this.patientUntilMs = this.options.context.clock.monotonicMs() + patienceMs;
   }
 
-  /** The store has refused the segment for lack of space. */
+  /** Records that the cluster rejected the segment for lack of space. */
   noteFull(pending: Pending): void {
     const { storeSpace, clock } = this.options.context;
     pending.isRefused = true;
@@ -144,7 +142,7 @@ export class SegmentQueue implements BufferOwner {
       this.refuseWaiters(storeFull(), pending.segment.number);
   }
 
-  /** A checkpoint has replaced the segments before `next` that are not stored. All of them are dead. */
+  /** Drops the unstored segments before `next`, which a checkpoint has replaced. */
   drop(next: number): void {
     for (const pending of this.all.filter(({ segment }) => segment.number < next)) {
       pending.isDropped = true;
@@ -154,12 +152,12 @@ export class SegmentQueue implements BufferOwner {
     this.tellReady();
   }
 
-  /** All that are not stored, oldest first; the open one is the last. */
+  /** Oldest first. The open segment, if any, is the last. */
   get unstored(): readonly Pending[] {
     return this.all;
   }
 
-  /** How many are sealed and not stored. */
+  /** The number of sealed segments that are not stored. */
   get behind(): number {
     return this.all.length - (this.open === undefined ? 0 : 1);
   }
@@ -183,13 +181,16 @@ export class SegmentQueue implements BufferOwner {
     this.isTimed = timed;
   }
 
-  /** How the segment after the newest is labelled if this process is killed. */
+  /** The label of the segment after the newest, for staging an overwrite. */
   get following(): KeptLabel {
     const { volume, nextNumber: number, open } = this;
     return { volume, number, epoch: this.options.epoch, previous: open?.extent ?? this.previous };
   }
 
-  /** The open segment, or a new one, with space for so many bytes; undefined as long as there is no memory for it. `frees`: for a trim or for moved data. */
+  /**
+   * The open segment, or a new one, with space for `bytes`. Undefined if no buffer is available.
+   * `frees` marks a trim or moved data, which may use memory beyond the pool.
+   */
   withSpace(bytes: number, frees = false): Pending | undefined {
     const { context } = this.options;
     const { fileBytes } = context.logFiles;
@@ -248,13 +249,13 @@ export class SegmentQueue implements BufferOwner {
     this.writes++;
   }
 
-  /** Sends off what there is as it is. */
+  /** Seals the open segment and ends the write group. */
   seal(): void {
     this.sealOpen();
     this.freeze();
   }
 
-  /** What was written until now stays as it is in memory, and may go where it is to be safe. */
+  /** Ends in-place overwrites of all data so far, so that it may be logged and uploaded. */
   freeze(): void {
     this.group.freeze(this.all);
     this.tellReady();
@@ -300,7 +301,7 @@ export class SegmentQueue implements BufferOwner {
     });
   }
 
-  /** The next segment for the store, if it may go there now. Nothing is written to it any more. */
+  /** The next segment to upload, unless the window or the write group holds it back. */
   take(): Pending | undefined {
     const [next] = this.sealed;
     if (next === undefined || this.failure !== undefined) return undefined;
@@ -312,7 +313,7 @@ export class SegmentQueue implements BufferOwner {
     return next;
   }
 
-  /** A majority of storage nodes has the segment. */
+  /** Records that a quorum has stored the segment, or that it was dropped. */
   noteStored(pending: Pending): void {
     const { segment } = pending;
     segment.durable = true;
@@ -323,10 +324,7 @@ export class SegmentQueue implements BufferOwner {
     this.stored.note(segment.number);
   }
 
-  /**
-   * An upload has released the segment's buffer.
-   * Invariant: the buffer is reused only after this. A slow replica still reads it after the quorum, and would otherwise store another segment's data.
-   */
+  /** Records that an upload no longer reads the segment's buffer. */
   noteReleased(pending: Pending, how: Release): void {
     assert(pending.uploads > 0, 'each upload releases its buffer once');
     if (how === 'unknown') pending.mayBeRead = true;
@@ -335,14 +333,14 @@ export class SegmentQueue implements BufferOwner {
     else if (pending.segment.durable) this.keepBuffer(pending);
   }
 
-  /** It serves reads until somebody needs it. */
+  /** The buffer serves reads until the pool reuses it. */
   private keepBuffer(pending: Pending): void {
     const { segment, mayBeRead, isPooled } = pending;
     if (!mayBeRead && isPooled) {
       this.options.context.buffers.keep(segment);
       return;
     }
-    // Reads go to the store from now on; the pool makes another buffer in its place.
+    // Reads go to the cluster from here on.
     segment.buffer = undefined;
     this.giveBack(pending);
   }
@@ -354,7 +352,7 @@ export class SegmentQueue implements BufferOwner {
     else buffers.giveBack(buffer);
   }
 
-  /** Whether somebody waits for segments to be stored. */
+  /** Whether a request is waiting for uploads. */
   get isAwaited(): boolean {
     return this.stored.isAwaited;
   }
@@ -368,13 +366,13 @@ export class SegmentQueue implements BufferOwner {
     return reached;
   }
 
-  /** Seals what is open; returns the number of the first segment that comes after. */
+  /** Seals the open segment, and returns the number of the next one. */
   border(): number {
     this.seal();
     return this.nextNumber;
   }
 
-  /** Resolves when everything that was written until now is stored. */
+  /** Resolves when all earlier writes are stored. */
   async drain(): Promise<void> {
     await this.durable(this.border() - 1);
   }
@@ -386,12 +384,12 @@ export class SegmentQueue implements BufferOwner {
     this.options.context.buffers.wake();
   }
 
-  /** Aborted when nothing goes on its way any more. */
+  /** Aborted when the queue ends. */
   get signal(): AbortSignal {
     return this.ending.signal;
   }
 
-  /** Ends early when the queue does. */
+  /** Returns early if the queue ends. */
   async sleep(delayMs: number): Promise<void> {
     try {
       await this.options.context.clock.sleep(delayMs, this.signal);
@@ -400,7 +398,7 @@ export class SegmentQueue implements BufferOwner {
     }
   }
 
-  /** Somebody else has the volume now. */
+  /** Ends the queue after a takeover. */
   lose(failure: Failure): void {
     if (this.failure !== undefined) return;
     const { context, volumeId } = this.options;
@@ -408,7 +406,7 @@ export class SegmentQueue implements BufferOwner {
     this.end(failure);
   }
 
-  /** Nothing goes on its way any more. The first reason stays. */
+  /** Stops all writes and uploads. Only the first failure is recorded. */
   end(failure: Failure): void {
     if (this.failure !== undefined) return;
     this.failure = failure;
@@ -419,7 +417,7 @@ export class SegmentQueue implements BufferOwner {
     this.refuseWaiters(failure);
   }
 
-  /** Gives back the memory and the log files of what is not stored. Ended it is before. */
+  /** Returns unstored buffers and reserves their log files for recovery. Call `end` first. */
   release(): void {
     const { context, epoch } = this.options;
     const volume = this.volume.toString('hex');

@@ -1,4 +1,4 @@
-/** Reading whole parts of stored segments: their headers, and their data as one. */
+/** Reads the header or the whole data of a stored segment. */
 import type { Blobs } from '#cluster';
 import { giveBack, isFailure } from '#common';
 import type { LineCipher } from '../line-cipher.ts';
@@ -21,7 +21,6 @@ export interface SegmentId {
   readonly epoch: number;
 }
 
-/** Undefined when there is no such segment. */
 export async function findSegmentHeader(
   blobs: Blobs,
   segment: SegmentId,
@@ -68,7 +67,6 @@ export async function readSegmentData(
   return data;
 }
 
-/** A whole blob of at most `bytesMax`. */
 export async function readBlob(blobs: Blobs, id: string, bytesMax: number): Promise<Buffer> {
   const info = await blobs.stat(id);
   if (info === undefined) throw corruptFormat('blob-missing', { id });

@@ -1,18 +1,17 @@
-/** The segments that a volume's extents point to. A slot is a segment's place in this table and its name in the map. */
+/** The segment table. Extents refer to a segment by its slot, an index into this table. */
 import { assert } from '#common';
 import type { LineCipher } from '../line-cipher.ts';
 import { sectorBytes } from '../units.ts';
 
-/** What a segment is before anything is known of its content. */
+/** A segment's identity. */
 export interface SegmentName {
   readonly number: number;
   readonly epoch: number;
   readonly blobId: string;
-  /** The volume that wrote it, when it is another one; only that one may delete its blob. */
+  /** Set if another volume wrote it. Only the owner may delete the blob. */
   readonly owner?: string | undefined;
-  /** Plain bytes of a blob that is no segment (an image's), `headerBytes` from its beginning. Never ours to delete. */
+  /** Part of an image's blob, starting at offset `headerBytes`. A volume never deletes it. */
   readonly raw?: boolean;
-  /** What its data is encrypted with. */
   readonly cipher?: LineCipher | undefined;
 }
 
@@ -21,28 +20,30 @@ export interface Segment extends SegmentName {
   /** Length of the blob's header; 0 until the segment is sealed. */
   headerBytes: number;
   dataBytes: number;
-  /** Its lines are stored at lengths of their own. */
+  /** Its cache blocks may be compressed, so their stored lengths vary. */
   packed: boolean;
-  /** Where they end behind the header, as soon as that was read. */
+  /** The blocks' ends, loaded from the header on first use. */
   lineEnds: Uint32Array | undefined;
   liveSectors: number;
-  /** The border between two segments at which it was seen to have no live data; 0 while it has. */
+  /** The boundary at which it was found to have no live data; 0 until then. */
   death: number;
   /** On a majority of storage nodes. */
   durable: boolean;
   /** Its data is only in memory and not being sent, so it may be overwritten in place. */
   absorbs: boolean;
-  /** The data in memory (`line-memory.ts`): always while the segment is not durable, and afterwards until somebody needs the buffer. */
+  /** The data (`line-memory.ts`): present until it is durable and the buffer is reused. */
   buffer: Buffer | undefined;
-  /** Reads from the store that still need the blob. */
+  /** The number of reads in flight, which prevent the blob's deletion. */
   readers: number;
   /** The segment's number in the read cache. */
   readonly cacheId: number;
 }
 
 /**
- * Gives every blob a number for the cache; volumes that share a segment get the same one.
- * Invariant: a number is never given twice. Lines that were asked for arrive after their volume was closed, and are put under its numbers.
+ * Assigns each blob a cache ID, shared by all volumes that use the blob.
+ *
+ * Invariant: an ID is never reused. A fetch may complete after its volume was closed, and then
+ * caches its blocks under the old ID.
  */
 export class CacheIds {
   private readonly known = new Map<string, { readonly id: number; holders: number }>();
@@ -59,7 +60,7 @@ export class CacheIds {
     return id;
   }
 
-  /** Tells `dropped` when nobody holds the id any more. */
+  /** Calls `dropped` when the last holder releases the ID. */
   release(blobId: string, dropped: (id: number) => void): void {
     const found = this.known.get(blobId);
     assert(found !== undefined, 'a cache id that is released was acquired');
@@ -96,7 +97,7 @@ export class SegmentTable {
     return this.addAt(slot, named);
   }
 
-  /** At a slot that a checkpoint names; `headerBytes` when they are known. */
+  /** Adds a segment at the slot that a checkpoint specifies. */
   addAt(slot: number, named: SegmentName, headerBytes = 0): Segment {
     assert(this.slots[slot] === undefined, 'a slot holds one segment');
     while (this.slots.length < slot) {
@@ -122,7 +123,7 @@ export class SegmentTable {
     return segment;
   }
 
-  /** Takes over what another table knows of a segment, as one without live data. */
+  /** Copies a segment from another table, as dead. */
   adopt(other: Segment, death: number): Segment {
     const segment = this.add(other);
     segment.headerBytes = other.headerBytes;
@@ -143,7 +144,7 @@ export class SegmentTable {
     this.cacheIds.release(cacheName(segment), dropped);
   }
 
-  /** Gives back every cache id. */
+  /** Releases all cache IDs. */
   clear(dropped: (cacheId: number) => void): void {
     for (const segment of this.all()) this.cacheIds.release(cacheName(segment), dropped);
     this.slots.length = 0;

@@ -1,8 +1,9 @@
 /**
- * Turns trims and deleted snapshots into free space, also when the store is full (docs/decisions/0029-full-store.md). One round:
- *   1. Ask the store whether a segment would fit. If so, and it was not full lately, write a checkpoint when enough is dead, and end.
- *   2. Otherwise write a checkpoint from the devices' reserve, provided that it frees at least as much as it stores.
- *   3. Rewrite a batch of sparse segments, and repeat 2. Further rounds follow until no batch is worth it.
+ * Turns trims and deleted snapshots into free space, also on a full cluster (decision 29).
+ *   1. If a segment fits and the cluster was not full recently, checkpoint if enough is dead, and
+ *      stop.
+ *   2. Otherwise checkpoint into the devices' reserve, if that frees as much as it stores.
+ *   3. Rewrite a batch of sparse segments and repeat step 2, until no batch is worthwhile.
  */
 import { isFailure, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
@@ -45,7 +46,7 @@ export class SpaceFreer implements SegmentListener {
   /** Data has died since the last round began. */
   private isDue = false;
   private isCompacting = false;
-  /** What the next checkpoint may store beyond what it frees. */
+  /** How much more than it frees the next checkpoint may store. */
   private allowanceBytes = 0;
 
   constructor(options: SpaceFreerOptions) {
@@ -53,7 +54,7 @@ export class SpaceFreer implements SegmentListener {
     options.queue.listen(this);
   }
 
-  /** Data may have died. */
+  /** Schedules a round, because data may have died. */
   wake(delayMs = this.options.context.settings.idleSealMs): void {
     this.isDue = true;
     if (this.running !== undefined || this.options.queue.failure !== undefined) return;
@@ -62,7 +63,7 @@ export class SpaceFreer implements SegmentListener {
     this.timer = this.options.context.clock.after(delayMs, () => this.start());
   }
 
-  /** A trim or FLUSH waits for the recovered segments. A few of them may use the reserve although they free nothing. */
+  /** Lets a few recovered segments use the reserve, because a trim or FLUSH waits for them. */
   unblock(): void {
     this.allowanceBytes = uploadWindow * this.options.context.settings.segmentBytes;
     this.options.queue.expectSpace();
@@ -74,7 +75,7 @@ export class SpaceFreer implements SegmentListener {
     this.wake();
   }
 
-  /** Whether an idle volume should stay open: the store is full, and it has segments to store or space to free. */
+  /** Whether an idle volume must stay open to store segments or free space on a full cluster. */
   async isNeeded(): Promise<boolean> {
     const { queue, context } = this.options;
     if (queue.failure !== undefined) return false;
@@ -87,14 +88,14 @@ export class SpaceFreer implements SegmentListener {
       if (!isShort && !(await this.isFull())) return false;
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
-      // Closing copes with a store that is unreachable.
+      // Closing handles an unreachable cluster itself.
       return false;
     }
     if (this.isDue) this.wake(0);
     return true;
   }
 
-  /** The queue has ended before. */
+  /** The queue must have ended. */
   async idle(): Promise<void> {
     this.timer?.cancel();
     await this.running;
@@ -152,19 +153,19 @@ export class SpaceFreer implements SegmentListener {
     await checkpointer.idle();
     const { freedBytes } = balanceOf(this.view());
     if (freedBytes === 0 || freedBytes < checkpointFactor * checkpointer.bytes) return;
-    // A checkpoint seals the open segment, which costs a busy guest more than a little dead data does.
+    // A checkpoint seals the open segment, which costs a busy guest more than it frees.
     const isBusy = queue.unstored.length > 0 && freedBytes < context.settings.segmentBytes;
     if (isBusy || checkpointer.isRunning) this.isDue = true;
     else await this.checkpoint(queue.newest);
   }
 
-  /** False when it would free nothing, or store more than it frees or than the reserve has. */
+  /** False if it would have no effect, store more than it frees, or exceed the reserve. */
   private async checkpointFromReserve(): Promise<boolean> {
     const { checkpointer, queue, context } = this.options;
     await checkpointer.idle();
     const before = balanceOf(this.view());
     if (!this.pays(before) || !(await this.fits(before.storeBytes, true))) return false;
-    // Guests have written meanwhile.
+    // Guests may have written during the wait.
     const now = balanceOf(this.view());
     const hasGrown = now.storeBytes > before.storeBytes + context.settings.segmentBytes;
     if (checkpointer.isRunning || hasGrown || !this.pays(now)) {
@@ -185,12 +186,12 @@ export class SpaceFreer implements SegmentListener {
 
   private async checkpoint(storeThrough: number): Promise<void> {
     const { checkpointer, queue, writer } = this.options;
-    // What a revert left behind counts as dead from the next border on, which needs a segment.
+    // Segments that a revert abandoned die at the next boundary, which needs a new segment.
     if (queue.newest < checkpointer.next) writer.beginSegment();
     const isAll =
       storeThrough >= queue.newest || queue.unstored.every((one) => one.usedBytes === 0);
     await checkpointer.now(isAll ? queue.newest : storeThrough);
-    // Segments that were being read are left.
+    // The sweep skips segments that are being read.
     if (balanceOf(this.view()).freedBytes > 0) this.isDue = true;
   }
 
@@ -203,7 +204,7 @@ export class SpaceFreer implements SegmentListener {
     return await this.checkpointFromReserve();
   }
 
-  /** Undefined when none would pay for its checkpoint and for the segments that wait before it. */
+  /** Undefined if no batch frees enough for its checkpoint and the unstored segments. */
   private batch(liveShareMax: number): Batch | undefined {
     const { context, checkpointer } = this.options;
     const { segmentBytes } = context.settings;
@@ -230,7 +231,7 @@ export class SpaceFreer implements SegmentListener {
     return queue.isRefused || !(await this.fits(context.settings.segmentBytes, false));
   }
 
-  /** Opens a blob of this length and abandons it: devices admit a blob by its announced length, before anything is written. */
+  /** Opens and aborts a blob. Devices admit a blob by its announced length, before any data. */
   private async fits(lengthHint: number, frees: boolean): Promise<boolean> {
     const { context, volumeId: scope, epoch } = this.options;
     try {

@@ -4,9 +4,9 @@ import type { PinSet } from '../points/pin-set.ts';
 import { sectorBytes } from '../units.ts';
 import type { Segment } from './segments.ts';
 
-/** Segments with a larger live share are not rewritten while the store is full. */
+/** Segments with a larger live share are not rewritten while the cluster is full. */
 export const fullLiveShare = 0.9;
-/** The same for the rest of a compaction that has made room already. */
+/** The threshold for the rest of a compaction, once it has freed some space. */
 export const sparseLiveShare = 0.75;
 
 export interface VolumeView {
@@ -15,17 +15,17 @@ export interface VolumeView {
   readonly pins: PinSet;
   /** The number of the next segment. */
   readonly next: number;
-  /** Whether the volume retains its past, which needs dead segments too. */
+  /** Whether the volume has retention, which needs dead segments too. */
   readonly timed: boolean;
 }
 
 export interface Balance {
-  /** Stored segments that the checkpoint lets go. */
+  /** Stored segments that the checkpoint allows to be deleted. */
   readonly freedBytes: number;
   /** Unstored segments that must be stored before it: those up to `storeThrough`. */
   readonly storeBytes: number;
   readonly storeThrough: number;
-  /** The part of `storeBytes` that stays in the store for good. */
+  /** The part of `storeBytes` that remains stored permanently. */
   readonly costBytes: number;
   /** Unstored segments after `storeThrough`: all dead, so the checkpoint replaces them. */
   readonly droppedBytes: number;
@@ -64,7 +64,7 @@ export interface Batch {
 
 export interface BatchLimits {
   readonly liveShareMax: number;
-  /** The batch ends when it has this much live data and this much dead data. */
+  /** A batch is complete once it has this much live data and this much dead data. */
   readonly liveBytesMin: number;
   readonly deadBytesMin: number;
   readonly liveBytesMax: number;

@@ -4,14 +4,14 @@
  */
 import { type Clock, Failure, isFailure } from '#common';
 
-/** Without anything stored. Shorter, and a store that is freed at that moment would stop guests for nothing. */
+/** How long the cluster must be full before writes fail. It hides brief shortages. */
 export const patienceMs = 10_000;
 const latelyMs = 600_000;
 
 export class StoreSpace {
   private readonly clock: Clock;
   private readonly retryMs: number;
-  /** The first refusal since something was stored, and the last. */
+  /** The first and the last rejection since the last successful upload. */
   private refused: { readonly sinceMs: number; lastMs: number } | undefined;
   private lastFullMs = Number.NEGATIVE_INFINITY;
   private isBorrowed = false;
@@ -21,17 +21,17 @@ export class StoreSpace {
     this.retryMs = retryMs;
   }
 
-  /** The store's last answer was a refusal for lack of space. */
+  /** Whether the last upload was rejected for lack of space. */
   get isRefusing(): boolean {
     return this.refused !== undefined && !this.isOld(this.refused.lastMs);
   }
 
-  /** The first trims of a series make some space; the later ones should free as much. */
+  /** The first trims of a series end the shortage, but later ones should free space too. */
   get wasFullLately(): boolean {
     return this.clock.monotonicMs() - this.lastFullMs < latelyMs;
   }
 
-  /** Runs work that uses the devices' reserve; undefined, and nothing is run, while other such work runs. */
+  /** Runs work that uses the devices' reserve. Skips it, as undefined, if such work is running. */
   async borrow<T>(work: () => Promise<T>): Promise<T | undefined> {
     if (this.isBorrowed) return undefined;
     this.isBorrowed = true;
@@ -52,7 +52,7 @@ export class StoreSpace {
     this.refused = undefined;
   }
 
-  /** Returns whether it was for want of space. */
+  /** Returns whether the error was a lack of space. */
   noteFailed(error: unknown): boolean {
     if (!isDeviceFull(error)) return false;
     const nowMs = this.clock.monotonicMs();
@@ -63,7 +63,7 @@ export class StoreSpace {
     return true;
   }
 
-  /** Nobody has tried since: the volumes that did may be closed. */
+  /** A rejection expires if no retry follows, since its volume may have been closed. */
   private isOld(lastMs: number): boolean {
     return this.clock.monotonicMs() - lastMs > 2 * this.retryMs + patienceMs;
   }

@@ -36,7 +36,7 @@ export class StoredMark {
     for (const waiter of reached) waiter.resolve();
   }
 
-  /** Everybody who waits for segment `from` or a later one gets this answer. */
+  /** Fails all waiters for segment `from` or a later one. */
   refuse(failure: Failure, from = 0): void {
     const refused = this.waiters.filter((waiter) => waiter.number >= from);
     this.waiters = this.waiters.filter((waiter) => waiter.number < from);

@@ -1,6 +1,6 @@
 /**
- * Sends sealed segments to the store, a few at once, in the order of their numbers. A store that refuses is asked again for as long as
- * the volume is open: the segments wait in memory and in the log, and when there are too many of them, writes wait too.
+ * Uploads sealed segments in order, a few at a time. Failed uploads are retried while the volume is
+ * open. Segments wait in memory meanwhile, and block writes once there are too many.
  */
 import type { Release } from '#cluster';
 import { isFailure, reportFailure, reportSuccess, type Timer } from '#common';
@@ -29,10 +29,10 @@ export interface UploaderOptions {
 export class Uploader implements SegmentListener {
   private readonly options: UploaderOptions;
   private readonly running = new Set<Promise<void>>();
-  /** Runs while the uploader rests from its last segment. */
+  /** Set during the pause after an upload. */
   private resting: Timer | undefined;
   uploadedBytes = 0;
-  /** What compression kept from the store. */
+  /** Bytes saved by compression. */
   savedBytes = 0;
 
   constructor(options: UploaderOptions) {
@@ -43,13 +43,13 @@ export class Uploader implements SegmentListener {
     );
   }
 
-  /** Waits for what the store is doing right now; the queue has ended before. */
+  /** Waits for the uploads in flight. The queue must have ended. */
   async idle(): Promise<void> {
     this.resting?.cancel();
     await Promise.all(this.running);
   }
 
-  /** Begins what may begin now. */
+  /** Starts as many uploads as the limits allow. */
   onReady(): void {
     while (
       this.running.size < this.runningMax() &&
@@ -70,13 +70,13 @@ export class Uploader implements SegmentListener {
     if (isDropped) reportSuccess(context.log, uploadOf(volumeId));
   }
 
-  /** From 0 to 1: how much is taken of the memory of all volumes, or of what this one may have. */
+  /** The fill level of the shared pool or of this volume's limit, whichever is higher. */
   private get pressure(): number {
     const { context, queue } = this.options;
     return Math.max(context.buffers.pressure, queue.behind / context.settings.volumeSegmentsMax);
   }
 
-  /** While memory is plenty and nobody waits, most of the machine is left to clients; the fuller it is the more haste is made. */
+  /** Concurrency grows with memory pressure, so clients come first while memory is plentiful. */
   private runningMax(): number {
     if (this.options.queue.isAwaited) return uploadWindow;
     return Math.min(uploadWindow, 1 + Math.floor(uploadWindow * 2 * this.pressure));
@@ -86,7 +86,7 @@ export class Uploader implements SegmentListener {
     return this.options.queue.isAwaited || this.pressure > busyPressure;
   }
 
-  /** Rests for as long as the last segment took, times what there is time for. */
+  /** Pauses in proportion to the last upload's duration, and less under memory pressure. */
   private restAfter(tookMs: number): void {
     const { clock, settings } = this.options.context;
     const spare = Math.max(0, 1 - 2 * this.pressure);
@@ -104,7 +104,7 @@ export class Uploader implements SegmentListener {
     const plain = viewsOf(pending.buffer, 0, pending.usedBytes);
     const lines = await packLines(plain, pending.coldLines, context.compress);
     const savedBytes = pending.usedBytes - bytesOf(lines);
-    // A volume that ended meanwhile may have given the buffer to another, and trailers would be written into that one's data.
+    // If the volume ended meanwhile, its buffer may be reused, and trailers would corrupt it.
     if (queue.failure !== undefined || pending.isDropped) return;
     const chunks = this.encode(pending, lines);
     const lengthHint = bytesOf(chunks);
