@@ -1,10 +1,8 @@
 /** fio's `nbd` engine, and nbdkit's file plugin to run it against. */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
-
-const run = promisify(execFile);
+import { runTool } from '#common/system/tools';
 
 export interface Job {
   readonly name: string;
@@ -26,9 +24,9 @@ export interface Span {
 
 export async function fio(job: Job, uri: string, span: Span): Promise<Outcome> {
   const time = span.seconds === undefined ? [] : ['--time_based', `--runtime=${span.seconds}`];
-  const { stdout } = await run(
-    'fio',
+  const stdout = await runTool(
     [
+      'fio',
       '--name=b',
       '--ioengine=nbd',
       `--uri=${uri}`,
@@ -37,7 +35,7 @@ export async function fio(job: Job, uri: string, span: Span): Promise<Outcome> {
       ...time,
       ...job.args,
     ],
-    { maxBuffer: 2 ** 24 },
+    { outputBytesMax: 2 ** 24, timeoutMs: Number.POSITIVE_INFINITY, inheritsEnvironment: true },
   );
   const side = JSON.parse(stdout.slice(stdout.indexOf('{'))).jobs[0];
   const one = job.args[0]?.includes('read') === true ? side.read : side.write;

@@ -3,15 +3,14 @@
  * `node block-gateway/bench/gateway-bench.ts FOLDER [--seconds 5] [--mib 192] [--memory MIB] [--tcp] [--only WORDS]`.
  * `--memory` is what may wait for the store; with an area beyond it, new data goes at the store's rate. Prints operations/s, and microseconds of the gateway's CPU per operation.
  */
-import { execFile } from 'node:child_process';
 import { mkdir, rm } from 'node:fs/promises';
 import { loadavg } from 'node:os';
 import { stdout } from 'node:process';
-import { parseArgs, promisify } from 'node:util';
+import { parseArgs } from 'node:util';
+import { runTool } from '#common/system/tools';
 import { ChildGateway } from '../testing/child-gateway.ts';
 import { fio, fioWithNbdkit, type Job, type Outcome } from './fio.ts';
 
-const run = promisify(execFile);
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
@@ -78,7 +77,9 @@ const uri = values.tcp ? gateway.tcpUri : gateway.uri;
 say(
   `${sizeMib} MiB over ${values.tcp ? 'TCP' : 'a unix socket'}, load ${loadavg()[0]?.toFixed(1)}`,
 );
-await run('dd', ['if=/dev/zero', `of=${folder}/kit.raw`, 'bs=1M', `count=${sizeMib}`]);
+await runTool(['dd', 'if=/dev/zero', `of=${folder}/kit.raw`, 'bs=1M', `count=${sizeMib}`], {
+  timeoutMs: Number.POSITIVE_INFINITY,
+});
 const at = { folder, port: values.tcp ? 10_899 : undefined };
 for (const job of jobs.filter(({ name }) => name.includes(values.only))) {
   const ours = await measured(job, uri);

@@ -1,4 +1,4 @@
-/** Adapts a sector device to unaligned requests. Partial sectors at the edges are changed by an atomic read-modify-write (`patch`). */
+/** Adapts a sector device to unaligned requests, by atomic read-modify-write (`patch`). */
 import { sectorBytes } from '../volume/units.ts';
 import type { NbdDevice, Reservation } from './exports.ts';
 
@@ -9,7 +9,7 @@ interface Run {
 interface Part {
   readonly offset: number;
   readonly bytes: number;
-  /** Made of whole sectors. */
+  /** Whether the part consists of whole sectors. */
   readonly whole: boolean;
 }
 
@@ -103,21 +103,21 @@ function isWhole(offset: number, length: number): boolean {
   return offset % sectorBytes === 0 && length % sectorBytes === 0;
 }
 
-/** The sectors that have some of the range. */
+/** The range, extended to sector boundaries. */
 export function around(offset: number, length: number) {
   const start = offset - (offset % sectorBytes);
   const end = Math.ceil((offset + length) / sectorBytes) * sectorBytes;
   return { start, bytes: end - start };
 }
 
-/** The whole sectors of a range; none at all when `bytes` is 0. */
+/** The whole sectors within a range. `bytes` is 0 if there is none. */
 export function inside(offset: number, length: number) {
   const start = Math.ceil(offset / sectorBytes) * sectorBytes;
   const end = offset + length - ((offset + length) % sectorBytes);
   return { start, bytes: Math.max(0, end - start) };
 }
 
-/** What runs say of `length` bytes from `skip` on. */
+/** Trims the runs to `length` bytes, starting at `skip`. */
 export function within<T extends Run>(runs: readonly T[], skip: number, length: number): T[] {
   const cut: T[] = [];
   let at = -skip;

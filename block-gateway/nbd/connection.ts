@@ -1,4 +1,4 @@
-/** One NBD client, from its first byte to its last. */
+/** One NBD connection: the handshake, then transmission or a relay. */
 import type { Duplex } from 'node:stream';
 import { type Clock, Failure, isFailure, type Logger, messageOf } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
@@ -13,7 +13,6 @@ import { Transmission } from './transmission.ts';
 
 export interface ConnectionOptions {
   readonly socket: Duplex;
-  /** Who comes this way. */
   readonly client: NbdOrigin;
   readonly handshake: Handshake;
   readonly exports: NbdExports;
@@ -23,9 +22,9 @@ export interface ConnectionOptions {
   readonly tls?: NbdTls;
   readonly buffers: IoBuffers;
   readonly counts: IoCounts;
-  /** The handshake is over, one way or the other. */
+  /** Called when the handshake has succeeded or failed. */
   readonly negotiated: () => void;
-  /** The client is gone. */
+  /** Called when the socket has closed. */
   readonly ended: () => void;
 }
 
@@ -36,7 +35,7 @@ export class Connection {
   private transmission: Transmission | undefined;
   private attachment: Negotiated['attachment'] | undefined;
   private relay: Duplex | undefined;
-  /** What came while no more requests could be begun. */
+  /** Bytes that arrived while the in-flight limit was reached. */
   private carried: Buffer = Buffer.alloc(0);
   private closed = false;
 
@@ -51,10 +50,10 @@ export class Connection {
     });
   }
 
-  /** The whole handshake; what follows happens as bytes come in. */
+  /** Runs the handshake. Socket events drive the transmission phase. */
   async start(): Promise<void> {
     const { exports, settings, clock, tls, client } = this.options;
-    // A host has proven who it is before it comes here.
+    // Local clients and compute hosts are authenticated already.
     const known = client.local || client.host !== undefined;
     const hurry = () =>
       clock.after(settings.handshakeTimeoutMs, () =>
@@ -78,7 +77,7 @@ export class Connection {
           if (!this.closed) this.link.write(bytes);
         },
         cut: () => this.destroy(),
-        // A volume whose gateway was killed has to be recovered first.
+        // Opening the volume may need a recovery, which must not count against the client.
         onOurTime: async (work) => {
           timer.cancel();
           try {
@@ -99,19 +98,19 @@ export class Connection {
     }
   }
 
-  /** Finishes what is in flight, begins nothing more and hangs up. */
+  /** Completes the requests in flight, starts no new ones, and disconnects. */
   leave(): void {
     if (this.transmission === undefined) this.destroy();
     else this.transmission.leave();
   }
 
-  /** Cuts the client off. Its requests end now, and not when the socket has noticed. */
+  /** Disconnects, and cancels the requests without waiting for the socket's close event. */
   destroy(): void {
     this.link.destroy();
     this.end();
   }
 
-  /** Takes bytes that are valid during the call only; false when no more may come until the socket is resumed. */
+  /** `bytes` are valid only during the call. False pauses the socket. */
   private receive(bytes: Buffer): boolean {
     if (this.closed) return false;
     // Without `Link.transmit` no receive buffer is reused, so these bytes stay valid.
@@ -137,7 +136,6 @@ export class Connection {
     }
   }
 
-  /** The socket is gone. */
   private end(): void {
     this.options.ended();
     if (this.closed) return;
@@ -183,7 +181,7 @@ export class Connection {
     const { link } = this;
     this.relay = relay;
     relay.on('drain', () => link.resume());
-    // After an orderly end the last replies are still on their way to the client.
+    // After an orderly end, the last replies must still reach the client.
     relay.once('close', () => (relay.readableEnded ? link.resume() : this.destroy()));
     relay.pipe(link.stream);
     if (relay.destroyed) this.destroy();
@@ -191,7 +189,7 @@ export class Connection {
   }
 
   private feed(bytes: Buffer): boolean {
-    // A read that was under way when the socket was paused must not overtake what is carried.
+    // A read that was in progress at the pause must not overtake the carried bytes.
     const taken = this.carried.length > 0 ? 0 : (this.transmission?.receive(bytes) ?? 0);
     if (taken === bytes.length) return true;
     this.carried = Buffer.concat([this.carried, bytes.subarray(taken)]);
@@ -199,7 +197,7 @@ export class Connection {
   }
 
   private resume(): void {
-    // A socket that was destroyed calls back for all it didn't send; nobody waits for the replies to what is carried.
+    // A destroyed socket calls back for its unsent writes. Do not start more requests then.
     if (this.closed || !this.link.writable) return;
     const { carried } = this;
     this.carried = Buffer.alloc(0);
@@ -215,7 +213,7 @@ export class Connection {
   }
 }
 
-/** Whatever OpenSSL complains of, the client is to blame for. */
+/** Any OpenSSL error counts as the client's fault. */
 function brokenTls(error: unknown): unknown {
   if (!(error instanceof Error) || !('code' in error)) return error;
   const message = "The NBD TLS handshake failed. Check the client's certificate or pre-shared key";

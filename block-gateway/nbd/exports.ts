@@ -1,32 +1,32 @@
 /** The interface through which the NBD server finds its exports. */
 import type { Duplex } from 'node:stream';
 
-/** A run of bytes and what a context says of it. */
+/** A range and its block status flags. */
 export interface StatusRun {
   readonly bytes: number;
   readonly flags: number;
 }
 
-/** Memory of a device into which one write is received. Its content has no effect before `commit`. */
+/** Device memory into which a write is received. Its content has no effect before `commit`. */
 export interface Reservation {
-  /** Together as long as the write. They contain old data of any volume. */
+  /** Their total length is the write's. They contain old data of any volume. */
   readonly views: readonly Buffer[];
-  /** Applies the write and ends the reservation. False when the write would have to wait; the reservation then remains. */
+  /** Applies the write and ends the reservation. False, with no effect, if it would wait. */
   commit(): boolean;
   /** Does nothing once the reservation has ended. */
   cancel(): void;
 }
 
-/** Made of sectors: everything but a patch begins and ends at one. */
+/** A block device. All ranges are sector-aligned, except those of `patch`. */
 export interface NbdDevice {
   readonly sizeBytes: number;
   readNow(offset: number, length: number, target: Buffer, at: number): boolean;
   read(offset: number, length: number, target: Buffer, at: number): Promise<void>;
   writeNow(offset: number, source: Buffer, from: number, length: number): boolean;
   write(offset: number, source: Buffer, from: number, length: number): Promise<void>;
-  /** Undefined when it has no such memory now. `onRevoked` ends the reservation, and is the last chance to read its views. */
+  /** Undefined without memory. `onRevoked` is the last chance to read the views. */
   reserve?(offset: number, length: number, onRevoked: () => void): Reservation | undefined;
-  /** Changes part of one sector. Between reading the rest of it and writing it nothing else is written there. */
+  /** Writes part of one sector, by an atomic read-modify-write. */
   patch(offset: number, source: Buffer, from: number, length: number): Promise<void>;
   zeroNow(offset: number, length: number): boolean;
   zero(offset: number, length: number): Promise<void>;
@@ -40,16 +40,16 @@ export interface NbdDevice {
   ): readonly { readonly bytes: number; readonly hole: boolean }[];
 }
 
-/** What is known of who asks, before any export is opened. */
+/** A client's origin and authenticated identity. */
 export interface NbdClient {
-  /** Connected through a unix socket, which the file system guards. */
+  /** Connected through a unix socket, which file permissions protect. */
   readonly local: boolean;
   readonly tls: boolean;
-  /** The identity whose pre-shared key the client had. */
+  /** The identity of the client's pre-shared key. */
   readonly identity?: string;
   /** The subject of a client certificate that the cluster CA signed. */
   readonly subject?: string;
-  /** The compute host that comes this way: it reaches the disks of its own guests and nothing else. */
+  /** Set on a compute host's socket, which may open only the disks of that host's guests. */
   readonly host?: string;
   /** It runs on another machine than the gateway that it connected to. */
   readonly remote?: boolean;
@@ -57,7 +57,7 @@ export interface NbdClient {
   readonly via?: string;
 }
 
-/** What a listener knows of its clients. */
+/** The part of `NbdClient` that the listener determines. */
 export type NbdOrigin = Pick<NbdClient, 'local' | 'host' | 'remote'>;
 
 export interface NbdExportInfo {
@@ -72,9 +72,9 @@ export interface NbdAttachment {
   readonly readOnly: boolean;
   /** Whether a change that has just been applied must be flushed before it is acknowledged. */
   isWriteThrough?(): boolean;
-  /** What a chosen context says of a range, in order from its beginning, at most `runsMax` runs. */
+  /** The block status of a range in a negotiated context, in at most `runsMax` runs. */
   status(context: string, offset: number, length: number, runsMax: number): readonly StatusRun[];
-  /** Once, when the connection has ended: what it asked for and waits still has no effect any more. */
+  /** Called once, when the connection ends. Cancels its queued requests. */
   release(): void;
 }
 
@@ -85,33 +85,33 @@ export interface NbdRelay extends Pick<NbdAttachment, 'readOnly' | 'release'> {
   readonly device: Pick<NbdDevice, 'sizeBytes'>;
 }
 
-/** What a handshake has agreed on. */
+/** The outcome of a handshake. */
 export interface ExportRequest {
   readonly name: string;
   readonly client: NbdClient;
   readonly structured: boolean;
-  /** The chosen contexts; the id of each is one more than its place. Empty places were not chosen. */
+  /** The negotiated contexts, at index ID - 1. Contexts that were not selected are undefined. */
   readonly contexts: readonly (string | undefined)[];
 }
 
 export interface AttachOptions {
   readonly client: NbdClient;
-  /** The contexts chosen beside `base:allocation`. */
+  /** The negotiated contexts other than `base:allocation`. */
   readonly contexts: readonly string[];
-  /** Ends the connection from this side. */
+  /** Disconnects the client. */
   readonly cut: () => void;
 }
 
 export interface NbdExports {
-  /** What an export is, to who may open it; undefined when there is none of this name. */
+  /** Undefined if the export does not exist, or the client may not open it. */
   find(name: string, client: NbdClient): Promise<NbdExportInfo | undefined>;
-  /** Opens it; fails `missing` when there is none. */
+  /** Fails with `missing` where `find` returns undefined. */
   attach(name: string, options: AttachOptions): Promise<NbdAttachment>;
   /** Chooses between `attach` and another gateway. */
   route?(
     request: ExportRequest,
     attach: () => Promise<NbdAttachment>,
   ): Promise<NbdAttachment | NbdRelay>;
-  /** Names to tell who asks; undefined when that is not allowed. */
+  /** Undefined if the client may not list exports. */
   list(client: NbdClient): Promise<readonly string[]> | undefined;
 }

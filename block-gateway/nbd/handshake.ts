@@ -1,4 +1,4 @@
-/** The fixed newstyle handshake: options one after another until the client names an export, or goes away. */
+/** The fixed newstyle handshake: handles options until the client selects an export. */
 import { Failure, isFailure } from '#common';
 import type { ExportRequest, NbdAttachment, NbdClient, NbdExports, NbdRelay } from './exports.ts';
 import type { HandshakeInput } from './input.ts';
@@ -30,13 +30,13 @@ export interface HandshakeOptions {
   readonly send: (bytes: Buffer) => void;
   readonly exports: NbdExports;
   readonly client: NbdClient;
-  /** Nothing but TLS is to be talked about first. */
+  /** Refuses other options until STARTTLS. */
   readonly tlsNeeded: boolean;
-  /** TLS is worth nothing without a client certificate or a pre-shared key. */
+  /** TLS clients must present a certificate or a pre-shared key. */
   readonly proofNeeded: boolean;
-  /** Turns the stream into a TLS stream; absent when that is not offered. */
+  /** Upgrades the stream to TLS. Absent if TLS is not offered. */
   readonly secure?: () => Promise<Pick<NbdClient, 'tls' | 'identity' | 'subject'>>;
-  /** Runs what the client waits for, and not we for the client. */
+  /** Runs server-side work with the handshake timeout suspended. */
   readonly onOurTime: <T>(work: () => Promise<T>) => Promise<T>;
   readonly cut: () => void;
 }
@@ -49,12 +49,12 @@ export const handshakeBytesMax = 256 * 1024;
 interface Session {
   client: NbdClient;
   structured: boolean;
-  /** The contexts that were chosen, and the export for which. */
+  /** The selected meta contexts, and the export that they apply to. */
   contexts: { readonly name: string; readonly chosen: readonly (string | undefined)[] } | undefined;
   noZeroes: boolean;
 }
 
-/** Undefined when the client is done without an export. */
+/** Undefined if the client aborts. */
 export async function negotiate(options: HandshakeOptions): Promise<Negotiated | undefined> {
   const { input, send } = options;
   const greeting = Buffer.alloc(18);
@@ -136,19 +136,19 @@ async function startTls(options: HandshakeOptions, session: Session, data: Buffe
     send(reply(option.startTls, optionReply.unsupported));
     return;
   }
-  // Whatever came with the request came in the clear, and may not be taken for what comes protected (cf. CVE-2021-3716).
+  // Plaintext that followed STARTTLS must not be treated as protected (cf. CVE-2021-3716).
   if (input.rest().length > 0) throw badHandshake('bytes-before-tls');
   send(reply(option.startTls, optionReply.ack));
   const known = await secure();
   if (options.proofNeeded && known.identity === undefined && known.subject === undefined)
     throw badHandshake('no-client-proof');
-  // What was agreed in the clear is forgotten.
+  // The specification requires discarding options that were negotiated before TLS.
   session.client = { ...session.client, ...known };
   session.structured = false;
   session.contexts = undefined;
 }
 
-/** The oldest way to name an export: there is no error reply, so who names a wrong one is cut off. */
+/** NBD_OPT_EXPORT_NAME has no error reply, so an unknown name closes the connection. */
 async function exportName(
   options: HandshakeOptions,
   session: Session,
@@ -228,7 +228,7 @@ async function attach(
   return { attachment, structured, contexts: mine };
 }
 
-/** Those beside `base:allocation`. */
+/** The selected contexts other than `base:allocation`. */
 export function extraContexts(chosen: ExportRequest['contexts']): string[] {
   return chosen.slice(1).filter((one) => one !== undefined);
 }
@@ -298,7 +298,7 @@ async function metaContext(
 ): Promise<void> {
   const { send, exports } = options;
   const setting = code === option.setMetaContext;
-  // What was chosen before is forgotten, whatever comes of this.
+  // SET_META_CONTEXT clears the previous selection even if it fails.
   if (setting) session.contexts = undefined;
   const wanted = session.structured ? parseMetaRequest(data) : undefined;
   if (wanted === undefined) {
@@ -319,14 +319,14 @@ async function metaContext(
   for (const [index, name] of chosen.entries()) {
     if (name === undefined) continue;
     const id = Buffer.alloc(4);
-    // In a list the id has no meaning.
+    // IDs have no meaning in a reply to LIST_META_CONTEXT.
     id.writeUInt32BE(setting ? baseAllocationId + index : 0, 0);
     send(reply(code, optionReply.metaContext, Buffer.concat([id, Buffer.from(name)])));
   }
   send(reply(code, optionReply.ack));
 }
 
-/** When listing, `base:` and `qemu:` stand for all of their kind. */
+/** In a listing, a namespace such as `qemu:` matches all of its contexts. */
 function matches(query: string, name: string, setting: boolean): boolean {
   if (query === name) return true;
   return !setting && query.endsWith(':') && name.startsWith(query);

@@ -14,7 +14,7 @@ export class HandshakeInput {
     this.bytesMax = bytesMax;
   }
 
-  /** False when more came than any handshake has. */
+  /** False if the unread input exceeds the limit. */
   push(piece: Buffer): boolean {
     this.pieces.push(Buffer.from(piece));
     this.available += piece.length;
@@ -36,7 +36,7 @@ export class HandshakeInput {
     });
   }
 
-  /** What came after the handshake. */
+  /** Removes and returns the unread input. */
   rest(): Buffer {
     const rest = Buffer.concat(this.pieces);
     this.pieces = [];

@@ -1,4 +1,4 @@
-/** Reads, writes and flushes of all NBD connections. A relayed connection counts at the volume's holder. */
+/** Metrics for NBD reads, writes and flushes. A relayed connection counts at the holder. */
 import { type Count, Counts, type Metrics } from '#common';
 import { command } from './protocol.ts';
 

@@ -1,9 +1,10 @@
 /**
- * The byte stream under a connection, in its three forms: plain while the handshake lasts, TLS once the client asked for it, and, when it
- * stayed plain, with a receive buffer of its own during transmission.
+ * A connection's byte stream: plain during the handshake, then either TLS or plain with a reusable
+ * receive buffer.
  *
- * Long payloads bypass that buffer. Node reads only their beginning, and the rest is read in the same turn by `readv`. Node's own reads
- * cannot do this: they take one target, and keep it until bytes arrive, whereas a segment buffer has gaps and can be revoked between turns.
+ * Long payloads bypass that buffer. Node reads only their beginning, and `readv` reads the rest in
+ * the same event loop iteration. Node's own reads cannot do this: they hold one target until bytes
+ * arrive, whereas a segment buffer has gaps and can be revoked between iterations.
  */
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -13,15 +14,15 @@ import type { NbdClient } from './exports.ts';
 import { type NbdTls, pskHint } from './tls.ts';
 
 const receiveBytes = 256 * 1024;
-/** What Node reads while long payloads are expected. */
+/** The size of Node's reads while long payloads are expected. */
 const bulkReceiveBytes = 4096;
 
 export interface LinkEvents {
-  /** Bytes that are valid during the call only; false when no more may come until `resume`. */
+  /** `bytes` are valid only during the call. False pauses the socket until `resume`. */
   readonly received: (bytes: Buffer) => boolean;
   /** Whether long payloads are expected. */
   readonly isBulk: () => boolean;
-  /** More bytes are probably waiting. During the call, `read` puts them into the targets and returns their number. */
+  /** More input is likely. During the call, `read` fills the targets and returns the count. */
   readonly readable: (read: (targets: readonly Buffer[]) => number) => void;
   readonly ended: () => void;
   readonly failed: (error: Error) => void;
@@ -42,7 +43,6 @@ export class Link {
     accepted.resume();
   }
 
-  /** Where replies are written. */
   get stream(): Duplex {
     return this.socket;
   }
@@ -72,7 +72,7 @@ export class Link {
     this.accepted.destroy();
   }
 
-  /** From the next byte on everything is TLS, in both directions. Resolves with what is known of the client then. */
+  /** Upgrades the stream to TLS, and returns the client's authenticated identity. */
   async secure(tls: NbdTls): Promise<Pick<NbdClient, 'tls' | 'identity' | 'subject'>> {
     const { accepted } = this;
     accepted.off('data', this.hear);
@@ -113,7 +113,7 @@ export class Link {
     };
   }
 
-  /** The handshake is over: a plain stream gets its receive buffer. Nothing may be waited for between this and taking what came before. */
+  /** Installs the receive buffer of a plain socket. Drain earlier input before any await. */
   transmit(): void {
     if (this.socket !== this.accepted || this.over) return;
     const { accepted } = this;
@@ -152,7 +152,7 @@ export class Link {
     socket.on('close', () => {
       if (socket !== this.socket || this.over) return;
       this.over = true;
-      // Under TLS, the listener still counts it.
+      // Under TLS the listener still counts the underlying socket.
       this.accepted.destroy();
       this.events.ended();
     });

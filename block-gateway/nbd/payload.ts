@@ -1,6 +1,6 @@
 /**
- * The payload of a write that arrives in pieces. It is received into memory that the device has reserved for it, or else into a
- * pooled buffer. When the device revokes the reservation, what has arrived moves to such a buffer.
+ * A write payload that arrives in pieces. It is received into reserved device memory, or else a
+ * pooled buffer. If the reservation is revoked, the received part moves to such a buffer.
  */
 import { assert } from '#common';
 import type { NbdDevice, Reservation } from './exports.ts';
@@ -27,12 +27,12 @@ export class Payload {
     this.unfilled = this.buffer ? [this.buffer.subarray(0, length)] : [...this.reserved];
   }
 
-  /** Where the missing bytes go. Valid in this turn only. */
+  /** The memory for the missing bytes, valid until the next await. */
   get targets(): readonly Buffer[] {
     return this.unfilled;
   }
 
-  /** So many bytes were put into `targets`. */
+  /** Records that `bytes` were written to `targets`. */
   advance(bytes: number): void {
     this.missingBytes -= bytes;
     for (let left = bytes; left > 0; ) {
@@ -43,7 +43,7 @@ export class Payload {
     }
   }
 
-  /** Copies from `at` on; returns how many bytes it took. */
+  /** Returns the number of bytes consumed. */
   copy(bytes: Buffer, at: number): number {
     let from = at;
     for (const target of this.unfilled) {
@@ -54,7 +54,7 @@ export class Payload {
     return from - at;
   }
 
-  /** Applies a complete payload in place. Otherwise it returns the pooled buffer that has the payload, for an ordinary write. */
+  /** Applies the payload in place if possible. Otherwise returns it, for an ordinary write. */
   commit(): Buffer | undefined {
     assert(this.missingBytes === 0, 'only a complete payload is written');
     if (this.reservation?.commit() === true) return undefined;
@@ -64,7 +64,6 @@ export class Payload {
     return this.buffer;
   }
 
-  /** The write is not going to be applied. */
   discard(): void {
     this.reservation?.cancel();
     if (this.buffer !== undefined) this.buffers.giveBack(this.buffer);

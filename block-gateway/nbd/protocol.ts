@@ -1,4 +1,4 @@
-/** The numbers of the NBD protocol, named as in its document (doc/proto.md of the NetworkBlockDevice project). */
+/** NBD protocol constants (doc/proto.md of the NetworkBlockDevice project). */
 
 export const initMagic = Buffer.from('NBDMAGIC');
 export const optionMagic = Buffer.from('IHAVEOPT');
@@ -57,13 +57,13 @@ export const commandFlag = {
 } as const;
 
 /**
- * has-flags, FLUSH, FUA, TRIM, WRITE_ZEROES, multi-conn (a FLUSH on one connection covers what was answered on all), CACHE,
- * fast zero (zeros are never stored, so every WRITE_ZEROES is fast).
+ * HAS_FLAGS, FLUSH, FUA, TRIM, WRITE_ZEROES, MULTI_CONN (a FLUSH covers all connections), CACHE and
+ * FAST_ZERO (zeros are never stored).
  */
 export const transmissionFlags = 1 | 4 | 8 | 32 | 64 | 256 | 1024 | 2048;
-/** has-flags, READ_ONLY, FLUSH, multi-conn, CACHE. */
+/** HAS_FLAGS, READ_ONLY, FLUSH, MULTI_CONN and CACHE. */
 export const readOnlyFlags = 1 | 2 | 4 | 256 | 1024;
-/** DF, which has a meaning with structured replies only. */
+/** DF, which requires structured replies. */
 export const structuredFlags = 128;
 
 export const replyFlagDone = 1;
@@ -76,7 +76,7 @@ export const chunk = {
 } as const;
 
 export const baseAllocation = 'base:allocation';
-/** Ids of chosen contexts: this one, and those that follow for the others in their order. */
+/** The other contexts get the following IDs, in order. */
 export const baseAllocationId = 1;
 export const dirtyBitmapPrefix = 'qemu:dirty-bitmap:';
 export const dirtyFlag = 1;

@@ -1,7 +1,4 @@
-/**
- * The replies of one connection. Those of one turn of the event loop go out in one write, from a buffer that is taken from a pool and goes
- * back when the socket has sent it.
- */
+/** Batches a connection's replies into one write per event loop iteration. */
 
 import { nextTick } from 'node:process';
 import type { Duplex } from 'node:stream';
@@ -12,7 +9,7 @@ import { chunk, replyFlagDone, simpleReplyMagic, structuredReplyMagic } from './
 const bufferBytes = 1024 * 1024 + 4096;
 const sparesMax = 24;
 
-/** Buffers for replies and for payloads that come in pieces, shared by all connections; they spare the collector a megabyte a request. */
+/** Pooled buffers for replies and payloads, which save a 1 MiB allocation per request. */
 export class IoBuffers {
   private readonly spares: Buffer[] = [];
 
@@ -24,27 +21,27 @@ export class IoBuffers {
     return this.spares.splice(0).length * bufferBytes;
   }
 
-  /** At least so long; a longer one than usual is made for the purpose and won't come back. */
+  /** At least `bytes` long. Oversized buffers are allocated on demand and not pooled. */
   take(bytes = bufferBytes): Buffer {
     if (bytes > bufferBytes) return Buffer.allocUnsafeSlow(bytes);
     return this.spares.pop() ?? Buffer.allocUnsafeSlow(bufferBytes);
   }
 
-  /** Of just that length. A large one is part of a shared buffer; memory of others is let go when it comes back. */
+  /** Exactly `bytes` long. Only sizes near that of a pooled buffer come from the pool. */
   takeExactly(bytes: number): Buffer {
     if (bytes <= bufferBytes / 2 || bytes > bufferBytes)
       return lendForeign(Buffer.allocUnsafeSlow(bytes));
     return this.take().subarray(0, bytes);
   }
 
-  /** What was taken, when nobody looks at it any more. */
+  /** The caller must not use the buffer afterwards. */
   giveBack(buffer: Buffer): void {
     if (buffer.buffer.byteLength !== bufferBytes) giveBack(buffer);
     else if (this.spares.length < sparesMax) this.spares.push(Buffer.from(buffer.buffer));
   }
 }
 
-/** What the client calls its request: 64 bits that are only ever sent back. */
+/** The client's opaque 64-bit request ID. */
 export interface Cookie {
   readonly high: number;
   readonly low: number;
@@ -53,12 +50,11 @@ export interface Cookie {
 export class ReplyWriter {
   private readonly socket: Duplex;
   private readonly buffers: IoBuffers;
-  /** Called when the socket has sent something. */
+  /** Called when a socket write completes. */
   private readonly sent: () => void;
   private current: Buffer | undefined;
   private used = 0;
   private scheduled = false;
-  /** Bytes that the socket hasn't sent yet. */
   unsentBytes = 0;
 
   constructor(socket: Duplex, buffers: IoBuffers, sent: () => void) {
@@ -67,7 +63,7 @@ export class ReplyWriter {
     this.sent = sent;
   }
 
-  /** Where the next `bytes` of a reply go; undefined when they are too many for a shared buffer. */
+  /** Space for the next reply. Undefined if it exceeds a pooled buffer. */
   reserve(bytes: number): { readonly buffer: Buffer; readonly at: number } | undefined {
     if (bytes > bufferBytes) return undefined;
     if (this.current !== undefined && this.used + bytes > bufferBytes) this.flush();
@@ -75,7 +71,7 @@ export class ReplyWriter {
     return { buffer: this.current, at: this.used };
   }
 
-  /** What was reserved last is filled. */
+  /** Queues the reply that was written into the last reservation. */
   commit(bytes: number): void {
     this.used += bytes;
     this.unsentBytes += bytes;
@@ -91,7 +87,7 @@ export class ReplyWriter {
     this.commit(16);
   }
 
-  /** An error in reply to a read or block status of a client that speaks structured replies. */
+  /** The error reply to READ or BLOCK_STATUS when structured replies were negotiated. */
   structuredError(cookie: Cookie, error: number): void {
     const place = this.reserve(26);
     if (place === undefined) return;
@@ -101,7 +97,7 @@ export class ReplyWriter {
     this.commit(26);
   }
 
-  /** What a read of nothing gets: a chunk of data has a byte at least. */
+  /** The reply to an empty read, since a data chunk needs at least one byte. */
   none(cookie: Cookie): void {
     const place = this.reserve(20);
     if (place === undefined) return;
@@ -118,7 +114,7 @@ export class ReplyWriter {
     this.commit(32);
   }
 
-  /** One chosen context's answer; `done` when no other follows. */
+  /** The reply for one context. `done` marks the last. */
   blockStatus(
     cookie: Cookie,
     told: { readonly id: number; readonly runs: readonly StatusRun[]; readonly done: boolean },
@@ -144,7 +140,6 @@ export class ReplyWriter {
     this.write(bytes, bytes);
   }
 
-  /** Sends what has gathered. */
   flush(): void {
     const { current, used } = this;
     if (current === undefined) return;
@@ -157,7 +152,7 @@ export class ReplyWriter {
   private write(bytes: Buffer, pooled: Buffer | undefined): void {
     this.socket.write(bytes, (error) => {
       this.unsentBytes -= bytes.length;
-      // After an error the kernel may still read from it, so such a buffer is left to the collector.
+      // After an error the kernel may still read the buffer, so it is not reused.
       if (pooled !== undefined && (error === null || error === undefined))
         this.buffers.giveBack(pooled);
       this.sent();
@@ -167,7 +162,7 @@ export class ReplyWriter {
   private schedule(): void {
     if (this.scheduled) return;
     this.scheduled = true;
-    // Ticks run when all promises that a turn settled have been followed up, so their replies go together.
+    // A tick runs after the pending promise callbacks, so their replies share one write.
     nextTick(() => {
       this.scheduled = false;
       this.flush();

@@ -28,7 +28,7 @@ export function parseRequest(bytes: Buffer, at: number): Request {
     type: bytes.readUInt16BE(at + 6),
     high: bytes.readUInt32BE(at + 8),
     low: bytes.readUInt32BE(at + 12),
-    // Beyond 2^53 this is inexact, and far beyond the end of any volume either way.
+    // Inexact beyond 2^53, but such an offset is past the end of any volume.
     offset: bytes.readUInt32BE(at + 16) * 2 ** 32 + bytes.readUInt32BE(at + 20),
     length: bytes.readUInt32BE(at + 24),
   };

@@ -1,4 +1,4 @@
-/** The NBD server: listens, counts, and gives each connection a receive buffer of its own that is used again and again. */
+/** The NBD server: its listeners, connection limits and shutdown. */
 import { createServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import {
@@ -31,18 +31,18 @@ export interface NbdServerOptions {
 
 export interface NbdServer {
   /**
-   * May be called for several addresses. Returns the port for TCP, 0 for a unix socket. Who comes to the address of a compute host is
-   * that host, whatever it says.
+   * Adds a listener. Returns the TCP port, or 0 for a unix socket. With `of`, every client of the
+   * address counts as that compute host.
    */
   listen(address: Address, of?: { readonly host: string }): Promise<number>;
   /** Serves a stream that another listener has authenticated. */
   accept(stream: Duplex, client: NbdOrigin, handshake?: Handshake): void;
   readonly connections: number;
-  /** Stops listening, finishes what is in flight and hangs up; who is not done after `leaveMsMax` is cut off. */
+  /** Stops listening, and disconnects clients once their requests end or `leaveMsMax` passes. */
   close(): Promise<void>;
 }
 
-/** Who waits for longer sends its request again to the next server: nothing was promised yet. */
+/** Clients resend unanswered requests to the next server, so cutting them off is safe. */
 const leaveMsMax = 2000;
 
 export function createNbdServer(options: NbdServerOptions): NbdServer {
@@ -115,7 +115,7 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
       });
       await Promise.all(closing);
       late.cancel();
-      // No listener waits for streams from `accept`.
+      // The listeners do not wait for streams that came through `accept`.
       for (const connection of connections) connection.destroy();
     },
   };

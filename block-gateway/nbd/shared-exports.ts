@@ -1,4 +1,4 @@
-/** Gives each export a share of the NBD connections, so that the clients of one cannot keep guests from their disks. */
+/** Limits each export's share of the NBD connections, so that one cannot starve the others. */
 import { Failure, Shares } from '#common';
 import type { NbdExports } from './exports.ts';
 

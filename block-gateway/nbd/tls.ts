@@ -1,7 +1,7 @@
 /** TLS for NBD: certificates (x509), pre-shared keys, or both at once. */
 import { createSecureContext, type SecureContext } from 'node:tls';
 
-/** PEM, all three. */
+/** All in PEM format. */
 export interface NbdCertificates {
   readonly certificate: string;
   readonly key: string;
@@ -11,7 +11,7 @@ export interface NbdCertificates {
 export interface NbdTlsOptions {
   /** May be renewed in place. */
   readonly certificates?: NbdCertificates;
-  /** The key of an identity; whether it is still worth anything is asked when it names an export. */
+  /** An identity's key. Revocation is checked later, when the client selects an export. */
   readonly pskOf?: (identity: string) => Buffer | undefined;
 }
 
@@ -52,7 +52,7 @@ export function createNbdTls(options: NbdTlsOptions): NbdTls {
       ...pem(),
       ciphers,
       minVersion: 'TLSv1.2',
-      // Under 1.3 OpenSSL answers a client that has nothing but a pre-shared key (GnuTLS: libnbd, QEMU) with a certificate.
+      // With TLS 1.3, OpenSSL sends a certificate to GnuTLS clients that have only a key.
       ...(pskOf === undefined ? {} : { maxVersion: 'TLSv1.2' }),
       dhparam: 'auto',
     });

@@ -1,6 +1,6 @@
 /**
- * The transmission phase of one connection: requests are parsed out of the socket's one receive buffer and, where the device can do so without
- * waiting, carried out and answered in the same turn. Nothing is concatenated; a payload that arrives in pieces is a `Payload`.
+ * The transmission phase. Requests are parsed in the receive buffer, and complete synchronously if
+ * the device need not wait. A payload that arrives in pieces becomes a `Payload`.
  */
 import { isFailure, type Logger } from '#common';
 import { around, ByteDevice, inside, within } from './byte-device.ts';
@@ -23,7 +23,7 @@ import { badRequest, knownFlags, parseRequest, type Request } from './request.ts
 
 export interface TransmissionOptions {
   readonly attachment: NbdAttachment;
-  /** The chosen contexts by their id, less one. */
+  /** The negotiated contexts, at index ID - 1. */
   readonly contexts: readonly (string | undefined)[];
   readonly replies: ReplyWriter;
   readonly buffers: IoBuffers;
@@ -32,9 +32,9 @@ export interface TransmissionOptions {
   readonly requestsMax: number;
   readonly bytesMax: number;
   readonly log: Logger;
-  /** The client said goodbye and everything is answered. */
+  /** Called after DISC or `leave`, once all requests have their replies. */
   readonly ended: () => void;
-  /** There is space again after `receive` left something. */
+  /** Called when input that `receive` left can be consumed. */
   readonly resume: () => void;
 }
 
@@ -43,10 +43,10 @@ type Incoming =
   | { readonly request: Request; readonly payload: Payload }
   | { readonly request: Request; readonly error: number; skipBytes: number };
 
-/** From this length on, a system call for each payload costs less than copying it from the receive buffer. */
+/** From this length on, a system call per payload costs less than a copy. */
 const bulkBytesMin = 128 * 1024;
 const statusRunsMax = 4096;
-/** What stands before the data in the answer to a READ. */
+/** The length of a READ reply's header. */
 const structuredDataBytes = 28;
 const simpleDataBytes = 16;
 
@@ -71,7 +71,7 @@ export class Transmission {
     this.replies = options.replies;
   }
 
-  /** Takes what it can of `bytes`, which are valid during the call only; returns how many. Fewer: `resume` will be called. */
+  /** Returns the bytes consumed; if not all, `resume` follows. `bytes` are not retained. */
   receive(bytes: Buffer): number {
     let at = 0;
     while (at < bytes.length && !this.leaving) {
@@ -89,7 +89,7 @@ export class Transmission {
     return this.leaving ? bytes.length : at;
   }
 
-  /** Lets `read` put the rest of a long payload straight into its place. `read` returns how many bytes it had. */
+  /** Reads the rest of a long payload directly into its destination. */
   pull(read: (targets: readonly Buffer[]) => number): void {
     const { incoming } = this;
     if (incoming === undefined || !('payload' in incoming) || !this.isBulk) return;
@@ -99,22 +99,21 @@ export class Transmission {
     if (payload.missingBytes === 0) this.complete(request, payload);
   }
 
-  /** Begins nothing more; `ended` is called when everything that was begun is answered. */
+  /** Starts no more requests. `ended` is called once those in flight are done. */
   leave(): void {
     this.leaving = true;
-    // What comes is read, so that the client's end of the connection is noticed.
+    // Input is still read and discarded, to detect the client's disconnect.
     this.options.resume();
     this.wake();
   }
 
-  /** The client is gone: what still fails is of no interest. */
+  /** Called when the client has disconnected. Later failures are not logged. */
   end(): void {
     this.gone = true;
     if (this.incoming !== undefined && 'payload' in this.incoming) this.incoming.payload.discard();
     this.incoming = undefined;
   }
 
-  /** The socket has sent something. */
   noteSent(): void {
     this.wake();
   }
@@ -163,7 +162,7 @@ export class Transmission {
     else this.write(request, buffer, 0, true);
   }
 
-  /** Carries a request out; returns how many bytes of `bytes` its payload took. */
+  /** Starts a request, and returns the number of payload bytes consumed. */
   private begin(request: Request, bytes: Buffer, at: number): number {
     const error = this.refusal(request);
     this.isBulk = error === 0 && request.type === command.write && request.length >= bulkBytesMin;
@@ -179,7 +178,7 @@ export class Transmission {
   }
 
   private beginWrite(request: Request, error: number, bytes: Buffer, at: number): number {
-    // So long a payload is refused by hanging up: skipping it would be work that anybody could ask for.
+    // Disconnect instead of skipping the payload, which would let any client waste our time.
     if (request.length > blockSizes.max) throw badRequest('write-too-long');
     if (error === 0 && bytes.length - at >= request.length) {
       this.write(request, bytes, at, false);
@@ -199,7 +198,7 @@ export class Transmission {
     }
   }
 
-  /** The error number for what can't be carried out; 0 when it can. */
+  /** The NBD error for an invalid request, or 0. */
   private refusal(request: Request): number {
     const { type, flags, offset, length } = request;
     const known = knownFlags[type];
@@ -231,7 +230,7 @@ export class Transmission {
         this.later(request, 0, () => this.device.flush());
         return;
       case command.trim: {
-        // What is in the sectors at its edges may stay.
+        // TRIM may leave partial sectors unchanged.
         const { start, bytes } = inside(offset, length);
         this.zero({ ...request, offset: start, length: bytes });
         return;
@@ -272,7 +271,7 @@ export class Transmission {
       this.refuse(request, this.numberOf(error));
       return;
     }
-    // When the read fails, other parts of it may still be written there: then it is left to the collector.
+    // After a failed read the buffer is not reused, in case part of the read still writes to it.
     const own = this.options.buffers.takeExactly(head + length);
     this.hold(length);
     this.device.read(offset, length, own, head).then(
@@ -300,7 +299,7 @@ export class Transmission {
     writeOffset(target, at + 20, request.offset);
   }
 
-  /** `owned`: the source is a buffer of the pool, and ours until the device has taken what it holds. */
+  /** `owned`: `source` is a pooled buffer, to be returned once the device has the data. */
   private write(request: Request, source: Buffer, from: number, owned: boolean): void {
     const { offset, length, flags } = request;
     const { buffers } = this.options;
@@ -314,7 +313,7 @@ export class Transmission {
       this.refuse(request, this.numberOf(error));
       return;
     }
-    // The receive buffer is reused before the device can accept the write, so the payload is copied.
+    // The receive buffer is reused before the device accepts the write, so copy the payload.
     const kept = owned ? source : buffers.take(length);
     if (!owned) source.copy(kept, 0, from, from + length);
     this.later(request, length, async () => {
@@ -389,7 +388,7 @@ export class Transmission {
     }
   }
 
-  /** Carries out what takes time, and answers then. */
+  /** Runs an asynchronous request, and replies when it completes. */
   private later(request: Request, bytes: number, work: () => Promise<void>): void {
     this.hold(bytes);
     const answer = (error: number) => {

@@ -14,14 +14,14 @@ import type { HolderCalls } from '../volumes/holder/holder-calls.ts';
 import type { RouterParts } from '../volumes/holder/sole-router.ts';
 import type { Takeovers } from './takeovers.ts';
 
-/** Gateways are named as in head rows. Calls and streams to a dead or silent one must fail `unreachable` within seconds. */
+/** Calls and streams to a dead or silent gateway must fail `unreachable` within seconds. */
 export interface GatewayPeers {
   others(): readonly string[];
   callsOf(gateway: string): HolderCalls;
   connect(gateway: string): Promise<Duplex>;
 }
 
-/** The volume has changed hands, so the head row must be read again. */
+/** The holder has changed, so the head row must be read again. */
 export const moved = Symbol('moved');
 
 type Step<T> = (head: VolumeHead) => Promise<T | typeof moved>;
@@ -29,13 +29,13 @@ type Step<T> = (head: VolumeHead) => Promise<T | typeof moved>;
 export interface Dispatch<T> {
   readonly here: Step<T>;
   readonly there: Step<T>;
-  /** Instead of a takeover. */
+  /** Runs instead of a takeover. */
   readonly whenDown?: Step<T> | undefined;
 }
 
 const retryMs = 200;
 const attemptsMax = 20;
-/** How long a request waits for a holder that cannot be replaced, which covers a restart of its process. */
+/** How long a request waits for a holder that cannot be replaced. It covers a restart. */
 const restartMs = 15_000;
 /** After such a gap between two attempts, the holder may have been reachable in between. */
 const observationGapMs = 5000;
@@ -93,7 +93,7 @@ export class Dispatcher {
       if (!isFailure(error, 'unreachable')) throw error;
       if (!(await this.responds(head.gateway))) return await this.withoutHolder(head, steps);
       this.outages.delete(head.gateway);
-      // Anything else is a connection that broke and is back.
+      // Any other error came from a broken connection that has since recovered.
       if (error.code === 'no-quorum') throw error;
       return moved;
     }
@@ -102,7 +102,7 @@ export class Dispatcher {
   private async withoutHolder<T>(head: VolumeHead, steps: Dispatch<T>): Promise<T | typeof moved> {
     const { takeoverMs } = this.parts.context.settings;
     const downMs = this.noteDown(head.gateway);
-    // An API node that is no member cannot be called, and gets time to close an idle volume.
+    // A non-member API node cannot be called, so it gets time to close an idle volume.
     if (downMs < (this.peers.others().includes(head.gateway) ? takeoverMs : restartMs))
       return moved;
     if (steps.whenDown !== undefined) return await steps.whenDown(head);

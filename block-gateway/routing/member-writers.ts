@@ -1,4 +1,4 @@
-/** The NBD clients of a gateway whose volumes can move to another one: who gets write-back, who may read, and who is made to reconnect. */
+/** The policy for a member's NBD clients: write-back, read leases and forced reconnects. */
 import { isFailure, type Timer } from '#common';
 import type { Volume } from '../volume/volume.ts';
 import type { Attachments } from '../volumes/attachments.ts';
@@ -30,12 +30,12 @@ export class MemberWriters implements WriterPolicy {
     try {
       await state.update();
     } catch (error) {
-      // Otherwise it is served with write-through until the next review.
+      // After a transient error the client gets write-through until the next review.
       if (!mayPass(error) || state.excludes(writer)) throw error;
     }
   }
 
-  /** For a client that was connected when this machine became a member, and may have unflushed writes. */
+  /** Admits a client, with its unflushed writes, from before this machine became a member. */
   adopt(writer: NbdWriter): void {
     const { volume } = writer;
     if (volume.failed !== undefined) return;
@@ -54,7 +54,7 @@ export class MemberWriters implements WriterPolicy {
     return this.isWriteBack(writer) || writer.volume.lease.holds();
   }
 
-  /** Like a write, a read waits while this machine is cut off: an error would reach the guest's file system. */
+  /** A read waits out a partition, like a write: an error would reach the guest's file system. */
   async read(writer: NbdWriter, read: () => Promise<void>): Promise<void> {
     const { lease } = writer.volume;
     for (;;) {
@@ -63,7 +63,7 @@ export class MemberWriters implements WriterPolicy {
         return await read();
       } catch (error) {
         if (!mayPass(error)) {
-          // A new holder may have deleted the segment. The client is then disconnected before it gets the error.
+          // A new holder may have deleted the segment. Then this disconnects the client first.
           await lease.verify();
           throw error;
         }
@@ -98,7 +98,7 @@ export class MemberWriters implements WriterPolicy {
     this.volumes.set(volume, state);
     volume.ended.addEventListener('abort', () => {
       this.volumes.delete(volume);
-      // They resend their requests to the next holder. Clients of a `local` volume get errors instead, since their writes may be lost.
+      // Clients resend to the next holder. With `local`, writes may be lost, so they get errors.
       if (volume.isReplicated) for (const writer of state.writers) writer.cut();
     });
     this.schedule();
@@ -134,7 +134,7 @@ export class MemberWriters implements WriterPolicy {
     }
   }
 
-  /** After a live migration the only client is a relayed guest. It reconnects when it is cut, and its own gateway then asks for the volume. */
+  /** Disconnects a sole relayed guest, as after a live migration, so its volume follows it. */
   private async followGuest(volume: Volume, { writers }: WriteBack): Promise<void> {
     const [guest] = writers;
     const isAlone = () => this.parts.held.clientsOf(volume.id) === 1;

@@ -1,6 +1,7 @@
 /**
- * Relays an NBD connection to the volume's holder (docs/formats/nbd-relay.md). The client's own gateway ends TLS and the handshake, sends what was
- * negotiated, and from then on copies bytes. It never resends a request: only the client knows whether one is still wanted.
+ * Relays an NBD connection to the volume's holder (docs/formats/nbd-relay.md). The client's gateway
+ * terminates TLS and the handshake, forwards the negotiated options, and then copies bytes. It
+ * never resends a request: that is the client's decision.
  */
 import type { Duplex } from 'node:stream';
 import { type Static, type TSchema, Type } from 'typebox';
@@ -76,7 +77,7 @@ export async function openRelay(stream: Duplex, request: ExportRequest): Promise
   }
 }
 
-/** `via` must be an authenticated member: its description of the client is believed. */
+/** `via` must be an authenticated member, because its description of the client is trusted. */
 export function acceptRelay(server: Pick<NbdServer, 'accept'>, stream: Duplex, via: string): void {
   const handshake: Handshake = async ({ input, send, exports, onOurTime, cut }) => {
     const { name, structured, ...request } = await readFrame(input, Request);

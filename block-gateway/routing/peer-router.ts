@@ -1,5 +1,5 @@
-/** The router of a cluster member: requests go to the volume's holder, and a volume that its holder does not use is handed over. */
-import { Counter, Failure, isFailure, type Metrics } from '#common';
+/** A cluster member's router: calls a volume's holder, and moves volumes that are not in use. */
+import { Counter, Failure, isFailure, type Metrics, unlessLate } from '#common';
 import type { ExportRequest, NbdAttachment, NbdRelay } from '../nbd/exports.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
 import type { GroupCut } from '../volume/points/meeting.ts';
@@ -17,7 +17,7 @@ import { openRelay } from './nbd-relay.ts';
 import { PausingCut } from './pausing-cut.ts';
 import { Takeovers } from './takeovers.ts';
 
-/** Volume listings ask every gateway, and must not wait long for one that is down. */
+/** Volume listings call every gateway, and must not wait long for one that is down. */
 const connectedMsMax = 1_000;
 
 export class PeerRouter implements Router {
@@ -83,7 +83,7 @@ export class PeerRouter implements Router {
     return this.takeovers.outwaitLease(before);
   }
 
-  /** A holder that responds closes the attachment's connections, which leaves its other clients undisturbed. */
+  /** A reachable holder only closes the attachment's connections, sparing its other clients. */
   async fence(volume: string, attachment: string): Promise<void> {
     const { clock, settings } = this.parts.context;
     await this.atHolder(
@@ -98,7 +98,7 @@ export class PeerRouter implements Router {
     );
   }
 
-  /** A gateway that misses this finds out by itself (`member-writers.ts`). */
+  /** A gateway that misses the call notices at its next review (`member-writers.ts`). */
   async disconnect(volume: string, ended: Ended): Promise<void> {
     await this.parts.local.disconnect(volume, ended);
     const tell = async (gateway: string) => {
@@ -121,13 +121,8 @@ export class PeerRouter implements Router {
         if (!isFailure(error) || error.kind === 'bug') throw error;
       }
     };
-    const late = Promise.withResolvers<void>();
-    const timer = this.parts.context.clock.after(connectedMsMax, late.resolve);
-    try {
-      await Promise.race([Promise.all(this.peers.others().map(ask)), late.promise]);
-    } finally {
-      timer.cancel();
-    }
+    const replies = Promise.all(this.peers.others().map(ask));
+    await unlessLate(this.parts.context.clock, connectedMsMax, replies);
     return [...found];
   }
 

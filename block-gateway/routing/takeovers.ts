@@ -18,7 +18,7 @@ export class Takeovers {
     this.onTaken = onTaken;
   }
 
-  /** The attachment of a guest that has unflushed writes at the holder, and could still reconnect. */
+  /** The attachment of a guest that may have unflushed writes at the holder, if it exists. */
   async writeBackGuest(head: VolumeHead): Promise<string | undefined> {
     if (head.writeBack === undefined) return undefined;
     return (await this.attachments.identified(`${volumeIdOf(head)}.${head.writeBack}`))?.id;
@@ -42,7 +42,7 @@ export class Takeovers {
     });
   }
 
-  /** Fails `fenced` if the head has changed in anything that the decision rested on. */
+  /** Fails with `fenced` if a field that justified the takeover has changed. */
   async take(seen: VolumeHead): Promise<void> {
     await raiseEpoch(this.context, seen.id, ({ writeBack, ...head }) => {
       const isAsSeen =
@@ -58,7 +58,7 @@ export class Takeovers {
     this.context.log.warn(facts, 'took over a volume from an unreachable gateway');
   }
 
-  /** The fence stops the old holder's writes at once, but it serves reads until its lease ends. That matters only if the volume has a second user. */
+  /** The old holder serves reads until its lease ends, which matters to a multi-attached volume. */
   async outwaitLease(before: VolumeHead): Promise<void> {
     if (before.gateway !== nobody) return;
     const { clock, settings } = this.context;

@@ -1,7 +1,9 @@
 /**
- * Write-back for a guest on this machine that is its volume's only writer. Its unflushed writes die with it, but must not be lost to a takeover while it lives.
+ * Write-back for a local guest that is its volume's only writer. Its unflushed writes die with it,
+ * but must not be lost to a takeover while it runs.
  *
- * Invariant: while the guest has an acknowledged, unflushed write, the head row names its credential, and other gateways leave the volume alone.
+ * Invariant: while the guest has an acknowledged, unflushed write, the head row names its
+ * credential, and other gateways do not take the volume over.
  */
 import { Gate } from '#common';
 import type { Volume } from '../volume/volume.ts';
@@ -9,7 +11,7 @@ import type { NbdWriter } from '../volumes/holder/router.ts';
 
 export class WriteBack {
   readonly writers = new Set<NbdWriter>();
-  /** The writer whose writes need not wait. */
+  /** The writer that has write-back. */
   guest: NbdWriter | undefined;
   private readonly volume: Volume;
   private readonly updates = new Gate({ name: 'write-back', inFlightMax: 1, waitingMax: 4096 });
@@ -21,12 +23,12 @@ export class WriteBack {
     if (volume.head.writeBack !== undefined) this.named.add(volume.head.writeBack);
   }
 
-  /** A forced detach fences nothing while the head row names another attachment, so this writer must wait. */
+  /** While the head names another attachment, a forced detach would not fence this writer. */
   excludes({ credential }: NbdWriter): boolean {
     return [...this.named].some((named) => named !== credential);
   }
 
-  /** Brings the head row in line with `writers`. After a failure all writes go through. */
+  /** Updates the head row to match `writers`. After a failure, all writers get write-through. */
   update(): Promise<void> {
     return this.updates.within(async () => {
       const wanted = this.soleGuest();
@@ -53,6 +55,6 @@ export class WriteBack {
   }
 }
 
-/** It runs on the machine of the gateway that it connected to. */
+/** Whether the writer is a guest on the machine of the gateway that it connected to. */
 export const isMemberGuest = ({ client }: NbdWriter): boolean =>
   client.host !== undefined && client.remote !== true;

@@ -91,6 +91,8 @@ export class Writer {
   /** Makes the data after `usedBytes` part of the volume. */
   private append(open: Pending, start: number, sectors: number, kind: number): void {
     const { queue, state } = this.options;
+    // Invariant: a dead segment never becomes live again. `points/pin-set.ts` relies on this.
+    assert(open.segment.death === 0, 'no data is added to a dead segment');
     if (queue.timed) this.noteTime(open);
     open.add(start, sectors, kind);
     state.map.put(start, sectors, open.segment.slot, open.usedBytes / sectorBytes);
@@ -125,6 +127,8 @@ export class Writer {
   /** Overwrites data that is still only in memory, in segment `oldest` and later ones. */
   private overwrite(bytes: NewBytes, oldest: number): void {
     const { queue } = this.options;
+    // Invariant: with retention every write has its own entry, so any time can be recovered.
+    assert(!queue.timed || bytes.sectors === 0, 'retained data is not overwritten in place');
     const draft = this.draft(bytes);
     queue.group.overwrite(bytes, oldest, queue.newest);
     draft?.end();

@@ -19,16 +19,16 @@ export interface AttachmentsOptions {
 
 interface AttachmentRow extends Attachment {
   readonly nonce: string;
-  /** While it is handed over: what the next holder's secrets are derived from. */
+  /** During a handover: the nonce of the next client's credentials. */
   readonly next?: string;
 }
 
-/** An attachment, and which of its holders asked. */
+/** An attachment, with the nonce of the credentials that the client presented. */
 export interface Held extends Attachment {
   readonly nonce: string;
 }
 
-/** A volume on a full store must still be attached to be read. */
+/** Attaching may use the devices' reserve, so that a full cluster stays readable. */
 const forReading = { frees: true } as const;
 
 export class Attachments {
@@ -38,7 +38,7 @@ export class Attachments {
     this.options = options;
   }
 
-  /** What is there already under this id stays as it is. */
+  /** Idempotent: an existing attachment with this ID is returned unchanged. */
   async attach(request: AttachRequest): Promise<AttachmentCredentials> {
     const { tables, clock, random } = this.options;
     const { volume, mode = 'rw', note = '', id = randomUuid(random) } = request;
@@ -76,14 +76,14 @@ export class Attachments {
     throw missingAttachment(volume, id);
   }
 
-  /** Secrets for who is to have it next, beside those that are good already; the same each time until it is settled. */
+  /** Issues a second set of credentials for a handover. Idempotent until `settle`. */
   async offer(volume: string, id: string): Promise<AttachmentCredentials> {
     const nonce = randomHex(this.options.random, 16);
     const row = await this.change(volume, id, (kept) => ({ next: nonce, ...kept }));
     return this.withSecrets({ ...row, nonce: row.next ?? row.nonce });
   }
 
-  /** Ends the handing over: one holder's secrets stay. What these are derived from is told: who came by others is to be cut. */
+  /** Ends a handover, and returns the nonce of the credentials that remain valid. */
   async settle(volume: string, id: string, keep: 'next' | 'present'): Promise<string> {
     const { nonce } = await this.change(volume, id, ({ next, ...kept }) =>
       keep === 'next' && next !== undefined ? { ...kept, nonce: next } : kept,
@@ -121,7 +121,7 @@ export class Attachments {
     );
   }
 
-  /** Its secrets are worth nothing from now on. */
+  /** Revokes the attachment's credentials. */
   async forget(volume: string, id: string): Promise<void> {
     await this.options.tables.delete(refOf(volume, id));
   }
@@ -130,7 +130,7 @@ export class Attachments {
     for (const { id } of await this.list(volume)) await this.forget(volume, id);
   }
 
-  /** The attachment that an export name stands for; undefined when it is not, or no longer, valid. */
+  /** The attachment for an export name. Undefined if the name is invalid or revoked. */
   async authenticate(exportName: string): Promise<Held | undefined> {
     const [volume = '', id = '', tag = '', more] = exportName.split('.');
     if (more !== undefined || !isVolumeId(volume) || !idPattern.test(id)) return undefined;
@@ -140,12 +140,12 @@ export class Attachments {
     return nonce === undefined ? undefined : { ...told(row), nonce };
   }
 
-  /** The key of a pre-shared-key identity, whether there is such an attachment or not. */
+  /** Derives an identity's pre-shared key, without checking that the attachment exists. */
   pskOf(identity: string): Buffer {
     return this.derive(`psk/${identity}`);
   }
 
-  /** The attachment that a proven identity stands for. */
+  /** The attachment for an authenticated PSK identity. */
   async identified(identity: string): Promise<Held | undefined> {
     const [volume = '', id = '', nonce = '', more] = identity.split('.');
     if (more !== undefined || !isVolumeId(volume) || !idPattern.test(id)) return undefined;

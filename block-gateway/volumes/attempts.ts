@@ -33,18 +33,18 @@ export class Attempts {
     this.points = points;
   }
 
-  /** The volume, when an earlier attempt has made it; what one left half made is deleted. */
+  /** Returns the volume if an earlier attempt completed it, and deletes a partial one. */
   async madeBefore(id: string | undefined): Promise<VolumeHead | undefined> {
     if (id === undefined || !isVolumeId(id)) return undefined;
     const present = await findHead(this.options.tables, id);
     if (present === undefined) return undefined;
     const made = present.state === 'ready' ? present : await this.giveUp(present);
-    // Its maker may have died before it listed the volume for good.
+    // That attempt may have died before it updated the index.
     if (made !== undefined) await settleIndex(this.options.tables, made);
     return made;
   }
 
-  /** The clock tells milliseconds, in which a process that stood still begins several attempts: so the microseconds are made up, and never the same in one process. */
+  /** A unique `createdUs`. The clock has only milliseconds, so the microseconds are random. */
   nextUs(): number {
     const { random, clock } = this.options;
     const nowUs = Math.floor(clock.nowUs() / 1000) * 1000 + random.below(1000);
@@ -52,12 +52,13 @@ export class Attempts {
     return this.lastUs;
   }
 
-  /** Listed first, so that no volume is ever unlisted. */
+  /** Writes the index row first, so that no volume is ever unlisted. */
   async begin(wanted: VolumeHead): Promise<VolumeHead> {
     const { tables } = this.options;
     const left = await findHead(tables, wanted.id);
     mayReplace(left);
-    // What tells the two apart: the clock may have gone back. Another attempt over the same one adds other microseconds.
+    // `createdUs` must differ from the old head's and from other attempts', even if the clock was
+    // set back.
     const laterUs = (left?.createdUs ?? 0) + 1 + (wanted.createdUs % 1000);
     const mine = { ...wanted, createdUs: Math.max(wanted.createdUs, laterUs) };
     let head = mine;
@@ -65,7 +66,7 @@ export class Attempts {
     await tables.update(headRef(mine.id), (row) => {
       const before = row === undefined ? undefined : decodeHead(row.meta);
       mayReplace(before);
-      // Of a volume that was deleted and has clones there is a head still: what it shared is given back with this one.
+      // A deleted volume with clones still has a head. The new one inherits its references.
       head = before === undefined ? mine : { ...mine, former: lentTo(before) };
       return rowOf(head);
     });
@@ -73,7 +74,7 @@ export class Attempts {
     return head;
   }
 
-  /** `busy` when somebody has given this attempt up. */
+  /** Fails with `busy` if another attempt has abandoned this one. */
   async finish(made: VolumeHead, last: Partial<VolumeHead> = {}): Promise<VolumeHead> {
     let ready = made;
     await this.options.tables.update(headRef(made.id), (row) => {
@@ -86,24 +87,24 @@ export class Attempts {
     return ready;
   }
 
-  /** After a failure of one's own attempt. True when it is certain that its volume is not ready, and never will be. */
+  /** Rolls back a failed attempt. True if its volume is certain never to become ready. */
   async undo(made: VolumeHead): Promise<boolean> {
     const { tables, log } = this.options;
     try {
       if ((await this.giveUp(made)) !== undefined) return false;
       const left = await findHead(tables, made.id);
       if (left === undefined) await settleIndex(tables, made);
-      // It was ready, and was deleted: its clones still need what it borrowed.
+      // If it became ready and was deleted, its clones still need its references.
       return left?.createdUs !== made.createdUs && left?.former === undefined;
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // It is listed as half made and can be deleted later.
+      // It remains listed, and can be deleted later.
       log.warn({ err: error, volumeId: made.id }, 'could not delete a partly created volume');
       return false;
     }
   }
 
-  /** Returns the volume instead when it is ready: somebody may have been told so, whatever its maker heard. */
+  /** Deletes an attempt's volume, unless it is ready: a client may have seen it by then. */
   private async giveUp(made: VolumeHead): Promise<VolumeHead | undefined> {
     let ready: VolumeHead | undefined;
     await this.options.tables.update(headRef(made.id), (row) => {
@@ -117,7 +118,7 @@ export class Attempts {
   }
 }
 
-/** Under an id there may be what is left of a deleted volume. */
+/** Only the head of a deleted volume may be replaced. */
 function mayReplace(present: VolumeHead | undefined): void {
   if (present !== undefined && present.state !== 'gone') throw beingMade(present.id);
 }

@@ -8,9 +8,9 @@ import { badVolume, type NewContent, newHead, wholeSize } from './new-volume.ts'
 import { attempt, checkReady, requireHead } from './points.ts';
 import type { MakerParts } from './volume-maker.ts';
 
-/** A pin that clones of a read-only volume share has an id that begins so. */
+/** The ID prefix of the pin that the clones of a read-only volume share. */
 const sealedPin = 'sealed';
-/** How often the shared pin may end just before it is used. */
+/** The shared pin may be released just before its use, which needs a retry. */
 const sharedPinTries = 20;
 
 interface From {
@@ -21,7 +21,7 @@ interface From {
 
 interface Point {
   readonly source: VolumeHead;
-  /** Undefined when one is to be made. */
+  /** Undefined if a new pin is needed. */
   readonly pin: Pin | undefined;
   readonly atMs?: number | undefined;
 }
@@ -46,8 +46,8 @@ export class Cloning {
   }
 
   /**
-   * A read-only volume never changes, so its clones share one pin. That pin is removed with the last clone, possibly right now. The next pin then gets
-   * a new ID, because the removal may be repeated.
+   * A read-only volume never changes, so its clones share one pin, released with the last clone.
+   * The next pin gets a new ID, because that release may be retried.
    */
   private async ofSealed(wanted: NewContent, source: VolumeHead): Promise<VolumeHead> {
     for (let tries = 1; ; tries++) {
@@ -67,7 +67,7 @@ export class Cloning {
     const id = wanted.id ?? randomUuid(random);
     const user = `${id}-${randomHex(random, 8)}`;
     const pinId = pin?.id ?? `${source.sealed === true ? sealedPin : 'clone'}-${user}`;
-    // The source may have been smaller at its point.
+    // The source may have been smaller when it was pinned.
     const sizeBytes = wholeSize(wanted.sizeBytes ?? (pin ?? source).sizeBytes);
     const made = await newHead({
       wanted: { ...wanted, id },
@@ -85,7 +85,7 @@ export class Cloning {
         await points.pin(source, { id: pinId, name: '', state: 'hidden', ...when });
       return await this.finish(wanted, head, await points.use(source.id, pinId, user));
     } catch (error) {
-      // Who gave this attempt up may have done so before it took anything.
+      // Another attempt may have purged this one before it began to use the pin.
       if (await attempts.undo(head)) await attempt(() => points.stopUsing(source.id, pinId, user));
       throw error;
     }
@@ -101,7 +101,7 @@ export class Cloning {
   }
 }
 
-/** The same segments, named as another volume's. */
+/** The pin's manifest, with its segments marked as the source volume's. */
 function sharedManifest(pin: Pin): Manifest {
   const { volume, checkpoint, tail } = pin;
   return {

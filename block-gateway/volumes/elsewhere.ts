@@ -2,7 +2,7 @@
  * Volumes that another gateway has open. Acknowledged writes may be only in that gateway's memory and, with durability `local`, flushed ones only on its disk.
  * A volume is therefore taken over only by force or, if `replicated`, after that gateway has had time to close it.
  */
-import { type Clock, Failure } from '#common';
+import { type Clock, Failure, pollUntil } from '#common';
 import { nobody, type VolumeHead } from '../volume/head/head.ts';
 
 export function isElsewhere(head: VolumeHead, gateway: string): boolean {
@@ -18,7 +18,7 @@ export function checkOurs(head: VolumeHead, gateway: string): void {
   });
 }
 
-/** Whether opening the volume here would lose what was flushed there, or what a running guest wrote. */
+/** Fails if opening the volume here could lose flushed writes, or a running guest's. */
 export function checkFlushed(head: VolumeHead, gateway: string): void {
   if (head.durability === 'local') checkOurs(head, gateway);
   if (head.writeBack !== undefined) checkOurs(head, gateway);
@@ -31,15 +31,11 @@ export interface Awaited {
   readonly waitMs: number;
 }
 
-const lookMs = 250;
+const everyMs = 250;
 
-/** A gateway closes idle volumes after a delay, so a client that has just moved here must wait for that. */
+/** Waits for the holder to close the idle volume, for a client that has just moved here. */
 export async function closedElsewhere({ clock, gateway, head, waitMs }: Awaited): Promise<void> {
-  const untilMs = clock.monotonicMs() + waitMs;
-  for (;;) {
-    const now = await head();
-    if (!isElsewhere(now, gateway)) return;
-    if (clock.monotonicMs() >= untilMs) return checkFlushed(now, gateway);
-    await clock.sleep(lookMs);
-  }
+  const isClosed = async () => !isElsewhere(await head(), gateway);
+  if (await pollUntil({ clock, everyMs, limitMs: waitMs }, isClosed)) return;
+  checkFlushed(await head(), gateway);
 }

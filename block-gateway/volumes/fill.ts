@@ -8,7 +8,7 @@ import type { Volume } from '../volume/volume.ts';
 const chunkBytes = 1024 * 1024;
 const zeros = Buffer.alloc(chunkBytes);
 
-/** Returns how many bytes came; the rest of the volume stays zero. Fails `invalid` when they are more than the volume has. */
+/** Returns the source's length. Fails with `image-too-large` if it exceeds the volume. */
 export async function fillVolume(volume: Volume, source: SparseBytes): Promise<number> {
   const gathered = Buffer.alloc(chunkBytes);
   let filled = 0;
@@ -45,7 +45,7 @@ export async function fillVolume(volume: Volume, source: SparseBytes): Promise<n
     }
   }
   const total = offset + filled;
-  // The last sector of an image of odd length is filled up with zeros.
+  // An image may end inside a sector, which is padded with zeros.
   const padded = Math.min(Math.ceil(filled / 512) * 512, chunkBytes);
   gathered.fill(0, filled, padded);
   filled = padded;

@@ -1,10 +1,10 @@
 /**
- * Image files as the content of a volume. The format is found by looking at the content, never by a name; anything but raw goes through
- * `qemu-img` in a process of its own with bounded memory and time, after everything that could make it open another file was refused.
+ * Reads image files. The format is detected from the content, never from the name. qcow2 goes
+ * through `qemu-img` with resource limits, after features that open other files are rejected.
  */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { type Disk, Failure } from '#common';
 import { installAdvice } from '#common/system/distribution';
+import { tryTool } from '#common/system/tools';
 import type { BlockGatewaySettings } from '../settings.ts';
 import { Fields, parseObject } from '../volume/fields.ts';
 
@@ -12,14 +12,15 @@ export type ImageFormat = 'raw' | 'qcow2';
 
 export interface ImageFile {
   readonly format: ImageFormat;
-  /** What a guest sees. */
+  /** The disk size that a guest sees. */
   readonly virtualBytes: number;
 }
 
 const qcowMagic = 0x514649fb;
 const qemuImg = '/usr/bin/qemu-img';
+const infoTimeoutMs = 30_000;
 
-// Formats that qemu-img would read, and we don't: a guest's bytes could name files of this host in them.
+// Rejected formats: an untrusted image could use them to reference files of this host.
 const refusedMagics: readonly {
   readonly at: number;
   readonly bytes: string;
@@ -31,7 +32,7 @@ const refusedMagics: readonly {
   { at: 0, bytes: 'QED\0', name: 'qed' },
 ];
 
-/** Looks at the file and says what it is; `invalid` when it may not become a volume. */
+/** Fails with `bad-image` if the file cannot be imported. */
 export async function inspectImage(
   disk: Disk,
   path: string,
@@ -60,7 +61,7 @@ export async function inspectImage(
   }
 }
 
-/** The header by itself: version 2 or 3, no backing file, no external data file, no encryption. */
+/** Requires version 2 or 3, without a backing file, an external data file or encryption. */
 function checkQcow2(head: Buffer): number {
   const version = head.readUInt32BE(4);
   if (version !== 2 && version !== 3) throw badImage('qcow2-version', String(version));
@@ -74,30 +75,16 @@ function checkQcow2(head: Buffer): number {
 }
 
 async function checkByTool(path: string, settings: BlockGatewaySettings): Promise<void> {
-  const [program, ...args] = limited(settings, [
-    'info',
-    '-f',
-    'qcow2',
-    '--output=json',
-    localFile(path),
-  ]);
-  const printed = await new Promise<string>((resolve, reject) => {
-    const options = { timeout: 30_000, maxBuffer: 1024 * 1024, env: {} };
-    execFile(program, args, options, (error, stdout) => {
-      if (error === null) resolve(stdout);
-      else reject(badImage('qemu-img', error.message.slice(0, 200)));
-    });
-  });
-  const fields = new Fields(parseObject(printed));
-  const told = parseObject(printed);
+  const args = ['info', '-f', 'qcow2', '--output=json', localFile(path)];
+  const info = parseObject(await runQemuImg(settings, args, infoTimeoutMs));
+  const fields = new Fields(info);
   if (fields.text('format') !== 'qcow2') throw badImage('format', fields.text('format'));
-  if (told['backing-filename'] !== undefined) throw badImage('backing-file', 'yes');
+  if (info['backing-filename'] !== undefined) throw badImage('backing-file', 'yes');
   const specific = fields.object('format-specific')?.data;
   if (typeof specific === 'object' && specific !== null && 'data-file' in specific)
     throw badImage('external-data-file', 'yes');
 }
 
-/** A raw image's bytes. */
 export async function* readRaw(disk: Disk, path: string, bytes: number): AsyncIterable<Buffer> {
   const file = await disk.open(path, 'read');
   try {
@@ -113,61 +100,32 @@ export async function* readRaw(disk: Disk, path: string, bytes: number): AsyncIt
   }
 }
 
-/** Lets `qemu-img` write what a guest would see of the image to an NBD export, several requests at a time and without the zeros. */
+/** Writes the image to an NBD export, with parallel requests, skipping zeros. */
 export async function convertImage(
   path: string,
   uri: string,
   settings: BlockGatewaySettings,
 ): Promise<void> {
-  const [program, ...args] = limited(settings, [
-    'convert',
-    '-n',
-    '--target-is-zero',
-    '-W',
-    '-f',
-    'qcow2',
-    '-O',
-    'raw',
-    localFile(path),
-    uri,
-  ]);
-  const child = spawn(program, args, {
-    stdio: ['ignore', 'ignore', 'pipe'],
-    env: {},
-    timeout: settings.convertTimeoutMs,
-    killSignal: 'SIGKILL',
-  });
-  await endOf(child);
+  const flags = ['-n', '--target-is-zero', '-W', '-f', 'qcow2', '-O', 'raw'];
+  const args = ['convert', ...flags, localFile(path), uri];
+  await runQemuImg(settings, args, settings.convertTimeoutMs);
 }
 
-async function endOf(child: ChildProcess): Promise<void> {
-  let complaint = '';
-  child.stderr?.on('data', (text: Buffer) => {
-    if (complaint.length < 1000) complaint += text.toString('utf8');
-  });
-  await new Promise<void>((resolve, reject) => {
-    child.on('error', (error) => reject(badImage('qemu-img', error.message)));
-    child.on('close', (code, signal) => {
-      if (code === 0) resolve();
-      else reject(badImage('qemu-img', `${signal ?? code} ${complaint.slice(0, 200)}`));
-    });
-  });
-}
-
-/** `prlimit` bounds the address space and CPU time of what it starts. */
-function limited(settings: BlockGatewaySettings, args: readonly string[]): [string, ...string[]] {
+/** Runs `qemu-img` under `prlimit`, which bounds its address space, CPU time and open files. */
+async function runQemuImg(
+  settings: BlockGatewaySettings,
+  args: readonly string[],
+  timeoutMs: number,
+): Promise<string> {
   const seconds = Math.ceil(settings.convertTimeoutMs / 1000);
-  return [
-    '/usr/bin/prlimit',
-    `--as=${settings.convertMemoryBytesMax}`,
-    `--cpu=${seconds}`,
-    '--nofile=64',
-    qemuImg,
-    ...args,
-  ];
+  const limits = [`--as=${settings.convertMemoryBytesMax}`, `--cpu=${seconds}`, '--nofile=64'];
+  const command = ['/usr/bin/prlimit', ...limits, qemuImg, ...args];
+  const { stdout, failure } = await tryTool(command, { timeoutMs });
+  if (failure !== undefined) throw badImage('qemu-img', failure.sentence.slice(0, 200));
+  return stdout;
 }
 
-/** A path that can't be taken for a protocol or an option. */
+/** The prefix keeps `qemu-img` from parsing the path as a protocol or an option. */
 function localFile(path: string): string {
   return `file:${path}`;
 }

@@ -1,4 +1,4 @@
-/** Converts a qcow2 file into a volume: `qemu-img` writes to it through an NBD server that is there for this one client. */
+/** Imports a qcow2 file: `qemu-img` writes to the volume through a temporary NBD server. */
 import { tmpdir } from 'node:os';
 import {
   type Clock,
@@ -29,12 +29,12 @@ export async function importQcow2(
   file: string,
 ): Promise<void> {
   const { settings, net = systemNet } = options;
-  // The name can't be guessed, and a path under the data folder may be too long for a socket.
+  // The name is unguessable. A path in the data folder could be too long for a socket.
   const name = randomHex(options.random, 16);
   const path = joinPath(tmpdir(), `pileus-import-${name}.sock`);
   const server = createNbdServer({
     ...options,
-    // The caller's options may carry the registry, in which the gateway's own server already counts.
+    // The gateway's main server has registered the same metrics already.
     metrics: undefined,
     net,
     exports: {

@@ -1,4 +1,4 @@
-/** Which volumes a project has: a row for each under the project's partition key, written before the volume and deleted after it. */
+/** The index of a project's volumes. A row is written before its volume, and deleted after. */
 import type { RowRef, RowValue, Tables } from '#cluster';
 import { Failure } from '#common';
 import { sameVersion } from '#wire';
@@ -28,15 +28,15 @@ function rowOf(head: VolumeHead): RowValue {
   return { meta, bytes: sizeBytes, body: Buffer.alloc(0) };
 }
 
-/** Ahead of the head. A replacement is not listed: the volume's content row names it. */
+/** Call before writing the head. Replacements are not indexed: the content row lists them. */
 export async function putIndex(tables: Tables, head: VolumeHead): Promise<void> {
   if (head.contentOf !== undefined) return;
   await tables.put(indexRef(head.project, head.id), rowOf(head));
 }
 
 /**
- * After a change of the head: lists the volume as it is now, or takes it off the list. The row is read before the head and replaced only if it is still the
- * same, so a process that stood still cannot undo what another has listed since.
+ * Updates or deletes the index row to match the head. The row is read before the head and replaced
+ * only if unchanged, so a stalled process cannot undo a newer update.
  */
 export async function settleIndex(
   tables: Tables,
@@ -63,7 +63,7 @@ export async function settleIndex(
 
 export interface IndexPage {
   readonly entries: readonly IndexEntry[];
-  /** Ask for what follows this; undefined at the end. */
+  /** The marker for the next page; undefined on the last. */
   readonly next: string | undefined;
 }
 
@@ -93,7 +93,7 @@ export async function pageIndex(
   return { entries, next: page.more ? entries.at(-1)?.id : undefined };
 }
 
-/** All of a project's volumes of this name; names need not be unique. */
+/** Names need not be unique. Stops after the page on which it has found two. */
 export async function idsByName(tables: Tables, project: string, name: string): Promise<string[]> {
   const ids: string[] = [];
   let marker: string | undefined;

@@ -1,4 +1,7 @@
-/** Unused volumes whose head still names this gateway, after a crash or a failed close. Other gateways cannot open them until this one has recovered and closed them. */
+/**
+ * Closes unused volumes whose head still names this gateway, after a crash or a failed close. Until
+ * then, other gateways cannot open them.
+ */
 import { isFailure, type Timer } from '#common';
 import type { EngineContext } from '../volume/context.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
@@ -8,7 +11,6 @@ import { checkFlushed, checkOurs } from './elsewhere.ts';
 import { mayPass, OpenVolumes, type OpenVolumesOptions } from './open-volumes.ts';
 
 export class LeftVolumes {
-  /** What is open here, and tells when something is left. */
   readonly held: OpenVolumes;
   private readonly options: Omit<OpenVolumesOptions, 'onLeft'>;
   private readonly closing = new Set<string>();
@@ -20,18 +22,18 @@ export class LeftVolumes {
     this.held = new OpenVolumes({ ...options, onLeft: (id) => this.closeLater(id) });
   }
 
-  /** Whether this gateway may open a volume; one that is opened only to be closed may be another's by now. */
+  /** Fails if this gateway may not open the volume. Opening only to close never takes it over. */
   check(head: VolumeHead, gateway: string): void {
     if (this.closing.has(head.id)) checkOurs(head, gateway);
     else checkFlushed(head, gateway);
   }
 
-  /** Ids in hexadecimal digits, as logs have them. */
+  /** The IDs are in hexadecimal, as in write logs. */
   async closeAll(ids: ReadonlySet<string>): Promise<void> {
     for (const id of ids) await this.close(volumeIdText(Buffer.from(id, 'hex')));
   }
 
-  /** Tried until it is done, or somebody has it open. */
+  /** Retried until it succeeds, or the volume is in use again. */
   private async close(id: string): Promise<void> {
     const { held } = this;
     if (held.has(id)) return;
@@ -62,7 +64,7 @@ export class LeftVolumes {
   }
 }
 
-/** What an earlier process had open here when it ended, by what it left behind; ids in hexadecimal digits. */
+/** The volumes that the previous process left open, as hexadecimal IDs. */
 export async function leftHere(context: EngineContext): Promise<ReadonlySet<string>> {
   const { kept, logFiles, openNotes } = context;
   const noted: string[] = [];
@@ -72,7 +74,7 @@ export async function leftHere(context: EngineContext): Promise<ReadonlySet<stri
   return new Set([...kept.claimants(), ...logFiles.claimants(), ...noted]);
 }
 
-/** By its head row; perhaps, when that cannot be read. */
+/** Assumes that it is if the head row cannot be read. */
 async function isOpenHere({ tables, gateway }: EngineContext, id: string): Promise<boolean> {
   try {
     return (await findHead(tables, id))?.gateway === gateway;

@@ -90,7 +90,7 @@ export class LimitedDevice implements NbdDevice {
     this.volume.prefetch(offset, length);
   }
 
-  /** A read of nothing costs like any other: with limits, it goes the way of all reads. */
+  /** Under QoS limits, holes take the ordinary read path, so that they are charged too. */
   isHole(offset: number, length: number): boolean {
     if (!this.policy().mayReadNow(this.writer)) return false;
     return this.volume.limits.unlimited && this.volume.isHole(offset, length);

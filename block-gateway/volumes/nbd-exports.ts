@@ -27,22 +27,22 @@ import type { OpenPoint } from './service.ts';
 import type { VolumesOfGateway } from './volumes.ts';
 
 export interface VolumeExportsOptions {
-  /** Clients of the network may open volumes by their ids. */
+  /** Lets network clients open volumes by ID, without credentials. */
   readonly openExports?: boolean;
-  /** Which volumes clients of the unix socket may list; undefined for none. */
+  /** The project whose volumes clients of the unix socket may list, if any. */
   readonly listProject?: () => Promise<string | undefined>;
-  /** Whether this attachment is of a guest at this compute host; no host reaches anything where this is not said. */
+  /** Whether the attachment's guest runs on this compute host. If unset, none does. */
   readonly isAt?: (
     host: string,
     of: { readonly volume: string; readonly attachment: string },
   ) => Promise<boolean>;
-  /** Clients wait for this. */
+  /** Clients wait until this resolves. */
   readonly ready?: Promise<void> | undefined;
-  /** Whether the secret suffices for guests on this machine, so that their disks do not depend on `isAt`. */
+  /** Whether the secret suffices for local guests, so that they do not depend on `isAt`. */
   readonly trustsLocalGuests?: () => boolean;
 }
 
-/** What a name stands for to the client who says it. */
+/** The access that an export name grants to a client. */
 interface Granted {
   readonly volume: string;
   readonly snapshot?: string;
@@ -55,7 +55,7 @@ interface Granted {
 type Opened = NbdAttachment & { readonly writer?: NbdWriter };
 
 const contextsMax = 64;
-/** No id of a snapshot has a colon in it. */
+/** Snapshot IDs contain no colon, so they never match. */
 const instant = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,3})?Z$/;
 
 export function volumeExports(
@@ -68,7 +68,7 @@ export function volumeExports(
 class VolumeExports implements NbdExports {
   private readonly volumes: VolumesOfGateway;
   private readonly options: VolumeExportsOptions;
-  /** The connections of each volume, and by what they came. */
+  /** By volume, each connection's disconnect function and grant. */
   private readonly cuts = new Map<string, Map<() => void, Granted>>();
 
   constructor(volumes: VolumesOfGateway, options: VolumeExportsOptions) {
@@ -97,13 +97,13 @@ class VolumeExports implements NbdExports {
       return { sizeBytes: one?.sizeBytes ?? info.sizeBytes, readOnly, contexts };
     } catch (error) {
       if (isFailure(error, 'missing')) return undefined;
-      // Nobody remembers that instant.
+      // The time is outside the retention period.
       if (isFailure(error, 'conflict') && atMs !== undefined) return undefined;
       throw error;
     }
   }
 
-  /** How large it was then is known when it is opened. */
+  /** The size at a point in time is known only after opening it. */
   private async past(granted: Granted): Promise<NbdExportInfo> {
     const { device, release } = await this.openPoint(granted);
     const { sizeBytes } = device;
@@ -121,7 +121,7 @@ class VolumeExports implements NbdExports {
         : await this.openVolume(granted, options);
     if (options.client.host !== undefined) this.replace(granted);
     let uncount = () => {};
-    // A connection that was cut no longer counts, although its requests may still be ending.
+    // A closed connection stops counting at once, although its requests may still be ending.
     const forget = this.remember(granted, () => {
       uncount();
       options.cut();
@@ -137,7 +137,7 @@ class VolumeExports implements NbdExports {
         this.volumes.nbdWriters.add(opened.writer);
         await this.volumes.router.writers.admit(opened.writer);
       }
-      // What was granted may have ended before this connection was there to be cut.
+      // The grant may have been revoked before this connection was registered.
       if (
         (await this.grant(name, options.client)) === undefined ||
         opened.writer?.volume.head.mirror
@@ -262,8 +262,8 @@ class VolumeExports implements NbdExports {
   }
 
   /**
-   * A hypervisor has one connection for a disk. When it comes again the one before is over, whether or not its end was noticed here: nothing tells of
-   * a broken network, and a socket that is not read, because too many requests wait, tells of nothing.
+   * Closes the hypervisor's previous connection to this disk. It may be half-open: a broken network
+   * goes unnoticed, and so does a close while the socket is paused.
    */
   private replace({ volume, attachment, nonce }: Granted): void {
     for (const [cut, by] of this.cuts.get(volume) ?? [])
@@ -285,7 +285,6 @@ function grantOf({ volume, id, nonce, mode }: Held): Granted {
   return { volume, attachment: id, nonce, readOnly: mode === 'ro' };
 }
 
-/** Whether a connection that came by this is one of those that end. */
 function isOf(by: Granted, { attachment, butNonce }: Ended): boolean {
   if (attachment === undefined) return true;
   return attachment === by.attachment && (butNonce === undefined || butNonce !== by.nonce);
@@ -295,7 +294,7 @@ function dirtyRun(run: { readonly bytes: number; readonly differs: boolean }): S
   return { bytes: run.bytes, flags: run.differs ? dirtyFlag : 0 };
 }
 
-/** A pin that can't be let go of now goes at the next start of this gateway. */
+/** A pin that cannot be released now is released at the gateway's next start. */
 async function letGo(point: { readonly volume: ReadOnlyVolume; release(): Promise<void> }) {
   try {
     await point.release();

@@ -1,10 +1,10 @@
-/** Rekeys an encrypted volume: its data keys are wrapped with another key, and no data is rewritten. */
+/** Rekeys an encrypted volume by wrapping its data keys with another key. */
 import { Failure } from '#common';
 import { type KeyStore, rewrap } from '../volume/ciphers.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
 import { badVolume } from './new-volume.ts';
 
-/** What is to be done to the head. */
+/** Returns the change to apply to the head. */
 export async function newKey(
   keys: KeyStore,
   { id, encryption: before }: VolumeHead,

@@ -10,7 +10,7 @@ import type { ChangeVolume, CreateVolume } from './service.ts';
 const nameLengthMax = 255;
 const retentionSMax = 366 * 86_400;
 
-/** Content to be made: a new volume's, or with `contentOf` the replacement for that volume's. */
+/** A new volume's content or, with `contentOf`, a replacement for that volume's. */
 export type NewContent = CreateVolume & { readonly contentOf?: string };
 
 export interface NewHeadParts {
@@ -19,7 +19,7 @@ export interface NewHeadParts {
   readonly nowUs: number;
   readonly random: Random;
   readonly keys: KeyStore;
-  /** What it is a clone of. */
+  /** Set for a clone. */
   readonly source?: VolumeHead;
 }
 
@@ -102,7 +102,6 @@ export function checkSnapshot(id: string, name: string): void {
   throw new Failure('invalid', 'bad-snapshot', message);
 }
 
-/** The head with what a user wants changed. */
 export function changedHead(
   present: VolumeHead,
   change: ChangeVolume,
@@ -110,7 +109,7 @@ export function changedHead(
 ): VolumeHead {
   const { sealed, ...changed } = { ...present, ...change };
   const begins = (present.retentionS ?? 0) === 0 && (changed.retentionS ?? 0) > 0;
-  // Who has it open would go on writing without times, or flushing to its own disk.
+  // Another holder would continue without timestamps, or with its old durability.
   if (begins || changed.durability !== present.durability) checkOurs(present, gateway);
   return {
     ...changed,

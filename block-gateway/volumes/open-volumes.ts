@@ -1,4 +1,4 @@
-/** The gateway's open volumes. All local users share one instance, which is closed after an idle delay. */
+/** The gateway's open volumes. Local users share one instance, which closes when idle. */
 import { type Clock, Failure, isFailure, type Logger, type Timer } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
 import type { Volume } from '../volume/volume.ts';
@@ -9,18 +9,18 @@ export interface OpenVolumesOptions {
   readonly settings: BlockGatewaySettings;
   readonly log: Logger;
   readonly open: (id: string) => Promise<Volume>;
-  /** Told of a volume that was closed, or could not be opened, while the store could not be reached: perhaps nobody else can open it. */
+  /** Called after a failed open or close that may have left this gateway in the head row. */
   readonly onLeft: (id: string) => void;
 }
 
 interface Held {
   readonly opening: Promise<Volume>;
-  /** Once it is open. */
+  /** Set once `opening` has resolved. */
   volume?: Volume;
-  /** Clients, and work of the gateway's own, such as letting go of a snapshot, which ends by itself. */
+  /** Counts clients and the gateway's own short operations, such as releasing a snapshot. */
   users: number;
   clients: number;
-  /** Told when there is no user any more. */
+  /** Called when `users` reaches 0. */
   readonly unused: (() => void)[];
   idle: Timer | undefined;
 }
@@ -51,7 +51,7 @@ export class OpenVolumes {
     return this.held.get(id)?.clients ?? 0;
   }
 
-  /** Forgets an instance that has been fenced. Its head row is another gateway's now. */
+  /** Discards a fenced instance, without touching the head row. */
   async dropLost(id: string): Promise<void> {
     const held = this.held.get(id);
     if (held !== undefined) await this.closeHeld(id, held, 'lost');
@@ -69,7 +69,7 @@ export class OpenVolumes {
     });
   }
 
-  /** Opens it for a client. */
+  /** Opens the volume for a client. */
   async open(id: string): Promise<OpenVolume> {
     const held = await this.take(id);
     held.clients++;
@@ -91,7 +91,7 @@ export class OpenVolumes {
   }
 
   private async take(id: string): Promise<Held> {
-    // Who could not be closed is open.
+    // A volume that failed to close remains open.
     while (this.closings.has(id)) await this.closings.get(id)?.catch(() => undefined);
     if (this.closed)
       throw new Failure('closed', 'gateway-closed', 'The gateway is stopping. Retry later');
@@ -101,7 +101,7 @@ export class OpenVolumes {
     return held;
   }
 
-  /** It could not be opened. By then its head row may say that it is open here. */
+  /** After a failed open, the head row may name this gateway already. */
   private drop(id: string, held: Held, error: unknown): void {
     if (this.held.get(id) === held) {
       this.held.delete(id);
@@ -134,7 +134,7 @@ export class OpenVolumes {
     return held;
   }
 
-  /** Opens it for work of the gateway's own, for as long as that takes. */
+  /** Holds the volume open for one of the gateway's own operations. */
   async within<T>(id: string, work: (volume: Volume) => Promise<T>): Promise<T> {
     const held = await this.take(id);
     let volume: Volume;
@@ -179,7 +179,7 @@ export class OpenVolumes {
     this.rest(id, held);
   }
 
-  /** Closes it when nobody uses it for a while. */
+  /** Schedules the idle close. */
   private rest(id: string, held: Held): void {
     if (held.users > 0 || this.held.get(id) !== held) return;
     const idle = this.options.clock.after(this.options.settings.idleCloseMs, () => {
@@ -225,7 +225,7 @@ export class OpenVolumes {
     return closing;
   }
 
-  /** What neither store nor log takes is in its memory alone. */
+  /** If closing fails, the volume stays open: its memory has the only copy of some writes. */
   private async closeOrKeep(id: string, held: Held, volume: Volume): Promise<void> {
     try {
       await volume.close();
@@ -246,7 +246,7 @@ export class OpenVolumes {
   }
 }
 
-/** What was tried may succeed later. */
+/** Whether the error is transient. */
 export function mayPass(error: unknown): boolean {
   return isFailure(error, 'busy') || isFailure(error, 'unreachable');
 }

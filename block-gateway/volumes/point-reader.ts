@@ -47,7 +47,7 @@ export class PointReader {
     }
   }
 
-  /** Once at start: what readers of a life before this one had pinned. */
+  /** Called at startup to release the pins of the previous process's readers. */
   async forgetAll(): Promise<void> {
     const { tables, gateway } = this.context;
     const page = await tables.list({ table: readerTable, partition: gateway, limit: readersMax });

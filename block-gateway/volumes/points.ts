@@ -1,4 +1,4 @@
-/** Creates, uses and releases the pins of open and closed volumes, and purges deleted volumes after their last pin. */
+/** Creates, uses and releases pins, and purges deleted volumes after their last pin. */
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from '../volume/context.ts';
 import { decodeHead, endOf, headRef, type Lent, type VolumeHead } from '../volume/head/head.ts';
@@ -40,14 +40,14 @@ export interface PointsOptions {
   readonly context: EngineContext;
   readonly open: OpenVolumes;
   readonly router: () => Router;
-  /** A volume is deleted for good: what else was kept for it can go. */
+  /** Releases a purged volume's external references. */
   readonly ended: (lent: Lent) => Promise<void>;
 }
 
-/** By volume, the id of its snapshot. */
+/** Snapshot IDs by volume. */
 type Wanted = ReadonlyMap<string, string>;
 
-/** Which volume: ids may be used again, by who repeats what another began. */
+/** Identifies one incarnation of a volume, since a retry may reuse the ID. */
 type Made = Pick<VolumeHead, 'id' | 'createdUs'>;
 
 const keyOf = ({ id, createdUs }: Made): string => `${id}/${createdUs}`;
@@ -58,21 +58,21 @@ export class Points {
   private readonly options: PointsOptions;
   private readonly purging = new Map<string, { again: boolean; done: Promise<void> }>();
   private readonly endings = new Map<string, Promise<void>>();
-  /** The pinning of several volumes that is going on: two that share volumes would wait for each other. */
+  /** Serializes group snapshots, since two with common volumes would deadlock. */
   private together: Promise<unknown> = Promise.resolve();
 
   constructor(options: PointsOptions) {
     this.options = options;
   }
 
-  /** Pins what is there now, or was at an instant; repeated with the same id it returns the same pin. */
+  /** Pins the current state or a point in time. A retry with the same ID returns the same pin. */
   pin(head: VolumeHead, request: PinRequest): Promise<Pin> {
     return this.options.router().atHolder(head, (holder, now) => holder.pin(now, request));
   }
 
   async pinHere(head: VolumeHead, request: PinRequest): Promise<Pin> {
     const { open } = this.options;
-    // An open volume knows its pins, and keeps what they refer to. What it does not know was left by an attempt from before it was opened.
+    // An open volume tracks its pins in memory, so only a closed one is pinned by row alone.
     if (head.gateway === '' && !open.has(head.id) && request.meeting === undefined) {
       const pin = await this.pinAtRest(head, request);
       if (pin !== undefined) return pin;
@@ -82,8 +82,10 @@ export class Points {
   }
 
   /**
-   * Snapshots of several volumes at one instant: all, or none. Attempts may run side by side. Each marks the rows before it tells of them, and takes back
-   * only rows that it saw before it found the set incomplete, and that nobody has marked since: so none takes back what another has told of.
+   * Snapshots several volumes at one instant, all or none. Attempts may run concurrently. Each
+   * marks the rows (`isTold`) before it returns them. It rolls back only rows that it read before
+   * it found the set incomplete, and that are unchanged since. So no attempt rolls back a snapshot
+   * that another has returned.
    */
   async snapshotTogether(heads: readonly VolumeHead[], wanted: Wanted): Promise<readonly Pin[]> {
     const left = await this.findAll(wanted);
@@ -131,14 +133,14 @@ export class Points {
     );
   }
 
-  /** The rows that there are, in whatever state. */
+  /** The existing rows, in any state. */
   private async findAll(wanted: Wanted): Promise<Pin[]> {
     const { tables } = this.options.context;
     const found = await Promise.all([...wanted].map(([volume, id]) => findPin(tables, volume, id)));
     return found.flatMap((pin) => pin ?? []);
   }
 
-  /** All of these snapshots, when they are there and stay. */
+  /** Marks and returns the snapshots, if all of them exist. */
   private async tellOf(wanted: Wanted): Promise<readonly Pin[] | undefined> {
     const found = (await this.findAll(wanted)).filter(isSnapshot);
     if (found.length < wanted.size) return undefined;
@@ -149,7 +151,7 @@ export class Points {
     return found;
   }
 
-  /** What an attempt left, which may have been cut off while it took it back itself: then nobody sees the snapshot, and it is in the way. */
+  /** Removes an earlier attempt's pin, which may be hidden already but still blocks its ID. */
   private async takeBack(left: Pin): Promise<void> {
     const now = await this.change(left.volume, left.id, (present) => {
       const isAsSeen = isSamePin(present, left) && present.isTold === left.isTold;
@@ -158,7 +160,7 @@ export class Points {
     if (now?.state === 'live') throw contended();
   }
 
-  /** Undefined when somebody opened the volume meanwhile, or must. */
+  /** Undefined if the volume was opened meanwhile, or must be opened for this pin. */
   private async pinAtRest(head: VolumeHead, request: PinRequest): Promise<Pin | undefined> {
     const { tables } = this.options.context;
     const mine = request.atMs === undefined ? this.pinOf(head, request) : undefined;
@@ -170,14 +172,14 @@ export class Points {
       const told = await tellOfPin(tables, head.id, request.id);
       return told?.isDraft !== true && (await this.isAtRest(head)) ? told : undefined;
     }
-    // Another attempt's draft is as good as ours when it refers to what the head does.
+    // Another attempt's draft can be confirmed if it pins the same state.
     if (present.state !== mine?.state || !isSamePoint(present, mine)) return undefined;
     if (await this.isAtRest(head)) return await confirmPin(tables, present);
     await takeBackDraft(tables, mine);
     return undefined;
   }
 
-  /** An opener raises the epoch before it lists the pins, so either this check fails or the opener sees the pin. */
+  /** An open raises the epoch before it lists pins, so this check fails or the open sees ours. */
   private async isAtRest(head: VolumeHead): Promise<boolean> {
     let still = false;
     await changeHead(this.options.context.tables, head.id, (now) => {
@@ -187,7 +189,7 @@ export class Points {
     return still;
   }
 
-  /** Of a volume as it is stored in the cluster. */
+  /** The pin for a closed volume's current state. */
   private pinOf(head: VolumeHead, { id, name, state }: PinRequest): Pin {
     const { checkpoint, sizeBytes } = head;
     const border = endOf(head);
@@ -204,7 +206,7 @@ export class Points {
     };
   }
 
-  /** One that nobody sees, and that is not ending; of several the first. */
+  /** The first confirmed, hidden pin whose ID has the prefix. */
   async findHidden(volume: string, prefix: string): Promise<Pin | undefined> {
     const pins = await listPins(this.options.context.tables, volume);
     return pins.find(
@@ -216,13 +218,13 @@ export class Points {
     return usePin(this.options.context.tables, volume, pin, user);
   }
 
-  /** A user is done with a pin; one that nobody sees or uses any more goes away. */
+  /** Also deletes the pin if it is hidden and this was its last user. */
   async stopUsing(volume: string, pin: string, user: string): Promise<void> {
     await stopUsing(this.options.context.tables, volume, pin, user);
     await this.endIfUnused(volume, pin);
   }
 
-  /** A snapshot disappears for its owner; clones keep what they share. */
+  /** Deletes a snapshot from its owner's view. The pin remains while clones use it. */
   async hide(volume: string, pin: string): Promise<void> {
     const hidden = await this.change(volume, pin, (present) =>
       present.state === 'live' ? { ...present, state: 'hidden' } : present,
@@ -240,7 +242,7 @@ export class Points {
     return changed;
   }
 
-  /** Of a volume that was just opened: pins that could not be let go without that. */
+  /** Releases the leftover pins of a volume that was just opened. */
   async endLeft(volume: string, pins: readonly Pin[]): Promise<void> {
     try {
       if (pins.some(({ isDraft }) => isDraft === true))
@@ -256,7 +258,7 @@ export class Points {
     }
   }
 
-  /** One after the other: who ends a pin must not do so by a mark that somebody else is about to take back. */
+  /** Serialized per pin, so that no call relies on a mark that another is about to clear. */
   private async endIfUnused(volume: string, id: string): Promise<void> {
     const key = `${volume}/${id}`;
     const before = this.endings.get(key) ?? Promise.resolve();
@@ -308,15 +310,15 @@ export class Points {
     }
     await deletePinRow(context.tables, pin);
     if (head?.state !== 'gone') return;
-    // The running removal, which may be our caller, checks again.
+    // The running purge, which may be our caller, checks again.
     const running = this.purging.get(keyOf(head));
     if (running === undefined) await this.purge(head);
     else running.again = true;
   }
 
   /**
-   * Deletes what a volume wrote, or marks it as gone while clones share it. One at a time; who comes meanwhile waits for that one. Another volume that was
-   * made under its id since is left alone.
+   * Deletes a volume's data, or marks it `gone` while clones share it. Concurrent calls share one
+   * run. A newer volume with the same ID is not affected.
    */
   async purge(head: Made): Promise<void> {
     const key = keyOf(head);
@@ -337,7 +339,7 @@ export class Points {
       try {
         await this.purgeOnce(head);
       } catch (error) {
-        // Somebody else has deleted it meanwhile, and perhaps made another.
+        // Another process may have purged it meanwhile, and reused its ID.
         if (!isFailure(error, 'missing') || (await this.find(head)) !== undefined) throw error;
       }
     }
@@ -348,7 +350,7 @@ export class Points {
       if (pin.state === 'live') await this.hide(id, pin.id);
       else await this.endIfUnused(id, pin.id);
     } catch (error) {
-      // Somebody has deleted the snapshot at the same time: that is what was wanted.
+      // A concurrent request has deleted the snapshot.
       if (!isFailure(error, 'missing')) throw error;
     }
   }
@@ -365,12 +367,12 @@ export class Points {
     if ((await this.find(made)) === undefined) return;
     if (!(await deleteVolumeBlobs(context, made))) {
       await changeThisHead(tables, made, (head) => ({ ...head, state: 'gone' }));
-      // A snapshot that was taken, or being deleted, while the volume was, goes with it.
+      // Snapshots that were being created or deleted concurrently are deleted too.
       const pins = await listPins(tables, id);
-      // Those of another volume, which has its id by now, do not.
+      // If the ID was reused meanwhile, the pins belong to the new volume.
       if ((await this.find(made)) === undefined) return;
       for (const pin of pins) await this.endOfDeleted(id, pin);
-      // The last clone may have gone while this was decided.
+      // The last clone may have been deleted meanwhile.
       if ((await listPins(tables, id)).length > 0) return;
       await deleteVolumeBlobs(context, made);
     }
@@ -382,7 +384,7 @@ export class Points {
       if (parent !== undefined) await this.stopUsing(parent.volume, parent.pin, parent.user ?? id);
     }
     await deleteBootSet(tables, id);
-    // While there is a head the deletion can be asked for again; without one nothing would take the volume off the list.
+    // Update the index first: once the head is deleted, no retry would remove its row.
     if (head.state !== 'creating') await settleIndex(tables, head);
     await tables.update(headRef(id), (present) =>
       present !== undefined && decodeHead(present.meta).createdUs === made.createdUs
@@ -391,7 +393,6 @@ export class Points {
     );
   }
 
-  /** The snapshots that a user sees. */
   async snapshots(volume: string): Promise<Pin[]> {
     const pins = await listPins(this.options.context.tables, volume);
     return pins.filter(isSnapshot);
@@ -403,7 +404,7 @@ export class Points {
   }
 }
 
-/** What an undo does: complaints are logged by the caller's own failure. */
+/** Best-effort cleanup: ignores expected failures, but not bugs. */
 export async function attempt(work: () => Promise<unknown>): Promise<void> {
   try {
     await work();

@@ -19,9 +19,9 @@ interface Store {
   readonly drain?: (() => Promise<void>) | undefined;
 }
 
-/** A checkpoint may be replaced while it is read; more often than this in a row it is damage. */
+/** A checkpoint may be replaced while it is read. More failures in a row mean corruption. */
 const attemptsMax = 5;
-/** Checkpoints that the head may be made to name next. */
+/** How many future checkpoints of the head count as referenced. */
 const serialsAhead = 3;
 
 export function volumeReferrers(store: Store): Referrers {
@@ -60,7 +60,7 @@ async function ofPin(store: Store, volume: string, id: string, found: Found): Pr
   await settled(findBoth, walk);
 }
 
-/** Walks the newest there is, and again when it was changed meanwhile; a failure counts only when nothing changed. */
+/** Retries `walk` on the newer row after a concurrent change. Other failures are rethrown. */
 async function settled<T>(
   find: () => Promise<T | undefined>,
   walk: (now: T) => Promise<void>,
@@ -84,7 +84,7 @@ async function walkHead(store: Store, head: VolumeHead, found: Found): Promise<v
   const isGoing = head.state === 'deleting';
   for (const manifest of all)
     await walkManifest(store, { volume, epoch, manifest, found, isGoing });
-  // Their segments are named by what came after them; the blobs themselves may be half gone.
+  // Later checkpoints list their segments, and their own parts may be partly deleted.
   for (const retired of head.retired ?? []) nameParts(volume, retired, retired.parts, found);
   const { serial = 0, parts = 0 } = head.checkpoint ?? {};
   for (let ahead = serial; ahead <= serial + serialsAhead; ahead++)
@@ -93,11 +93,14 @@ async function walkHead(store: Store, head: VolumeHead, found: Found): Promise<v
 
 interface Walk {
   readonly volume: string;
-  /** The newest of the volume's epochs. */
+  /** The volume's current epoch. */
   readonly epoch: number;
   readonly manifest: Manifest;
   readonly found: Found;
-  /** A volume that is being deleted, or a pin that is ending or a draft: its checkpoints may be gone already, its parent's too, which that one's pin keeps while it is used. */
+  /**
+   * Set for a volume that is being deleted, and for an ending or draft pin. Its checkpoints may be
+   * deleted already, including a parent's.
+   */
   readonly isGoing?: boolean;
 }
 
@@ -113,7 +116,7 @@ async function walkCheckpoint(store: Store, walk: Walk, ref: CheckpointRef): Pro
   nameParts(volumeId, ref, ref.parts, walk.found);
   for (let part = 0; part < ref.parts; part++) {
     const id = checkpointBlobId(volumeId, ref, part);
-    // A deletion that was cut off takes the parts last, and from the last on: what it left is for it to take.
+    // Deletion removes the parts last, in reverse order, and its retry removes the rest.
     if (walk.isGoing === true && (await store.blobs.stat(id)) === undefined) return;
     const source = await readBlob(store.blobs, id, checkpointPartBytesMax);
     for (const blobId of segmentBlobsOf(source, { volumeId, epoch, serial }, part))
@@ -131,7 +134,7 @@ function nameParts(
   for (let part = 0; part < parts; part++) found(checkpointBlobId(volume, checkpoint, part));
 }
 
-/** An opening stores some segments again under its own epoch, so those up to the volume's newest count. */
+/** Recovery uploads some segments again under its own epoch, so all later epochs count. */
 async function walkRun(store: Store, { volume, epoch, found }: Walk, run: Run): Promise<void> {
   const writer = run.volume ?? volume;
   const lastEpoch = run.volume === undefined ? Math.max(run.epoch, epoch) : run.epoch;
@@ -164,7 +167,7 @@ async function lastStored(
   return last;
 }
 
-/** Batches of a replicated write log. */
+/** The batches of a replicated write log that is stored as blobs. */
 async function walkTail(
   { blobs }: Store,
   segment: {

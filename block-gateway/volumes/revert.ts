@@ -12,12 +12,12 @@ export interface Revert {
   readonly pin: Pin;
   /** The head when the request began. */
   readonly before: VolumeHead;
-  /** The head when the volume was found closed. */
+  /** The head after the volume was closed. */
   readonly closed: VolumeHead;
   readonly nowUs: number;
 }
 
-/** What becomes of the head. A request may be overtaken by its own repeat or by another revert, and must not take back what was written after those. */
+/** A request that a retry or another revert has overtaken must not discard later writes. */
 export function afterRevert(present: VolumeHead, revert: Revert): VolumeHead {
   const { id, pin, before, closed, nowUs } = revert;
   const facts = { volumeId: present.id };
@@ -38,12 +38,12 @@ export function afterRevert(present: VolumeHead, revert: Revert): VolumeHead {
   };
 }
 
-/** The ids of the last reverts, newest first. */
+/** The IDs of the last reverts, newest first. */
 export function revertsOf({ revertedBy, revertedEarlierBy = [] }: VolumeHead): readonly string[] {
   return revertedBy === undefined ? [] : [revertedBy, ...revertedEarlierBy];
 }
 
-/** The head must be that of a volume nobody has open. */
+/** The volume must be closed. */
 function revertedHead(head: VolumeHead, pin: Pin, nowUs: number): VolumeHead {
   const end = endOf(head);
   const { checkpoint } = head;

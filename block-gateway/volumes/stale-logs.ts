@@ -13,7 +13,7 @@ export interface StaleLogsOptions {
   readonly log: Logger;
 }
 
-/** Once at start. A volume whose head can't be read now keeps its files until the next start. */
+/** Runs at startup. A volume whose head cannot be read keeps its files until the next start. */
 export async function releaseStaleLogs(options: StaleLogsOptions): Promise<void> {
   const { tables, logFiles, kept, log } = options;
   for (const volume of new Set([...logFiles.claimants(), ...kept.claimants()])) {
@@ -32,7 +32,7 @@ export async function releaseStaleLogs(options: StaleLogsOptions): Promise<void>
   }
 }
 
-/** The same question as recovery asks: is it of the open-ended run? */
+/** Whether the file belongs to the open run, which is all that recovery reads. */
 function mayFollow(
   file: LogFile,
   run: { readonly epoch: number; readonly first: number },

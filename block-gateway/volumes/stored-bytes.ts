@@ -13,12 +13,11 @@ export interface StoredBytes {
    * Undefined if the data can only be copied (small or encrypted objects).
    */
   hold(name: string): Promise<readonly StoredBlob[] | undefined>;
-  /** All of them. */
   read(): SparseBytes;
 }
 
-/** Who keeps blobs for volumes. */
+/** The owner of the blobs that volumes share. */
 export interface BlobHolds {
-  /** Nothing of this name is needed any more; may be repeated. */
+  /** Idempotent. */
   release(name: string): Promise<void>;
 }

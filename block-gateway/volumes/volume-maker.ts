@@ -26,7 +26,7 @@ export interface MakerParts {
   readonly engine: Engine;
   readonly points: Points;
   readonly attempts: Attempts;
-  /** Told of a volume whose head still says that it is open here. */
+  /** Called for a volume whose head still names this gateway after it was closed. */
   readonly onLeft: (id: string) => void;
 }
 
@@ -56,8 +56,8 @@ export class VolumeMaker {
   }
 
   /**
-   * A volume over bytes of the store. The head names the hold before there is one, and each attempt has a hold of its own: so whatever becomes of the
-   * attempt, who purges the volume releases what it held, and nothing else.
+   * Creates a volume over existing blobs. The head records this attempt's own hold before it is
+   * taken, so a purge releases exactly that hold.
    */
   private async createOver(wanted: NewContent, bytes: StoredBytes): Promise<VolumeHead> {
     const { random } = this.options;
@@ -80,7 +80,7 @@ export class VolumeMaker {
     });
   }
 
-  /** Undefined when the bytes have to be copied. */
+  /** Undefined if the data must be copied. */
   private async share(
     head: VolumeHead,
     hold: string,
@@ -101,7 +101,7 @@ export class VolumeMaker {
       });
       const encoded = rawCheckpoint(taken, content);
       const { checkpoint } = encoded;
-      // Named before it is there, so that a purge finds what there is of it.
+      // Recorded before it is written, so that a purge finds its parts.
       await changeOwnHead(tables, taken, (present) => ({ ...present, checkpoint }));
       await putCheckpoint(context, head.id, encoded);
       return await this.attempts.finish(head);
@@ -111,7 +111,7 @@ export class VolumeMaker {
     }
   }
 
-  /** A volume with content of its own, or none. */
+  /** Creates a volume that shares no data. */
   private async createOwn(wanted: NewContent, from: OwnSource | undefined): Promise<VolumeHead> {
     const { disk, settings } = this.options;
     const image =
@@ -132,7 +132,6 @@ export class VolumeMaker {
     return await newHead({ wanted, sizeBytes, nowUs: this.attempts.nextUs(), random, keys });
   }
 
-  /** What a backup and those it builds on hold. */
   async restore(request: RestoreRequest & Pick<NewContent, 'contentOf'>): Promise<VolumeHead> {
     const { id, contentOf, name, project, record } = request;
     const present = await this.attempts.madeBefore(id);
@@ -166,7 +165,7 @@ export class VolumeMaker {
       const volume = await this.parts.engine.open(head.id, (present) => checkSame(present, head));
       try {
         await copy(volume);
-        // Waiting for the store here is what makes the new volume safe; closing would only complain.
+        // `close` may fall back to the write log, so wait here until the data is stored.
         await volume.settle();
       } finally {
         await closeAnyhow(volume);
@@ -189,14 +188,14 @@ export class VolumeMaker {
   }
 }
 
-/** Who stood still may find what another controller has made since, and somebody uses: that is not to be taken, let alone filled. */
+/** A stalled attempt must not open a volume that another controller has created since. */
 function checkSame(present: VolumeHead, made: VolumeHead): void {
   if (present.createdUs !== made.createdUs) throw missingVolume(made.id);
-  // Given up by another attempt, which is deleting it.
+  // Another attempt has abandoned it, and is deleting it.
   if (present.state !== 'creating') throw missingVolume(made.id);
 }
 
-/** A volume that could not be filled is filled again. */
+/** The data may be discarded, because a retry fills the volume from the start. */
 async function closeAnyhow(volume: Volume): Promise<void> {
   try {
     await volume.close();

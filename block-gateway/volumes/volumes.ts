@@ -48,11 +48,11 @@ import { VolumeMaker } from './volume-maker.ts';
 export interface VolumesOptions extends EngineOptions {
   readonly random: Random;
   readonly metrics: Metrics;
-  /** Where conversions listen; the system's network unless told otherwise. */
+  /** The network for the NBD server of qcow2 imports. The default is the system's. */
   readonly net?: Net;
-  /** What the credentials of attachments are derived from; the same for all gateways of a cluster. */
+  /** The secret from which attachment credentials derive, shared by all gateways. */
   readonly secret?: Buffer;
-  /** Needed for volumes over what others have stored. */
+  /** Needed for volumes that share the blobs of objects. */
   readonly holds?: BlobHolds;
   readonly findMember?: (gateway: string) => string | undefined;
 }
@@ -71,7 +71,7 @@ const sparesClients = (how: DeleteVolume) => how.force !== true || how.unlessCon
 
 type Detached = (volume: string, ended: Ended) => void;
 
-/** Public methods take the id of a volume. Heads, pins and open volumes are known by the id of a content (`contents/content-row.ts`). */
+/** Public methods take volume IDs. Lower layers use content IDs (`contents/content-row.ts`). */
 export class VolumesOfGateway implements Volumes {
   readonly attachments: Attachments;
   readonly defaultDurability: DefaultDurability;
@@ -89,7 +89,7 @@ export class VolumesOfGateway implements Volumes {
   private readonly reader: PointReader;
   private readonly maker: VolumeMaker;
   private readonly replacements: Replacements;
-  /** Called when an attachment ends: its connections are cut. */
+  /** The listeners that close an attachment's connections. */
   private readonly detached = new Set<Detached>();
 
   constructor(options: VolumesOptions, engine: Engine) {
@@ -156,7 +156,7 @@ export class VolumesOfGateway implements Volumes {
   ): Promise<VolumeInfo> {
     if (replace !== undefined)
       return this.infoOf(await this.replacements.replace(id, replace, build));
-    // A late repeat of the creation may find that the first content was replaced.
+    // A late retry of the creation may find that the first content was replaced.
     const present = id === undefined ? undefined : await findCurrentHead(this.options.tables, id);
     return this.infoOf(present?.contentOf === undefined ? await build({}) : present);
   }
@@ -165,7 +165,7 @@ export class VolumesOfGateway implements Volumes {
     return this.replacements.settle(volume, replacement, keep);
   }
 
-  /** Of the volume's current content. */
+  /** The head of the volume's current content. */
   private async head(id: string): Promise<VolumeHead> {
     return requireHead(await findCurrentHead(this.options.tables, id), id);
   }
@@ -215,7 +215,7 @@ export class VolumesOfGateway implements Volumes {
     const { tables } = this.options;
     const head = await findCurrentHead(tables, id);
     if (head === undefined || head.state === 'gone') {
-      // An interrupted deletion, or a replacement for a volume that never had content, may have left rows.
+      // An interrupted deletion, or a replacement without a first content, may have left rows.
       await this.replacements.deleteSpares(id);
       await this.replacements.forget(id);
       throw missingVolume(id);
@@ -237,7 +237,7 @@ export class VolumesOfGateway implements Volumes {
     const { tables } = this.options;
     const id = volumeIdOf(head);
     if (options.force !== true) this.held.checkUnused(head.id);
-    // With the volume its snapshots go, wherever it is open.
+    // With `cascade`, the purge deletes the snapshots.
     const [snapshot] = options.cascade === true ? [] : await this.points.snapshots(head.id);
     if (snapshot !== undefined) {
       const message = 'The volume has snapshots. Delete them first';
@@ -281,7 +281,7 @@ export class VolumesOfGateway implements Volumes {
     return this.infoOf(await this.atHolder(id, (holder, now) => holder.rekey(now, keyId)));
   }
 
-  /** Closes properly what an earlier process had open here when it ended; until then no other gateway opens it. */
+  /** Closes the volumes that the previous process left open, so other gateways can open them. */
   async closeLeft(): Promise<void> {
     await this.left.closeAll(await leftHere(this.engine.context));
   }
@@ -369,7 +369,7 @@ export class VolumesOfGateway implements Volumes {
         opened.release();
         throw error;
       }
-      // Replaced meanwhile: writes to this content would be lost.
+      // The content was replaced meanwhile, so writes to it would be lost.
       opened.release();
     }
   }
@@ -385,7 +385,7 @@ export class VolumesOfGateway implements Volumes {
     await this.router.opened(before);
     if (needsReplication(volume.head, this.engine.context.cluster))
       this.defaultDurability.applyLater();
-    // Not waited for: it needs the volume, which is had only when this has returned.
+    // Not awaited: it needs the open volume, which is available only after this returns.
     void this.points.endLeft(id, volume.leftPins);
     return volume;
   }
@@ -409,7 +409,7 @@ export class VolumesOfGateway implements Volumes {
     const mode = head.sealed === true ? 'ro' : (request.mode ?? 'rw');
     const made = await this.attachments.attach({ ...request, mode });
     try {
-      // A volume that was deleted meanwhile has taken its attachments with it, but not this one.
+      // A concurrent deletion of the volume may have missed this attachment.
       checkReady(await this.head(request.volume));
     } catch (error) {
       await this.attachments.forget(request.volume, made.id);
@@ -445,7 +445,7 @@ export class VolumesOfGateway implements Volumes {
     attachment: string,
     keep: 'next' | 'present',
   ): Promise<void> {
-    // Whether or not there was something to settle: a call before may have failed after it wrote, and cut nobody.
+    // Always disconnect, since an earlier call may have failed after it wrote the row.
     const butNonce = await this.attachments.settle(volume, attachment, keep);
     await this.router.disconnect(volume, { attachment, butNonce });
   }
@@ -454,7 +454,7 @@ export class VolumesOfGateway implements Volumes {
     return this.router.disconnect(id, {});
   }
 
-  /** Hears of attachments that end; returns how to stop that. */
+  /** Returns a function that removes the listener. */
   onDetach(tell: Detached): () => void {
     this.detached.add(tell);
     return () => this.detached.delete(tell);

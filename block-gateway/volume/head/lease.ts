@@ -3,7 +3,7 @@
  * Nothing is acknowledged once the epoch was last confirmed more than `leaseMs` ago. While the volume is busy, the lease is renewed early by reading the head row.
  */
 import type { Tables } from '#cluster';
-import { type Clock, Failure, isFailure } from '#common';
+import { backoffMs, type Clock, Failure, isFailure, unlessLate } from '#common';
 import { findHead, type Holder, isHeldBy, lostVolume, missingVolume } from './head-row.ts';
 
 export interface LeaseOptions {
@@ -49,13 +49,14 @@ export class Lease {
 
   /** Resolves once the lease is valid, and fails if it is lost. Retries transient errors. */
   async confirm(): Promise<void> {
-    for (let delayMs = firstRetryMs; !this.holds(); ) {
+    const { clock, retryMs } = this.options;
+    const backoff = { firstMs: firstRetryMs, maxMs: Math.min(retryMsMax, retryMs) };
+    for (let retries = 0; !this.holds(); ) {
       try {
         await (this.pause ?? this.ask());
       } catch (error) {
         if (!isFailure(error, 'unreachable') && !isFailure(error, 'busy')) throw error;
-        await this.options.clock.sleep(delayMs);
-        delayMs = Math.min(2 * delayMs, retryMsMax, this.options.retryMs);
+        await clock.sleep(backoffMs(retries++, backoff));
       }
     }
   }
@@ -70,17 +71,13 @@ export class Lease {
   /** Holds back writes until `until` has resolved and `cut` has run. */
   async whilePaused<T>(until: () => Promise<void>, cut: () => T): Promise<T> {
     const resumed = Promise.withResolvers<void>();
-    const late = Promise.withResolvers<void>();
-    const timer = this.options.clock.after(pauseMsMax, () => {
-      const message = 'A gateway of the volume group did not respond in time. Retry the snapshot';
-      late.reject(new Failure('busy', 'group-cut-late', message));
-    });
     this.pause = resumed.promise;
     try {
-      await Promise.race([until(), late.promise]);
-      return cut();
+      const arePaused = until().then(() => true);
+      if (await unlessLate(this.options.clock, pauseMsMax, arePaused)) return cut();
+      const message = 'A gateway of the volume group did not respond in time. Retry the snapshot';
+      throw new Failure('busy', 'group-cut-late', message);
     } finally {
-      timer.cancel();
       this.pause = undefined;
       resumed.resolve();
     }

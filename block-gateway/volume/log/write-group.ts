@@ -83,6 +83,7 @@ export class WriteGroup {
     const { found } = this;
     for (let done = 0; done < sectors; done += found.sectors) {
       const { buffer, absorbs } = this.segmentAt(start + done) ?? {};
+      // Invariant: data that was logged, or is being uploaded, never changes.
       assert(buffer !== undefined && absorbs === true, 'only data not yet sent is overwritten');
       const at = from + done * sectorBytes;
       const length = Math.min(found.sectors, sectors - done) * sectorBytes;

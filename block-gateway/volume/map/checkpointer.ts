@@ -123,6 +123,7 @@ export class Checkpointer implements SegmentListener {
 
   private run(number: number, storeThrough = number): Promise<void> {
     const { queue } = this.options;
+    // Invariant: a checkpoint is the state at a segment boundary, and so a prefix of the writes.
     assert(number === queue.newest, 'a checkpoint is taken before the next segment begins');
     queue.freeze();
     const snapshot = { ...this.take(number + 1), storeThrough };

@@ -110,6 +110,9 @@ export class ExtentRegion {
     let li = this.leafAt(start);
     let leaf = this.own(li);
     let at = leaf.lowerBound(start);
+    // Invariant: extents do not overlap.
+    assert(at === 0 || leaf.start(at - 1) + leaf.sectors(at - 1) <= start, 'extents are disjoint');
+    assert(at === leaf.count || start + sectors <= leaf.start(at), 'extents are disjoint');
     if (at > 0 && this.joins(leaf, at - 1, start, slot, offset)) {
       const joined = leaf.sectors(at - 1) + sectors;
       if (joined <= extentSectorsMax) {
@@ -168,7 +171,7 @@ export class ExtentRegion {
   /** Returns a writable leaf, copying it if a snapshot shares it. */
   private own(li: number): Leaf {
     const leaf = this.leaves[li];
-    assert(leaf !== undefined, 'a leaf that was found is there');
+    assert(leaf !== undefined, 'a leaf index is in range');
     if (leaf.generation === this.generation) return leaf;
     const copy = leaf.clone(this.generation);
     this.leaves[li] = copy;

@@ -1,4 +1,5 @@
 /** Builds the extent map of a manifest: loads its checkpoint, then replays its segments. */
+import { assert } from '#common';
 
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
@@ -28,7 +29,10 @@ export interface LoaderOptions {
 export function newState(context: EngineContext): VolumeState {
   const segments = new SegmentTable(context.cacheIds);
   const map = new ExtentMap((slot, sectors) => {
-    segments.get(slot).liveSectors -= sectors;
+    const segment = segments.get(slot);
+    // Invariant: `liveSectors` counts the mapped sectors. At 0 the segment may be deleted.
+    assert(segment.liveSectors >= sectors, "a segment's live count covers its extents");
+    segment.liveSectors -= sectors;
     segments.liveSectors -= sectors;
   });
   return { map, segments };

@@ -6,7 +6,7 @@
  *   4. Write the pin's row as a draft, and check that we still own the volume. Its next owner will then find the row.
  *   5. Confirm the row. The pin can now be used.
  */
-import { Failure, isFailure } from '#common';
+import { assert, Failure, isFailure } from '#common';
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
 import type { Manifest } from '../head/head.ts';
@@ -184,6 +184,9 @@ export class Pinning {
   private async settle(border: number): Promise<void> {
     const { queue, keeper } = this.options;
     await queue.durable(border - 1);
+    // Invariant: a pin refers only to stored segments, since other gateways read it.
+    const firstUnstored = queue.unstored[0]?.segment.number ?? border;
+    assert(firstUnstored >= border, 'all segments of a pin are stored');
     await keeper.change((head) => {
       if (head.state !== 'ready') {
         throw new Failure(

@@ -145,6 +145,8 @@ export class SegmentQueue implements BufferOwner {
   /** Drops the unstored segments before `next`, which a checkpoint has replaced. */
   drop(next: number): void {
     for (const pending of this.all.filter(({ segment }) => segment.number < next)) {
+      // Invariant: a checkpoint never points to data that will not be stored.
+      assert(pending.segment.liveSectors === 0, 'only a dead segment is dropped');
       pending.isDropped = true;
       if (this.sealed[0] === pending) this.sealed.shift();
       this.noteStored(pending);
@@ -316,6 +318,8 @@ export class SegmentQueue implements BufferOwner {
   /** Records that a quorum has stored the segment, or that it was dropped. */
   noteStored(pending: Pending): void {
     const { segment } = pending;
+    // Invariant: recovery looks for segments only a fixed distance beyond the first missing one.
+    assert(segment.number <= this.stored.through + uploadWindow, 'uploads stay in their window');
     segment.durable = true;
     const at = this.all.indexOf(pending);
     if (at >= 0) this.all.splice(at, 1);
@@ -336,6 +340,9 @@ export class SegmentQueue implements BufferOwner {
   /** The buffer serves reads until the pool reuses it. */
   private keepBuffer(pending: Pending): void {
     const { segment, mayBeRead, isPooled } = pending;
+    // Invariant: a buffer outlives its uploads. A slow replica still reads it after the quorum,
+    // and would otherwise store another segment's data.
+    assert(pending.uploads === 0, 'no upload reads a buffer that may be reused');
     if (!mayBeRead && isPooled) {
       this.options.context.buffers.keep(segment);
       return;

@@ -137,7 +137,8 @@ export class SegmentTable {
   }
 
   remove(segment: Segment, dropped: (cacheId: number) => void): void {
-    assert(segment.liveSectors === 0, 'a segment that goes away has no live data');
+    // Invariant: no extent points to a removed segment, whose slot is reused.
+    assert(segment.liveSectors === 0, 'a removed segment has no live data');
     this.slots[segment.slot] = undefined;
     this.free.push(segment.slot);
     this.dataSectors -= segment.dataBytes / sectorBytes;

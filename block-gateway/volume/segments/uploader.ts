@@ -3,7 +3,7 @@
  * open. Segments wait in memory meanwhile, and block writes once there are too many.
  */
 import type { Release } from '#cluster';
-import { isFailure, reportFailure, reportSuccess, type Timer } from '#common';
+import { assert, backoffMs, isFailure, reportFailure, reportSuccess, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { Pending } from '../pending.ts';
 import { bytesOf } from '../units.ts';
@@ -139,6 +139,8 @@ export class Uploader implements SegmentListener {
     const { lineEnds } = segment;
     const fields = { volumeId, number, epoch, dataBytes, previous, together, entries, lineEnds };
     const header = encodeSegmentHeader(fields);
+    // Invariant: the header's length is fixed at sealing. A checkpoint may have recorded it.
+    assert(header.length === segment.headerBytes, 'a sealed segment keeps its header length');
     if (dataBytes === 0 || cipher !== undefined || bytesOf(lines) < dataBytes)
       return [header, ...encodeLines(lines, { number, epoch }, cipher)];
     return [header, encodeLinesInPlace(pending.buffer, dataBytes, number)];
@@ -153,7 +155,7 @@ export class Uploader implements SegmentListener {
       return;
     }
     if (pending.isDropped) return;
-    const delayMs = Math.min(context.settings.retryMsMax, 20 * 2 ** Math.min(attempt, 20));
+    const delayMs = backoffMs(attempt, { firstMs: 20, maxMs: context.settings.retryMsMax });
     context.log.warn({ err: error, volumeId, number, delayMs }, 'segment upload failed; retrying');
     reportFailure(context.log, uploadOf(volumeId), error);
     if (context.storeSpace.noteFailed(error)) queue.noteFull(pending);

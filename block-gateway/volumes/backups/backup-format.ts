@@ -1,6 +1,6 @@
 /**
- * The bytes of backups (docs/formats/volume-backup.md): objects with the ranges that changed, each readable by itself, and a manifest
- * that lists them. Data that is encrypted in the volume stays encrypted.
+ * The backup format (docs/formats/volume-backup.md): self-contained objects of changed ranges, and
+ * a manifest that lists them. An encrypted volume's data stays encrypted.
  */
 
 import { Fields, headFailure, parseObject } from '../../volume/fields.ts';
@@ -24,7 +24,7 @@ const version = 1;
 const fixedBytes = 64;
 const crcAt = 60;
 export const backupDataBytesMax = 8 * 1024 * 1024;
-/** What an object is at most: header, entries, data and the trailers of its lines. */
+/** Includes the header, the entries and the block trailers. */
 export const backupObjectBytesMax = 10 * 1024 * 1024;
 
 export interface BackupObject {
@@ -129,7 +129,7 @@ export function encodeBackupRecord(record: BackupRecord): Buffer {
   return Buffer.from(`${JSON.stringify(text)}\n`);
 }
 
-/** A record that was kept outside, or came from elsewhere. */
+/** Decodes an exported record. */
 export function decodeBackupRecord(source: Buffer): BackupRecord {
   const fields = new Fields(parseObject(source.toString('utf8')));
   if (fields.text('format') !== 'pileus-volume-backup-record' || fields.whole('version') !== 1)

@@ -1,25 +1,22 @@
 /** Backup requests, records and stores. */
 import type { Replacement } from '../service.ts';
 
-/** A place for backups: a container, an S3 bucket, another cluster. Names are made of letters, digits, `-`, `_`, `.` and `/`. */
+/** A container, an S3 bucket or another cluster. Names use letters, digits and `-_./`. */
 export interface BackupStore {
-  /** Replaces what is there; resolves when it is safe. */
+  /** Overwrites the object, and resolves when it is durable. */
   put(name: string, chunks: readonly Buffer[]): Promise<void>;
-  /** The whole object; `missing` when there is none. At most `backupObjectBytesMax`. */
+  /** Fails with `missing` if there is no such object. At most `backupObjectBytesMax`. */
   get(name: string): Promise<Buffer>;
   has(name: string): Promise<boolean>;
-  /** Deleting what is not there is fine. */
+  /** Deleting a missing object succeeds. */
   delete(name: string): Promise<void>;
 }
 
-/**
- * All that is needed to restore, beside the store: plain JSON, so that it can be exported, kept elsewhere and imported. What the
- * backup is made of is listed in the object `<prefix>/manifest`.
- */
+/** All that a restore needs besides the store. It is plain JSON, for export and import. */
 export interface BackupRecord {
   readonly id: string;
   readonly volume: string;
-  /** The snapshot it was made of; the next incremental one needs it still to be there. */
+  /** The source snapshot. The next incremental backup needs it. */
   readonly snapshot: string;
   readonly sizeBytes: number;
   readonly createdUs: number;
@@ -28,9 +25,8 @@ export interface BackupRecord {
   /** The prefixes of the backups that this one builds on, oldest first; empty for a full one. */
   readonly chain: readonly string[];
   readonly objects: number;
-  /** Bytes of the volume that changed since the parent (all that has data, for a full one). */
+  /** Bytes that changed since the parent; all allocated bytes for a full backup. */
   readonly changedBytes: number;
-  /** Bytes sent to the store. */
   readonly shippedBytes: number;
 }
 
@@ -40,13 +36,16 @@ export interface BackupProgress {
 }
 
 export interface BackupRequest {
-  /** Chosen by the caller; a repeated attempt with it replaces what the first one sent. */
+  /** Chosen by the caller. A retry with the same ID overwrites the earlier objects. */
   readonly id: string;
   readonly volume: string;
   readonly snapshot: string;
-  /** The backup before, for an incremental one; its snapshot must still exist. If it can no longer be restored, a full backup is made instead. */
+  /**
+   * For an incremental backup: the previous one, whose snapshot must still exist. If it cannot be
+   * restored, a full backup is created instead.
+   */
   readonly parent?: BackupRecord;
-  /** Told why the backup is a full one although it was given a parent. */
+  /** Called with the reason if the backup is full despite `parent`. */
   readonly onFull?: (reason: string) => void;
   readonly store: BackupStore;
   readonly prefix: string;
@@ -54,7 +53,7 @@ export interface BackupRequest {
   readonly signal?: AbortSignal;
 }
 
-/** A backup with those that it builds on. */
+/** A backup and its ancestors. */
 export interface BackupChain {
   readonly record: BackupRecord;
   readonly store: BackupStore;

@@ -23,11 +23,10 @@ import { findChainFault } from './check-chain.ts';
 export interface BackupSource {
   readonly context: EngineContext;
   readonly head: VolumeHead;
-  /** Without a snapshot, the volume as it is now. */
+  /** Without a snapshot, opens the current state. */
   readonly open: (snapshot: string | undefined) => Promise<OpenPoint>;
 }
 
-/** The snapshot whole, or what changed since the parent's. */
 export async function backUp(source: BackupSource, wanted: BackupRequest): Promise<BackupRecord> {
   const { head, open } = source;
   const request = await withSoundParent(head, wanted);
@@ -46,7 +45,7 @@ export async function backUp(source: BackupSource, wanted: BackupRequest): Promi
   }
 }
 
-/** A chain is restored with one key, so a key rotation begins a new chain, as a missing object does. */
+/** Drops a parent that has missing objects or another key: a chain is restored with one key. */
 async function withSoundParent(head: VolumeHead, request: BackupRequest): Promise<BackupRequest> {
   const { parent: record, ...full } = request;
   if (record === undefined) return request;
@@ -78,7 +77,7 @@ async function shipPoint(
   return await ship({ request, head, pin, point, ciphers, ranges, nowUs: clock.nowUs() });
 }
 
-/** Whether the volume was written to after the snapshot. Data that reclaim moved does not count. */
+/** Whether the volume was written after the snapshot. Garbage collection does not count. */
 export async function isChangedSince(source: BackupSource, snapshot: string): Promise<boolean> {
   const before = await source.open(snapshot);
   try {
@@ -105,7 +104,7 @@ export function changesOf(
   return changedRanges({ blobs, volumeId: head.id, ...points, isWhole });
 }
 
-/** After a revert to an instant nobody remembers for long which segment was cut, so then none counts as whole. */
+/** A point-in-time revert does not record the segment that it cut, so none counts as whole. */
 function wholeSegments(
   head: VolumeHead,
   now: OpenPoint,
@@ -216,7 +215,7 @@ class Shipment {
     this.changedBytes += this.used;
     this.shippedBytes += chunks.reduce((sum, chunk) => sum + chunk.length, 0);
     this.entries = new EntryList();
-    // A store may still hold what it was given.
+    // The backup store may still reference the buffer.
     this.data = undefined;
     this.used = 0;
     request.onProgress?.({ doneBytes: this.changedBytes, totalBytes: parts.point.liveBytes });

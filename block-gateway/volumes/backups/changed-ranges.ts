@@ -19,7 +19,7 @@ import { sectorBytes } from '../../volume/units.ts';
 export interface ChangedRange {
   readonly offset: number;
   readonly length: number;
-  /** Nothing is there any more. */
+  /** The range is unallocated in the newer snapshot. */
   readonly hole: boolean;
 }
 
@@ -27,9 +27,9 @@ export interface ChangedParts {
   readonly blobs: Blobs;
   readonly volumeId: string;
   readonly now: ReadOnlyVolume;
-  /** Absent: everything that has data counts. */
+  /** If undefined, all allocated ranges count as changed. */
   readonly before: ReadOnlyVolume | undefined;
-  /** Whether both have that segment as a whole, or not at all. */
+  /** False for a segment of which either snapshot has only a part. */
   readonly isWhole: (number: number) => boolean;
 }
 
@@ -58,14 +58,14 @@ export async function* changedRanges(parts: ChangedParts): AsyncIterable<Changed
 
 class Births {
   private readonly parts: ChangedParts;
-  /** Of the segments last asked for: where each entry's data begins, and its birth. */
+  /** A cache of each segment's data entries, as pairs of offset and kind. */
   private readonly known = new Map<string, readonly (readonly [number, number])[]>();
 
   constructor(parts: ChangedParts) {
     this.parts = parts;
   }
 
-  /** The parts of a range that are not just elsewhere than they were. */
+  /** The parts of a range that were written, as opposed to only moved. */
   async *changed(before: VolumeState, offset: number, length: number): AsyncIterable<ChangedRange> {
     const now = this.parts.now.state;
     const a: Found = { slot: -1, offset: 0, sectors: 0 };
@@ -99,7 +99,7 @@ class Births {
     return { same, sectors: b.sectors };
   }
 
-  /** When the data at a place was first written, and for how many sectors from there that is so. */
+  /** The segment in which the data was first written, and the length of that entry's rest. */
   private async birth(place: Place, sectors: number) {
     const entries = await this.entriesOf(place.segment);
     const after = entries.findIndex(([start]) => start > place.at);

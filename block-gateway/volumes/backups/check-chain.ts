@@ -1,4 +1,4 @@
-/** Whether a backup can still be restored, as far as that can be told without reading its data. The store's owner may delete any object at any time. */
+/** Checks that a backup's objects exist. The store's owner may delete any of them. */
 import { Failure, isFailure } from '#common';
 import {
   type BackupManifest,
@@ -10,10 +10,7 @@ import type { BackupChain, BackupStore } from './backup-types.ts';
 
 const checksAtOnce = 16;
 
-/**
- * Reads the manifest of the backup and of each one that it builds on, and looks for every object that they list. Fails `missing`, `corrupt` or
- * `denied` (backup-key).
- */
+/** Reads the chain's manifests only. Fails with `missing`, `corrupt` or `backup-key`. */
 export async function checkChain(chain: BackupChain): Promise<void> {
   const { record, store, signal } = chain;
   for (const prefix of [record.prefix, ...record.chain]) {
@@ -28,7 +25,7 @@ export async function checkChain(chain: BackupChain): Promise<void> {
   }
 }
 
-/** Why no backup can build on this one; undefined when one can. A store that does not answer is a failure, not a reason. */
+/** Why the backup cannot be a parent, if so. Throws if the backup store is unreachable. */
 export async function findChainFault(chain: BackupChain): Promise<Failure | undefined> {
   try {
     await checkChain(chain);

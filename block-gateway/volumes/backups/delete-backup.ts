@@ -1,8 +1,8 @@
-/** Removes a backup's objects from where they were shipped. Backups that build on it can't be restored afterwards: the caller knows which do. */
+/** Deletes a backup's objects. The caller must ensure that no backup depends on it. */
 import { manifestName, objectName } from './backup-format.ts';
 import type { BackupRecord, BackupStore } from './backup-types.ts';
 
-/** May be repeated. The manifest goes first, so that what is half gone is no backup any more. */
+/** Idempotent. The manifest goes first, so that a partly deleted backup cannot be restored. */
 export async function deleteBackup(request: {
   readonly record: BackupRecord;
   readonly store: BackupStore;

@@ -1,4 +1,4 @@
-/** What volume mirrors need of a gateway: the difference between two snapshots in batches, and writing such a batch. */
+/** The gateway's calls for volume mirrors: reading and applying changes in batches. */
 import { endOf } from '../../volume/head/head.ts';
 import type { ReadOnlyVolume } from '../../volume/reading/read-only-volume.ts';
 import { findCurrentHead } from '../contents/content-row.ts';
@@ -33,7 +33,7 @@ export interface MirrorCalls {
   /** Resolves when the batch is flushed. */
   applyChanges(volume: string, batch: ChangeBatch): Promise<void>;
   isChangedSince(volume: string, snapshot: string): Promise<boolean>;
-  /** Equal tags mean equal content. It costs no write and opens nothing; an open volume has none. */
+  /** Equal tags mean equal content. Reads only the head. An open volume has no tag. */
   findContentTag(volume: string): Promise<string | undefined>;
 }
 

@@ -11,7 +11,6 @@ import { readManifest, readObject } from './check-chain.ts';
 
 const extentSectorsMax = 65_536;
 
-/** What a backup is put into. */
 type Target = Pick<Volume, 'sizeBytes' | 'write'>;
 
 export async function restoreInto(
@@ -46,7 +45,7 @@ export async function restoreInto(
   }
 }
 
-/** A store is not ours: what a backup says is believed only where a backup could have said it. */
+/** The backup store is untrusted, so entries are validated before use. */
 function checkRanges({ entries, number }: BackupObject, sectorsMax: number): void {
   for (let at = 0; at < entries.count; at++) {
     const kind = entries.kind(at);
@@ -59,7 +58,7 @@ function checkRanges({ entries, number }: BackupObject, sectorsMax: number): voi
 
 class Restoring {
   private readonly volume: Target;
-  /** What newer backups have said something about, as extents of nothing. */
+  /** The ranges that newer backups have restored. Only the extents matter, not their targets. */
   private readonly covered = new ExtentMap(() => {});
   private fresh: [number, number][] = [];
 
@@ -67,7 +66,7 @@ class Restoring {
     this.volume = volume;
   }
 
-  /** Ranges of one backup don't overlap, so they count only from the next one on. */
+  /** One backup's ranges do not overlap, so they are marked as covered only when it ends. */
   nextBackup(): void {
     for (const [start, sectors] of this.fresh) {
       for (let done = 0; done < sectors; done += extentSectorsMax) {

@@ -1,4 +1,4 @@
-/** Changes of a content's head, whether or not this gateway has the content open. All ids here are those of contents. */
+/** Changes the head of a content, open or closed. All IDs here are content IDs. */
 import { Failure, isFailure, randomUuid } from '#common';
 import { type Durability, nobody, type VolumeHead } from '../../volume/head/head.ts';
 import { changeHead, findHead, missingVolume } from '../../volume/head/head-row.ts';
@@ -33,7 +33,7 @@ export class ContentHeads {
     return requireHead(await findHead(this.options.tables, content), content);
   }
 
-  /** Changes the head of a content: through the open volume, so that it takes effect at once, or else the row. */
+  /** Goes through the open volume, if there is one, so that the change applies immediately. */
   async alter(
     id: string,
     change: (head: VolumeHead) => VolumeHead,
@@ -44,7 +44,7 @@ export class ContentHeads {
     if (!isOpen) {
       const head = await changeHead(this.options.tables, id, (present) => {
         this.router().checkRouted(present);
-        // An opening that began meanwhile has read the row, and would not know of the change.
+        // An open that began meanwhile has read the row, and would miss the change.
         isOpen = present.gateway === this.options.gateway && this.held.has(id);
         return isOpen ? present : change(present);
       });
@@ -53,14 +53,14 @@ export class ContentHeads {
     return await this.held.within(id, (volume) => volume.change(change, durability));
   }
 
-  /** Does something while nobody has it open, and everything that was written is in the store. */
+  /** Runs `work` while the volume is closed and all of its writes are stored. */
   async atRest<T>(
     { id, revertedBy }: VolumeHead,
     work: (head: VolumeHead) => Promise<T>,
   ): Promise<T> {
     const { held } = this;
     const now = await held.whileClosed(id, () => this.get(id));
-    // An earlier process left it open, or the store could not be reached when it was closed. After another revert it may be in use again.
+    // Recover a volume that was not closed cleanly. After another revert it may be in use again.
     if (now.gateway !== '' && now.revertedBy === revertedBy) await held.within(id, async () => {});
     return await held.whileClosed(id, async () => {
       const closed = await this.get(id);
@@ -73,13 +73,13 @@ export class ContentHeads {
     });
   }
 
-  /** From here on nothing more can be pinned. Another attempt may do the same meanwhile: then both go on. */
+  /** Prevents new pins. Concurrent attempts may both succeed. */
   async markDeleting(
     { id, state, createdUs }: VolumeHead,
     check: (present: VolumeHead) => void = () => {},
   ): Promise<void> {
     const deleting = (present: VolumeHead): VolumeHead => {
-      // Who stood still since it read the head may find another volume under the id.
+      // After a stall, the ID may belong to another volume.
       if (present.createdUs !== createdUs) throw missingVolume(id);
       check(present);
       return { ...present, state: 'deleting' };
@@ -95,7 +95,7 @@ export class ContentHeads {
     }
   }
 
-  /** Takes the volume from whichever gateway has it: what that one still sends is refused by the storage nodes. */
+  /** Takes the volume from its holder. Storage nodes then reject that gateway's writes. */
   async fence(id: string): Promise<void> {
     const { clock, settings } = this.options;
     await this.held.end(id);
@@ -103,7 +103,7 @@ export class ContentHeads {
       ...present,
       gateway: present.gateway === '' ? '' : nobody,
     }));
-    // What that gateway may still acknowledge, it acknowledges within its lease.
+    // The old holder may acknowledge writes until its lease expires.
     if (head.gateway === nobody) await clock.sleep(settings.leaseMs);
   }
 

@@ -1,6 +1,6 @@
 /**
- * The row that maps a volume's id to its content (docs/formats/volume-content.md). Heads, pins and blobs belong to a content. A volume's first content
- * has the volume's own id and needs no row; each replacement has a new id.
+ * The row that maps a volume's ID to its content (docs/formats/volume-content.md). Heads, pins and
+ * blobs belong to a content. The first content has the volume's ID and needs no row.
  */
 import type { RowRef, Tables } from '#cluster';
 import { Fields, headFailure, parseObject } from '../../volume/fields.ts';
@@ -11,19 +11,18 @@ const contentTable = 'volume-content';
 const format = 'pileus-volume-content';
 
 export interface Contents {
-  /** What the volume reads as. */
   readonly current: string;
-  /** Being built beside it. */
+  /** The replacement that is being built. */
   readonly next?: string;
-  /** What `current` replaced, kept while the swap can still be undone. */
+  /** The content that `current` replaced, retained while the swap can be undone. */
   readonly previous?: string;
   /** No longer needed, and not yet deleted. */
   readonly retired: readonly string[];
-  /** The latest contents that were retired, newest first. A late request cannot bring one of them back. */
+  /** Recently retired contents, newest first, which a late request must not restore. */
   readonly ended: readonly string[];
 }
 
-/** The id by which users know the volume that has this content. */
+/** The user-visible ID of the volume that has this content. */
 export const volumeIdOf = (head: Pick<VolumeHead, 'id' | 'contentOf'>): string =>
   head.contentOf ?? head.id;
 
@@ -43,7 +42,7 @@ export async function currentContent(tables: Tables, volumeId: string): Promise<
   return (await findContents(tables, volumeId))?.current ?? volumeId;
 }
 
-/** The head of the volume's current content, in any state. The id of a replacement does not name a volume. */
+/** The current content's head, in any state. Undefined for the ID of a replacement. */
 export async function findCurrentHead(
   tables: Tables,
   volumeId: string,

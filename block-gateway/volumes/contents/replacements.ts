@@ -1,11 +1,11 @@
 /**
- * Replacing the content of a volume:
+ * Replaces the content of a volume:
  *   1. The content row names the new content, so that deleting the volume finds it.
  *   2. The new content is built beside the old one, which stays in use.
- *   3. One compare-and-set makes it current. The old content is kept.
- *   4. The caller settles the replacement: either the old content is deleted, or it becomes current again and the new one is deleted.
+ *   3. One compare-and-set makes it current. The old content is retained.
+ *   4. The caller settles the replacement, which deletes either content and keeps the other.
  *
- * Every step may be repeated, also by a controller that was paused while another one finished the work.
+ * Every step is idempotent, also for a controller that resumes after its successor finished.
  */
 import type { RowChange, Tables } from '#cluster';
 import { Failure, isFailure } from '#common';
@@ -31,7 +31,7 @@ export interface ReplacementParts {
   readonly tables: Tables;
   readonly points: Points;
   readonly held: OpenVolumes;
-  /** Closes the connections of the volume's clients, which get the current content when they reconnect. */
+  /** Disconnects the volume's clients, which get the current content when they reconnect. */
   readonly disconnect: (volumeId: string) => Promise<void>;
   readonly checkUnused: (head: VolumeHead) => Promise<void>;
   readonly isChangedSince: (head: VolumeHead, snapshot: string) => Promise<boolean>;
@@ -74,7 +74,7 @@ export class Replacements {
     await this.deleteRetired(volumeId);
   }
 
-  /** For a volume that is being deleted: everything but its current content. */
+  /** Deletes all contents except the current one, as part of the volume's deletion. */
   async deleteSpares(volumeId: string): Promise<void> {
     if ((await findContents(this.parts.tables, volumeId)) === undefined) return;
     await this.change(volumeId, withoutSpares);
@@ -91,7 +91,7 @@ export class Replacements {
     );
   }
 
-  /** Refuses when the old content holds data that the caller does not know of. */
+  /** Fails if the old content has snapshots or writes that the request does not account for. */
   private async checkReplaceable(volumeId: string, replacement: Replacement): Promise<void> {
     const { tables, points, checkUnused, isChangedSince } = this.parts;
     const { id, snapshots, copyOf } = replacement;
@@ -118,7 +118,7 @@ export class Replacements {
     await checkUnused(old);
   }
 
-  /** A change that may make another content current. An earlier try may have stopped after the write, so clients and index follow in any case. */
+  /** Updates clients and index even without a change: an earlier try may have stopped midway. */
   private async switchContent(
     volumeId: string,
     change: (contents: Contents) => Contents,
@@ -146,7 +146,7 @@ export class Replacements {
       if (after === before) return 'keep';
       return { meta: encodeContents(after), bytes: 0, body: Buffer.alloc(0) };
     };
-    // The row is small, and a replacement that a full store has stopped must still be undone.
+    // The row is small, and a replacement must be undoable on a full cluster.
     await this.parts.tables.update(contentRef(volumeId), apply, { frees: true });
     return outcome;
   }
@@ -158,13 +158,13 @@ export class Replacements {
     }
   }
 
-  /** The controller that ended a replacement may have looked for its content before that was built. */
+  /** The controller that ended the replacement may have done so before the content existed. */
   private async deleteIfUnnamed(volumeId: string, id: string): Promise<void> {
     const { current, next, previous } = (await findContents(this.parts.tables, volumeId)) ?? {};
     if (![current, next, previous].includes(id)) await this.deleteContent(volumeId, id);
   }
 
-  /** With its snapshots. Clones keep what they share. */
+  /** Also deletes its snapshots. Clones keep the segments that they share. */
   private async deleteContent(volumeId: string, id: string): Promise<void> {
     const { tables, points, held } = this.parts;
     const head = await findHead(tables, id);

@@ -1,22 +1,22 @@
 /**
- * How a replacement changes a volume's content row. Each function is applied by compare-and-set, may be repeated, and returns the same object when
- * there is nothing to change.
+ * The state transitions of a content row. Each is idempotent, is applied by compare-and-set, and
+ * returns its argument if nothing changes.
  *
- * Invariant: only `retired` contents are deleted, and a content that is retired never becomes current again.
+ * Invariant: only `retired` contents are deleted, and they never become current again.
  */
 import { Failure } from '#common';
 import type { Contents } from './content-row.ts';
 
 const endedKept = 16;
 
-/** Names the new content before any of it exists. What an earlier replacement left unsettled is retired. */
+/** Records the new content before it exists, and retires unsettled earlier replacements. */
 export function staged(contents: Contents, id: string): Contents {
   if (contents.next === id || contents.current === id) return contents;
   if (contents.previous === id || contents.ended.includes(id)) throw replacementEnded(id);
   return { ...withoutSpares(contents), next: id };
 }
 
-/** The one change that users see. */
+/** The only transition that users see. */
 export function swapped(contents: Contents, id: string): Contents {
   if (contents.current === id) return contents;
   const { next, ...rest } = contents;
@@ -24,23 +24,23 @@ export function swapped(contents: Contents, id: string): Contents {
   return { ...rest, current: id, previous: contents.current };
 }
 
-/** The replacement is final. */
+/** Makes the replacement final. */
 export function confirmed(contents: Contents, id: string): Contents {
   const { previous, ...rest } = contents;
   return contents.current === id && previous !== undefined ? retire(rest, previous) : contents;
 }
 
-/** The volume is as it was before the replacement, unless that is final already. */
+/** Rolls the replacement back, unless it is final. */
 export function undone(contents: Contents, id: string): Contents {
   const { next, previous, ...rest } = contents;
   if (contents.current === id)
     return previous === undefined ? contents : retire({ ...rest, current: previous }, id);
   if (next === id) return retire(rest, id);
-  // Its builder may not have begun yet.
+  // Retire the ID anyway, since the replacement may not have been staged yet.
   return previous === id || contents.ended.includes(id) ? contents : retire(contents, id);
 }
 
-/** Everything but the current content is retired. */
+/** Retires all contents except the current one. */
 export function withoutSpares(contents: Contents): Contents {
   const { next, previous, ...rest } = contents;
   const spares = [next, previous].filter((id) => id !== undefined);

@@ -25,7 +25,7 @@ export class Connections {
     return volumes.filter((volume) => this.open.has(volume));
   }
 
-  /** Fails if the volume has a connection, and admits none until `remove` has ended. */
+  /** Fails if the volume has a connection, and admits none until `remove` completes. */
   async whileUnconnected(volume: string, remove: () => Promise<void>): Promise<void> {
     if (this.open.has(volume)) throw connectedFailure(volume);
     const deletion = { volume };

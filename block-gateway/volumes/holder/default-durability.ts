@@ -1,4 +1,4 @@
-/** Switches open volumes to `replicated` when the cloud grows to several machines. Closed volumes switch when they are next opened. */
+/** Switches open volumes to `replicated` when machines join. Others switch at their next open. */
 import { isFailure, type Timer } from '#common';
 import type { EngineContext } from '../../volume/context.ts';
 import { needsReplication, withDefaultDurability } from '../../volume/head/durability.ts';

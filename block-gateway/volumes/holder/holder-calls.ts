@@ -1,4 +1,4 @@
-/** The operations that need a volume's holder. Another gateway can call them, so they take plain data and may be repeated. */
+/** The operations that run at a volume's holder. They take plain data and are idempotent. */
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from '../../volume/context.ts';
 import type { VolumeHead } from '../../volume/head/head.ts';
@@ -13,7 +13,7 @@ import type { OpenVolumes } from '../open-volumes.ts';
 import type { Points } from '../points.ts';
 import type { ChangeVolume, DeleteVolume } from '../service.ts';
 
-/** Whose connections to a volume end: all, those of an attachment, or those of all its holders but one. */
+/** Selects connections to close: all, an attachment's, or those without one of its nonces. */
 export interface Ended {
   readonly attachment?: string;
   readonly butNonce?: string;
@@ -30,7 +30,7 @@ export interface HolderCalls {
   pin(head: VolumeHead, request: PinRequest): Promise<Pin>;
   releasePin(head: VolumeHead, pin: Pin): Promise<void>;
   checkUnused(head: VolumeHead): Promise<void>;
-  /** Closes the volume for another gateway. False if it is in use, or has writes that cannot be stored now. */
+  /** Closes the volume for another gateway. False if it is in use or has unstorable writes. */
   handOver(head: VolumeHead): Promise<boolean>;
   disconnect(volume: string, ended: Ended): Promise<void>;
   connected(volumes: readonly string[]): Promise<readonly string[]>;

@@ -1,4 +1,4 @@
-/** Decides which gateway serves a request. A volume's *holder* is the gateway that its head row names. */
+/** Routes requests to a volume's holder: the gateway that its head row names. */
 import type { ExportRequest, NbdAttachment, NbdClient, NbdRelay } from '../../nbd/exports.ts';
 import type { VolumeHead } from '../../volume/head/head.ts';
 import type { GroupCut } from '../../volume/points/meeting.ts';
@@ -26,12 +26,15 @@ export interface WriterPolicy {
   read(writer: NbdWriter, read: () => Promise<void>): Promise<void>;
 }
 
-/** Has a newer head than the caller's if the router has read one. */
+/** `head` is the newest that the router has read. */
 export type HolderCall<T> = (holder: HolderCalls, head: VolumeHead) => Promise<T>;
 
 export interface Router {
   readonly writers: WriterPolicy;
-  /** Runs the call at the holder, or here if there is none. An unreachable holder loses the volume, unless `whenDown` is given to run instead. */
+  /**
+   * Runs the call at the holder, or here without one. An unreachable holder loses the volume,
+   * unless `whenDown` is set to run instead.
+   */
   atHolder<T>(head: VolumeHead, call: HolderCall<T>, whenDown?: HolderCall<T>): Promise<T>;
   /** Opens the volume here. */
   open(head: VolumeHead): Promise<OpenVolume>;
@@ -41,9 +44,9 @@ export interface Router {
   opened(before: VolumeHead): Promise<void>;
   /** Ensures that a deleted attachment can no longer write. */
   fence(volume: string, attachment: string): Promise<void>;
-  /** On every gateway that responds. */
+  /** Closes the connections on every reachable gateway. */
   disconnect(volume: string, ended: Ended): Promise<void>;
-  /** Those that have a connection (`connections.ts`) at any gateway that responds. */
+  /** The volumes that have a connection (`connections.ts`) at any reachable gateway. */
   connected(volumes: readonly string[]): Promise<readonly string[]>;
   groupCut(count: number): GroupCut;
   /** Serves a writable export here, or relays it to the holder. */

@@ -1,4 +1,4 @@
-/** The router of a gateway that cannot call others: everything runs here, and `../elsewhere.ts` decides about volumes that are open elsewhere. */
+/** The router of a gateway without peers. Everything runs locally (see `../elsewhere.ts`). */
 import type { EngineContext } from '../../volume/context.ts';
 import { Meeting } from '../../volume/points/meeting.ts';
 import type { ContentHeads } from '../contents/content-heads.ts';
@@ -26,7 +26,7 @@ export function soleRouter({ context, held, heads, local }: RouterParts): Router
     },
     atHolder: (head, call) => call(local, head),
     async open({ id }) {
-      // Closing takes a moment more.
+      // Allows for the time that closing takes.
       const waitMs = settings.idleCloseMs + settings.leaseMs;
       if (!held.has(id))
         await closedElsewhere({ clock, gateway, waitMs, head: () => heads.get(id) });
@@ -42,7 +42,7 @@ export function soleRouter({ context, held, heads, local }: RouterParts): Router
   };
 }
 
-/** TCP from this machine may be a tunnel. A `replicated` volume, which is meant to outlive the machine, assumes so. */
+/** Local TCP may be a tunnel. A `replicated` volume, meant to outlive the machine, assumes so. */
 function mayBeRemote({ client, volume }: NbdWriter): boolean {
   const isTcp = !client.local && client.host === undefined;
   return client.remote === true || (isTcp && volume.isReplicated);
