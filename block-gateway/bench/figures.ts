@@ -1,10 +1,13 @@
 /**
- * Every figure that volumes are held to, beside its bound: `node block-gateway/bench/figures.ts [FOLDER]`. Rates are those of fio's `nbd` engine, and the same
- * jobs run against nbdkit's file plugin on the same disk in turn. Needs fio, nbdkit and 10 GiB of space; takes about five minutes.
+ * Prints each volume benchmark with its target: `node block-gateway/bench/figures.ts [FOLDER]`.
+ * Rates come from fio's `nbd` engine, alternating with nbdkit's file plugin on the same disk. Needs
+ * fio, nbdkit and 10 GiB of space, and takes about five minutes.
  *
- *   --seconds 4     for each run of a job          --rounds 3       of each job; the median counts
- *   --beyond-gib 2  written through memory of ¼    --written-gib 10 of the volume that is snapshotted and cloned
- *   --only WORDS    figures whose part is named so: rates, beyond, reclaim, limits, bytes, points, open
+ *   --seconds 4       length of each run
+ *   --rounds 3        runs of each job; the median counts
+ *   --beyond-gib 2    data to write with a quarter as much memory
+ *   --written-gib 10  data in the volume that is snapshotted and cloned
+ *   --only NAMES      any of rates, beyond, reclaim, limits, bytes, points, open
  */
 import { mkdir, rm } from 'node:fs/promises';
 import { loadavg } from 'node:os';
@@ -19,7 +22,7 @@ export interface Figure {
   readonly unit: string;
   readonly least?: number;
   readonly most?: number;
-  /** What it was made of. */
+  /** The measurements behind the value. */
   readonly note?: string;
 }
 

@@ -1,4 +1,4 @@
-/** fio's `nbd` engine, and nbdkit's file plugin to run it against. */
+/** Runs fio's `nbd` engine against a gateway or nbdkit's file plugin. */
 import { spawn } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,7 +18,7 @@ export interface Outcome {
 
 export interface Span {
   readonly sizeMib: number;
-  /** How long to run; once over the whole area when left out. */
+  /** The default is one pass over the whole area. */
   readonly seconds?: number;
 }
 
@@ -49,7 +49,7 @@ export async function fio(job: Job, uri: string, span: Span): Promise<Outcome> {
 
 export interface NbdkitPlace {
   readonly folder: string;
-  /** By TCP at this port; by a unix socket when left out. */
+  /** A TCP port. The default is a unix socket. */
   readonly port?: number | undefined;
 }
 

@@ -1,7 +1,11 @@
 /**
- * fio over NBD against a gateway with three replicas in one process, and nbdkit's file plugin beside it, run by run in turn:
- * `node block-gateway/bench/gateway-bench.ts FOLDER [--seconds 5] [--mib 192] [--memory MIB] [--tcp] [--only WORDS]`.
- * `--memory` is what may wait for the store; with an area beyond it, new data goes at the store's rate. Prints operations/s, and microseconds of the gateway's CPU per operation.
+ * Compares a gateway that has three replicas in its process with nbdkit's file plugin, using fio.
+ * Prints operations per second and the gateway's CPU time per operation.
+ *
+ *   node block-gateway/bench/gateway-bench.ts FOLDER [--seconds 5] [--mib 192] [--memory MIB]
+ *     [--tcp] [--only NAME]
+ *
+ * `--memory` limits the segment buffers. Beyond it, writes run at the upload rate.
  */
 import { mkdir, rm } from 'node:fs/promises';
 import { loadavg } from 'node:os';
@@ -51,7 +55,6 @@ function say(line: string): void {
   stdout.write(`${line}\n`);
 }
 
-/** What the gateway did with a job, and what it cost. */
 async function measured(job: Job, uri: string): Promise<Outcome & { readonly text: string }> {
   const before = await gateway.usage();
   const ours = await fio(job, uri, { sizeMib, seconds });

@@ -1,7 +1,4 @@
-/**
- * Volumes of sizes that no bench wants to write: the checkpoint of a volume with so much written is made up and stored on real devices, three replicas
- * of it, and everything is done to that. Only the data itself is missing.
- */
+/** Synthetic large volumes for benchmarks: a real, replicated checkpoint without segment data. */
 import { mkdir } from 'node:fs/promises';
 import { type Blobs, clusterSettings, createCluster, fixedPlacement } from '#cluster';
 import {
@@ -28,7 +25,7 @@ const segmentMagic = 'PVSG';
 export interface Written {
   readonly virtualBytes: number;
   readonly writtenBytes: number;
-  /** In pieces of so many bytes all over the volume. */
+  /** The size of the extents, which are scattered over the volume. */
   readonly pieceBytes: number;
 }
 
@@ -40,7 +37,7 @@ export interface MadeUp {
 
 export class BenchStore {
   readonly volumes: VolumesOfGateway;
-  /** What went to the store, once for all replicas: segments with their headers, and checkpoints. */
+  /** Bytes sent to the cluster, not multiplied by the replica count. */
   readonly stored: { segments: number; checkpoints: number };
   private readonly blobs: Blobs;
   private readonly cluster: ReturnType<typeof createCluster>;
@@ -128,7 +125,7 @@ export class BenchStore {
   }
 }
 
-/** As writes in random order leave it: neighbours are in different segments. In the order of the volume, since that is a tenth of the work. */
+/** The map that random writes leave, built in address order, which is ten times faster. */
 function scattered({ virtualBytes, writtenBytes, pieceBytes }: Written, slots: number): ExtentMap {
   const random = seededRandom(1);
   const map = new ExtentMap(() => {});
@@ -142,7 +139,7 @@ function scattered({ virtualBytes, writtenBytes, pieceBytes }: Written, slots: n
   return map;
 }
 
-/** Leaves as they are in memory, slack and all. */
+/** The memory of the map's leaves, including slack. */
 export function mapBytesOf(map: ExtentMap): number {
   let bytes = 0;
   for (const leaves of map.snapshot().regions.values())

@@ -1,4 +1,4 @@
-/** Figures of the map, of snapshots and of opening, in this process: what a guest never sees, and an operator waits for. */
+/** In-process benchmarks of the extent map, snapshots and opening a volume. */
 import { rm } from 'node:fs/promises';
 import { seededRandom } from '#common';
 import type { Figure, Wanted } from './figures.ts';
@@ -15,7 +15,7 @@ async function msOf(work: () => Promise<unknown>): Promise<number> {
   return performance.now() - begun;
 }
 
-/** New data in blocks of 4 KiB, in random order, each once: nothing is dead, so there is nothing to reclaim. */
+/** Writes each 4 KiB block once, in random order, so garbage collection has no work. */
 export async function* measureStoredBytes({ folder }: Wanted): AsyncIterable<Figure> {
   const store = await BenchStore.open(folder);
   const sizeBytes = 256 * mib;
@@ -82,7 +82,7 @@ export async function* measurePoints({ folder, writtenBytes }: Wanted): AsyncIte
     const before = stored.segments;
     const value = await msOf(work);
     const copied = stored.segments - before;
-    // Any byte of data is a miss, however fast it was.
+    // Copying any data misses the target, however fast it is.
     const most = copied > 0 ? 0 : 50;
     return {
       name: `${name} (${size})`,
@@ -101,7 +101,7 @@ export async function* measurePoints({ folder, writtenBytes }: Wanted): AsyncIte
   await store.close();
 }
 
-/** The first opening after a start: what it reads is in no cache of ours. */
+/** Measures the first open after a start, with a cold read cache. */
 export async function* measureOpening({ folder }: Wanted): AsyncIterable<Figure> {
   for (const pieceBytes of [mib, 64 * kib, 4 * kib]) {
     const store = await BenchStore.open(folder);

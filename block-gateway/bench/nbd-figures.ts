@@ -1,4 +1,4 @@
-/** Figures that a guest would see: fio against a gateway in a process of its own, with three replicas on this disk. */
+/** Benchmarks over NBD: fio against a gateway process with three replicas on this disk. */
 import { truncate, writeFile } from 'node:fs/promises';
 import { ChildGateway } from '../testing/child-gateway.ts';
 import type { Figure, Wanted } from './figures.ts';
@@ -45,12 +45,12 @@ function beside(ours: Outcome, kit: Outcome): string {
   return `${ours.iops.toFixed(0)}/s, nbdkit ${kit.iops.toFixed(0)}/s`;
 }
 
-/** Both in turn, so that what else the machine does meets both. */
+/** Alternates between the two servers, so that other load affects both. */
 export async function* measureRates({ folder, seconds, rounds }: Wanted): AsyncIterable<Figure> {
   const gateway = await ChildGateway.start(folder, cachedMib * mib);
   const span: Span = { sizeMib: cachedMib, seconds };
   await emptyFile(folder, cachedMib);
-  // Both have all of it before anything is measured.
+  // Fill both before measuring.
   await fio(write, gateway.uri, { sizeMib: cachedMib });
   await fioWithNbdkit(write, { folder }, { sizeMib: cachedMib });
   for (const { least, ...job } of rates) {
@@ -67,7 +67,7 @@ export async function* measureRates({ folder, seconds, rounds }: Wanted): AsyncI
   await gateway.close();
 }
 
-/** New data, four times what may wait for the store, until a FLUSH has answered for it; then all of it again from the store. */
+/** Writes and flushes four times the buffer memory, then reads it back from the cluster. */
 export async function* measureBeyond({ folder, beyondMib }: Wanted): AsyncIterable<Figure> {
   const segmentBuffersMax = Math.ceil(beyondMib / 4 / segmentMib);
   const gateway = await ChildGateway.start(folder, beyondMib * mib, { segmentBuffersMax });
@@ -85,19 +85,19 @@ export async function* measureBeyond({ folder, beyondMib }: Wanted): AsyncIterab
 }
 
 /**
- * One half of the volume is written in order, which is what is measured. Of the other half, written in no order, three fifths are written again before: two
- * fifths of each of its segments live on, and have to be moved meanwhile.
+ * Measures sequential writes to one half of the volume while garbage collection runs in the other,
+ * which was written randomly and then overwritten by three fifths.
  */
 export async function* measureReclaim({ folder, seconds }: Wanted): AsyncIterable<Figure> {
   const halfMib = 512;
   const start = () => ChildGateway.start(folder, 2 * halfMib * mib);
   let gateway = await start();
-  // Half of each block can be compressed, as on most disks.
+  // Half of each block is compressible, as on typical disks.
   const content = ['--refill_buffers', '--buffer_compress_percentage=50'];
   const others = { ...scatter, args: [...scatter.args, ...content, `--offset=${halfMib}m`] };
   for (const sizeMib of [halfMib, 300]) {
     await fio(others, gateway.uri, { sizeMib });
-    // Closing stores all and makes a checkpoint: what is younger is overwritten where it is, and not moved.
+    // Closing forces a checkpoint. Garbage collection moves only data older than that.
     await gateway.close();
     gateway = await start();
   }
@@ -116,7 +116,7 @@ export async function* measureReclaim({ folder, seconds }: Wanted): AsyncIterabl
   await gateway.close();
 }
 
-/** What a volume is limited to, and what it gets. */
+/** Measures how closely QoS limits are met. */
 export async function* measureLimits({ folder, seconds }: Wanted): AsyncIterable<Figure> {
   const gateway = await ChildGateway.start(folder, cachedMib * mib);
   const span = { sizeMib: cachedMib, seconds: seconds * 2 };

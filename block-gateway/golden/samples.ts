@@ -1,4 +1,4 @@
-/** One sample of each stored format, always the same. */
+/** A deterministic sample of each stored format. */
 import { zstdCompressSync } from 'node:zlib';
 import { seededRandom } from '#common';
 import { encodeHead, type VolumeHead } from '../volume/head/head.ts';
@@ -26,7 +26,7 @@ export const data = seededRandom(42).bytes(70_144);
 export const packedData = Buffer.concat([Buffer.alloc(65_536, 'cold '), data.subarray(0, 4608)]);
 export const identity = { volumeId, epoch: 3, serial: 2 };
 
-/** What version 1 could say. */
+/** Uses only the fields of version 1. */
 export const oldHead: VolumeHead = {
   id: volumeId,
   name: 'boot disk',
@@ -115,7 +115,7 @@ export function segment(sealedWith?: LineCipher): Buffer {
   ]);
 }
 
-/** All of it moved by reclaim: a line that can be packed and one that cannot. */
+/** A segment of moved data, with one compressible and one incompressible cache block. */
 export function packedSegment(sealedWith?: LineCipher): Buffer {
   const list = new EntryList();
   list.add(8, packedData.length / 512, movedEntry(4));
@@ -167,7 +167,7 @@ export function log(): Buffer {
 
 export const journal = (): Buffer => Buffer.concat(batches().map(encodeJournalRecord));
 
-/** Memory of a segment whose process was killed. */
+/** The shared memory of a segment whose process was killed. */
 export function memory(): Buffer {
   const bytes = Buffer.from(new ArrayBuffer(keptDataAt + memoryBytesFor(data.length)));
   const record = new KeptRecord(bytes);
@@ -207,7 +207,7 @@ export function checkpoint(): Buffer {
   return Buffer.concat(part);
 }
 
-/** Just after a swap; an earlier replacement failed. */
+/** A content row just after a swap, with an earlier failed replacement. */
 export const contents = {
   current: volumeId,
   previous: '00000000-0000-4000-8000-00000000000a',

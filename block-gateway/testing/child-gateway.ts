@@ -1,4 +1,4 @@
-/** Starts, asks and kills `gateway-process.ts`. */
+/** Starts, queries and kills `gateway-process.ts`. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { execPath } from 'node:process';
@@ -14,7 +14,7 @@ export interface Usage extends VolumeStats {
 }
 
 interface Ready {
-  /** The volume's id. */
+  /** The volume's ID. */
   readonly ready: string;
   readonly port: number;
 }
@@ -62,7 +62,7 @@ export class ChildGateway {
     await this.ask(`limit ${JSON.stringify(qos)}`);
   }
 
-  /** `SIGSTOP` and `SIGCONT`. */
+  /** For `SIGSTOP` and `SIGCONT`. */
   signal(name: NodeJS.Signals): void {
     this.child.kill(name);
   }
@@ -89,7 +89,7 @@ export class ChildGateway {
   }
 }
 
-/** The next line of JSON; log lines are passed over. */
+/** The next JSON reply, skipping log lines. */
 function next(child: ChildProcess, lines: Interface): Promise<Usage & Ready> {
   return new Promise((resolve, reject) => {
     const hear = (line: string) => {

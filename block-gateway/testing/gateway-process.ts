@@ -1,7 +1,10 @@
 /**
- * A process of its own with four storage devices, the cluster over them and a gateway with one volume behind a unix socket; to be killed, and to be
- * measured. `node gateway-process.ts FOLDER SOCKET SIZE [SETTINGS [NODE]]`: with NODE, the devices are behind that unix socket; prints a line of JSON when it is ready, and one for each line it
- * is sent: how much CPU it has used, and what the volume says of itself. The line `limit {…}` limits the volume first; `close` ends the process properly.
+ * A process with four devices and a gateway that serves one volume, for kill tests and benchmarks:
+ * `node gateway-process.ts FOLDER SOCKET SIZE [SETTINGS [NODE]]`. With NODE, the devices are behind
+ * that unix socket.
+ *
+ * It prints a JSON line when ready, and its CPU time and volume statistics for each input line. The
+ * input `limit {…}` sets QoS limits first, and `close` shuts it down.
  */
 import { totalmem } from 'node:os';
 import { argv, exit, stdin, stdout } from 'node:process';

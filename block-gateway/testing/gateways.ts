@@ -1,4 +1,4 @@
-/** Gateways over one store in memory, each of which can freeze at any of its calls to the store and wake later. */
+/** Gateways over one in-memory cluster, each of which can freeze at any storage call. */
 import {
   createMetrics,
   Failure,
@@ -15,14 +15,14 @@ import { compressInTurn, untilEnded } from './world.ts';
 
 export interface FreezingGateway {
   readonly volumes: VolumesOfGateway;
-  /** Freezes at the `steps`th step from now; a call to the store is two steps, before and after its effect. */
+  /** Freezes after `steps` steps. A storage call is two steps: before and after its effect. */
   freezeIn(steps: number): void;
-  /** That step fails, as when too few devices answer. */
+  /** Fails that step with `no-quorum`. */
   failIn(steps: number): void;
-  /** That step waits for the work, whose own steps go on. */
+  /** Runs `work` to its end at that step. */
   waitIn(steps: number, work: () => Promise<void>): void;
   readonly frozen: Promise<'frozen'>;
-  /** Stays true after it woke. */
+  /** Remains true after `wake`. */
   hasFrozen(): boolean;
   wake(): void;
 }
@@ -38,7 +38,7 @@ export class Gateways {
     this.store = store;
   }
 
-  /** The same rows and blobs at the same time, and no gateway. */
+  /** Copies the rows, blobs and time, without any gateway. */
   async copy(): Promise<Gateways> {
     const copy = new Gateways(this.settings, this.store.survivors());
     await copy.clock.advance(this.clock.monotonicMs());
@@ -94,7 +94,7 @@ export class Gateways {
     };
   }
 
-  /** Lets time pass until the work has ended. */
+  /** Advances the clock until `work` settles. */
   ended<T>(work: Promise<T>): Promise<T> {
     return untilEnded(this.clock, work);
   }

@@ -1,6 +1,6 @@
 /**
- * Rows and blobs in memory, for the engine's own tests: what the cluster promises, in one process, with a hook before and after each effect, so
- * that a test can stop the world at any of them. Unlike the cluster's devices it never loses what it acknowledged.
+ * In-memory rows and blobs for the engine's tests. A hook runs before and after each effect, so
+ * that a test can stop there. Acknowledged data is never lost.
  */
 
 import type {
@@ -29,11 +29,11 @@ export class MemoryStore {
   contents = new Map<string, Buffer>();
   fences = new Map<string, number>();
   hook: StoreHook = () => Promise.resolve();
-  /** What callers of `put` are told of their chunks. */
+  /** The value that `put` passes to `onReleased`. */
   release: Release = 'free';
   private time = 1;
 
-  /** What somebody finds who comes later; the two are independent from here on. */
+  /** An independent copy of the current state. */
   survivors(): MemoryStore {
     const copy = new MemoryStore();
     copy.rows = new Map(this.rows);
@@ -184,7 +184,7 @@ export class MemoryStore {
       .sort((a, b) => compareUtf8(a.sort, b.sort));
   }
 
-  /** Without delimiters and reverse order, which volumes don't use. */
+  /** Supports neither delimiters nor reverse order, which volumes do not use. */
   private page(request: ListRequest): ListPage {
     const { marker, prefix, limit } = request;
     const rows = this.partition(request.table, request.partition).filter(
@@ -197,7 +197,7 @@ export class MemoryStore {
   }
 }
 
-/** What storage nodes take for the name of a table. */
+/** The table names that storage nodes accept. */
 const tableName = /^[a-z][a-z0-9-]{0,15}$/;
 
 function keyOf(ref: RowRef): string {

@@ -1,4 +1,4 @@
-/** A volume in memory behind a real NBD server on a unix socket, and the real clients to try it with. */
+/** A test fixture: an in-memory volume behind a real NBD server on a unix socket. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -25,7 +25,7 @@ export interface NbdWorld {
   readonly store: MemoryStore;
   readonly engine: Engine;
   readonly volume: Volume;
-  /** Runs a client and gives what it printed. */
+  /** Runs a client program and returns its output. */
   client(command: string, ...args: string[]): Promise<string>;
   close(): Promise<void>;
 }

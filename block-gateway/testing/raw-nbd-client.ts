@@ -1,4 +1,4 @@
-/** An NBD client that sends what it is told, byte by byte, whether or not it makes sense. */
+/** A raw NBD client that can send arbitrary bytes, valid or not. */
 import { connect, type Socket } from 'node:net';
 import { volumeId } from './world.ts';
 
@@ -62,7 +62,7 @@ export class Client {
       });
   }
 
-  /** For tests that follow the protocol: a client of `nbd+unix:///EXPORT?socket=PATH`, for `call`. */
+  /** Connects to `nbd+unix:///EXPORT?socket=PATH` and completes the handshake, for `call`. */
   static async open(uri: string): Promise<Client> {
     const { pathname, searchParams } = new URL(uri);
     const client = new Client(searchParams.get('socket') ?? '');
@@ -80,7 +80,7 @@ export class Client {
     return Buffer.concat(this.received);
   }
 
-  /** Waits until so many bytes came, or the server hung up. */
+  /** Waits until `count` bytes have arrived or the server has disconnected. */
   async until(count: number): Promise<Buffer> {
     const length = () => this.received.reduce((sum, bytes) => sum + bytes.length, 0);
     while (length() < count && !this.closed) await this.changed.promise;
@@ -91,14 +91,14 @@ export class Client {
     await this.until(Number.POSITIVE_INFINITY);
   }
 
-  /** Through the handshake; replies begin at the returned position. */
+  /** Completes the handshake, and returns the offset at which replies begin. */
   async enter(name = volumeId): Promise<number> {
     this.send(u32(3), go(name));
     // Greeting, export info, block sizes, acknowledgement.
     return (await this.until(18 + 32 + 34 + 20)).length;
   }
 
-  /** One request at a time, after `open`. Returns the data of the reply, which is empty except for reads. */
+  /** Sends one request and returns the reply's data, which only reads have. */
   async call(fields: RequestFields, data?: Buffer): Promise<Buffer | 'refused' | 'closed'> {
     this.received = [];
     this.send(request(fields), ...(data === undefined ? [] : [data]));

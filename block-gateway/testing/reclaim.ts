@@ -1,8 +1,8 @@
-/** What reclaim does, without any time of grace. */
+/** A model of the replicator's garbage collection, without a grace period. */
 import { volumeReferrers } from '../volumes/references.ts';
 import type { MemoryStore } from './memory-store.ts';
 
-/** Blobs that were there before all rows were read, and nothing led to. */
+/** The blobs that existed before the scan and that no row references. */
 export async function orphansOf(store: MemoryStore): Promise<ReadonlySet<string>> {
   const candidates = new Set(store.contents.keys());
   const referrers = volumeReferrers(store);
@@ -15,7 +15,7 @@ export async function orphansOf(store: MemoryStore): Promise<ReadonlySet<string>
   return candidates;
 }
 
-/** A reference may move from one row to another while a pass reads, so that the pass sees neither: only what three whole passes found goes. */
+/** A scan can miss a reference that moves between rows, so three scans must agree. */
 export async function reclaim(store: MemoryStore): Promise<number> {
   const orphans = new Set(await orphansOf(store));
   for (let again = 0; again < 2 && orphans.size > 0; again++) {

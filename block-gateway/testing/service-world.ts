@@ -1,4 +1,4 @@
-/** Volumes over a store in memory behind a real NBD server on TCP and on a unix socket, with TLS of both kinds. */
+/** A test fixture: the volume service behind a real NBD server, with TCP and both kinds of TLS. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ export interface Printed {
   readonly code: number;
 }
 
-/** A key store of its own kind: wrapping is turning every bit, and saying by which key. */
+/** A fake key store, which inverts the bits and prefixes the key ID. */
 export const testKeys: KeyStore = {
   wrap: async (keyId, key) =>
     `${keyId}:${Buffer.from(key.map((byte) => byte ^ 0xff)).toString('base64')}`,

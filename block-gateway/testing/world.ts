@@ -1,4 +1,4 @@
-/** A gateway's surroundings in one process and in virtual time, which a test may stop at any disk or store operation. */
+/** A test fixture: a gateway on virtual time that can crash at any disk or cluster operation. */
 import { zstdCompressSync } from 'node:zlib';
 import {
   defaultsOf,
@@ -27,7 +27,7 @@ export const smallSettings: BlockGatewaySettings = {
   volumeSegmentsMax: 4,
   cacheBytes: 512 * 1024,
   readAheadBytes: 128 * 1024,
-  // What comes by itself has no place in a replayed order of events.
+  // Prefetching would add background reads to the replayed sequence of events.
   bootSetBytes: 0,
   checkpointSegments: 5,
   idleSealMs: 1000,
@@ -38,10 +38,10 @@ export const smallSettings: BlockGatewaySettings = {
 
 export const volumeId = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
 
-/** The thread pool would answer in its own time. */
+/** Synchronous, because the thread pool's timing is not deterministic. */
 export const compressInTurn: Compress = async (line) => zstdCompressSync(line);
 
-/** Lets time pass until the work has ended, for 100 seconds at the most. */
+/** Advances the clock until `work` settles, by at most 100 seconds. */
 export async function untilEnded<T>(clock: VirtualClock, work: Promise<T>): Promise<T> {
   let isOver = false;
   const end = () => {
@@ -66,16 +66,16 @@ export class World {
   readonly settings: BlockGatewaySettings;
   readonly log: Logger;
   events = 0;
-  /** Lines that were compressed. */
+  /** The number of calls to the compressor. */
   compressed = 0;
   /** The number of the operation at which the power fails. */
   crashAt = Number.POSITIVE_INFINITY;
   private random: Random | undefined;
-  /** When there, blobs take their time, each its own, so that they arrive in another order than they were sent. */
+  /** If set, uploads take random times and so complete out of order. */
   delays: Random | undefined;
-  /** What is left after the power failed. */
+  /** The state that survived the crash. */
   after: Survivors | undefined;
-  /** Not the power fails but the process: what was in the hands of the kernel is there. */
+  /** Crashes only the process, so unsynced writes and shared memory survive. */
   kills = false;
 
   constructor(
@@ -145,7 +145,7 @@ export class World {
     await this.store.tables.put(headRef(id), { meta, bytes: 0, body: Buffer.alloc(0) });
   }
 
-  /** Lets time pass until the work has ended; resolves with its failure, or with `done`. */
+  /** Advances the clock until `work` settles. Resolves with its error, or `done`. */
   outcomeOf(work: Promise<void>): Promise<unknown> {
     return untilEnded(this.clock, work).then(
       () => 'done',
@@ -153,7 +153,7 @@ export class World {
     );
   }
 
-  /** True when the power is off. */
+  /** Counts an operation. True once the crash has happened. */
   private tick(): boolean {
     if (this.after !== undefined) return true;
     if (++this.events < this.crashAt || this.random === undefined) return false;

@@ -1,9 +1,9 @@
 /**
  * FLUSH makes all earlier writes durable. Waiting requests share a round:
  *   1. Each unstored segment appends its new data to its log file as one batch.
- *   2. Each batch is synced. With `replicated`, each batch is appended to its segment's journal on a quorum instead.
+ *   2. Each batch is synced. With `replicated`, it goes to a journal on a quorum instead.
  *   3. The requests that were waiting when the round started are completed.
- * If the log cannot be written, the round seals the open segment and waits for its upload instead.
+ * If the log cannot be written, the round seals the open segment and waits for its upload.
  */
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from './context.ts';
@@ -35,9 +35,9 @@ export class Flusher implements SegmentListener {
   private round: Promise<void> | undefined;
   private next: Promise<void> | undefined;
   private logBroken = false;
-  /** So many of the queue's writes are on stable storage. */
+  /** The value of `queue.writes` up to which all writes are durable. */
   private safe = 0;
-  /** So many will be when the running round has succeeded. */
+  /** The value that `safe` gets when the running round succeeds. */
   private goal = 0;
   rounds = 0;
 
@@ -51,7 +51,7 @@ export class Flusher implements SegmentListener {
     if (this.round !== undefined && this.goal === this.options.queue.writes) return this.round;
     if (this.next !== undefined) return this.next;
     if (this.round === undefined) return this.start();
-    // The running round began before some of what this FLUSH promises.
+    // The running round started before some of the writes that this FLUSH must cover.
     const next = this.round
       .catch(() => undefined)
       .then(() => {
@@ -62,7 +62,6 @@ export class Flusher implements SegmentListener {
     return next;
   }
 
-  /** Resolves when no round runs. */
   async idle(): Promise<void> {
     while (this.round !== undefined) await this.round.catch(() => undefined);
   }
@@ -86,7 +85,7 @@ export class Flusher implements SegmentListener {
     this.safe = Math.max(this.safe, goal);
   }
 
-  /** The slow way: seal what is open and wait for the store. If that is full, the log may only have lacked files. */
+  /** Falls back to uploading. On a full cluster, retries the log, which may have had no file. */
   private async drain(): Promise<void> {
     const { queue } = this.options;
     try {
@@ -98,7 +97,7 @@ export class Flusher implements SegmentListener {
     }
   }
 
-  /** False when the log is of no use. `isPatient`: waits for as many new log files as it needs. */
+  /** False if some data could not be logged. `isPatient` waits for new log files. */
   private async writeLog(isPatient: boolean): Promise<boolean> {
     const dirty = this.options.queue.unstored.filter(
       ({ segment, isLogBroken, loggedEntries, entries }) =>
@@ -131,8 +130,8 @@ export class Flusher implements SegmentListener {
       throw error;
     }
     if (error instanceof ReplicationFailure) return false;
-    // After a failed sync nobody knows what the disk holds, so this log is not believed again (cf. Rebello et al.,
-    // "Can Applications Recover from fsync Failures?", 2020).
+    // After a failed sync the disk's content is unknown, so the log is not used again (Rebello et
+    // al., "Can Applications Recover from fsync Failures?", 2020).
     this.logBroken = true;
     const { context, volumeId } = this.options;
     context.log.error(
@@ -142,7 +141,7 @@ export class Flusher implements SegmentListener {
     return false;
   }
 
-  /** False when there is no log file to be had. */
+  /** False if the segment has no usable log. */
   private async writeBatch(pending: Pending, isPatient: boolean): Promise<boolean> {
     const { context, volumeId, epoch, cipher } = this.options;
     if (pending.isLogBroken) return false;
@@ -220,7 +219,7 @@ export class Flusher implements SegmentListener {
     this.releaseLog(pending);
   }
 
-  /** Lets the log file go once its segment is in the store. */
+  /** Releases the segment's log file or journal once it is stored. */
   private releaseLog(pending: Pending): void {
     if (!pending.segment.durable || pending.logging) return;
     if (pending.replicated) this.deleteBatches(pending);
@@ -237,7 +236,7 @@ export class Flusher implements SegmentListener {
     const { number, blobId } = pending.segment;
     context.blobs.fenced.trim(blobId, count).catch((error: unknown) => {
       if (!isFailure(error) || error.kind === 'bug') throw error;
-      // The segment is in the store, so nothing reads them again; recovery of this epoch or deletion finds them.
+      // The segment is stored, so its journal is unused. Recovery or deletion removes it.
       context.log.warn(
         { err: error, volumeId, number },
         'could not delete replicated write-log batches',
@@ -246,7 +245,7 @@ export class Flusher implements SegmentListener {
   }
 }
 
-/** A sealed segment is about to be uploaded anyway, so journaling most of it would send the data twice. */
+/** A sealed segment is about to be uploaded, so journaling most of it would send it twice. */
 function isCheaperToUpload({ replicated, segment, loggedBytes, capacityBytes }: Pending): boolean {
   const isSealed = segment.headerBytes > 0;
   return replicated && isSealed && segment.dataBytes - loggedBytes > capacityBytes / 2;
@@ -257,7 +256,7 @@ function failReplication(error: unknown): never {
   throw new ReplicationFailure(error);
 }
 
-/** The storage nodes did not take a batch: FLUSH waits for the segment itself instead. */
+/** The storage nodes rejected a batch, so FLUSH waits for the segment's upload instead. */
 class ReplicationFailure extends Failure {
   constructor(cause: Failure) {
     super(cause.kind, cause.code, cause.message, { cause });

@@ -1,4 +1,4 @@
-/** The volume API over the real gateway, with the store in memory. */
+/** A real gateway over an in-memory cluster, for tests of the volume API. */
 import type { KeyStore } from '#block-gateway';
 import { checkChain, deleteBackup } from '#block-gateway/backups';
 import type { VolumeEngine } from '#cloud/volume';
@@ -8,7 +8,7 @@ import type { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { compressInTurn, smallSettings } from '../../block-gateway/testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
 
-/** A gateway, and the same as the volume service is given it. */
+/** Returns the gateway and its adapter for the volume API. */
 export async function gatewayOver(
   store: MemoryStore,
   keys?: KeyStore,

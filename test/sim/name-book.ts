@@ -1,10 +1,10 @@
-/** What names there are for certain, while others write: each has one writer, who says when a change begins and ends. */
+/** A model of which names exist during concurrent writes. Each name has one writer. */
 import { expect } from 'vitest';
 import type { Clock } from '#common';
 
 interface Entry {
   text: string | undefined;
-  /** A change is under way, or ended at this time. */
+  /** Whether a change is in progress. `changedMs` is when the last one ended. */
   changing: boolean;
   changedMs: number;
 }
@@ -43,7 +43,7 @@ export class NameBook {
     entry.changedMs = this.clock.monotonicMs();
   }
 
-  /** What was there, or not there, all the time must be, or not be, in a listing. */
+  /** A listing must match every name that did not change while it ran. */
   beginListing(): { check(seen: readonly string[], delimiter: string | undefined): void } {
     const startMs = this.clock.monotonicMs();
     const changing = new Set(

@@ -1,4 +1,4 @@
-/** A volume with a backup and newer data, and an image, for tests of what replaces or deletes a volume's content. */
+/** A test fixture: a volume with a backup and newer data, and an image. */
 import { expect } from 'vitest';
 import type { VolumeEngine } from '#cloud/volume';
 import { Failure, randomUuid, systemRandom } from '#common';
@@ -87,7 +87,7 @@ export class VolumeScene {
     });
   }
 
-  /** Starts the volume service, again after `cloud.close()`. */
+  /** Starts the volume service, or restarts it after `cloud.close()`. */
   async open(reached: (point: string) => void = () => {}): Promise<VolumeCloud> {
     const { remains, gateway } = this;
     this.cloud = await startVolumeCloud({}, 'sqlite', { remains, gateway, reached });
@@ -138,7 +138,7 @@ export class VolumeScene {
     return block.readUInt8(0);
   }
 
-  /** The heads in the store, other than the image's. */
+  /** The IDs of all stored heads except the image's. */
   contents(): string[] {
     return [...this.store.rows.values()]
       .filter(({ ref }) => ref.table === 'volume' && ref.partition !== this.imageId)
@@ -149,7 +149,7 @@ export class VolumeScene {
     return (await this.volumes.list(projects.one)).entries.map(({ id }) => id);
   }
 
-  /** Deletes every volume, after which the store must be empty. */
+  /** Deletes every volume, and checks that no row or blob remains. */
   async end(): Promise<void> {
     for (const { id } of (await this.ask('GET', '/volumes')).volumes)
       await this.ask('DELETE', `/volumes/${id}?cascade=true`);

@@ -1,4 +1,4 @@
-/** A whole storage cluster in one process: real devices on disks that forget, a real cluster client, virtual time, one seed. */
+/** A test fixture: a storage cluster in one process, on virtual time, with disks that can crash. */
 import { type Cluster, clusterSettings, createCluster, fixedPlacement, KeyHasher } from '#cluster';
 import {
   createMetrics,
@@ -27,14 +27,14 @@ const settings = {
   reserveBytes: 0,
 };
 
-/** A device that can lose its power: its disk as it was left, and a new life on that. */
+/** A device and its disk, across power losses. */
 class Host {
   disk = new MemoryDisk();
   device: DeviceStore | undefined;
-  /** An empty disk stands where another was in use. */
+  /** Whether the disk was replaced by an empty one. */
   replaced = false;
 
-  /** Everything that was not synced may be gone; whoever calls from now on is refused. */
+  /** Drops unsynced writes at random, and fails all later calls. */
   powerOff(random: Random): void {
     const left = this.disk.crash(random);
     this.disk.faults.before = (operation, path) => {
@@ -53,7 +53,7 @@ class Host {
   }
 }
 
-/** Hands every call to whatever device lives on the host at the moment. */
+/** Forwards each call to the host's current device. */
 function through(host: Host): DeviceService {
   return {
     readRow: async (key, want) => host.service.readRow(key, want),
@@ -90,7 +90,7 @@ export class World {
     return this.current;
   }
 
-  /** Opens what is off, and a cluster client with a coordinator number of its own. */
+  /** Starts the devices that are off, and a new cluster client. */
   async powerOn(): Promise<void> {
     for (const host of this.hosts) {
       if (host.device === undefined) host.device = await this.open(host);
@@ -121,18 +121,17 @@ export class World {
         log: silentLogger,
         metrics: createMetrics(),
         replaced: host.replaced,
-        // Gone with the power: every life rebuilds its index from the log.
+        // Every start rebuilds the index from the log.
         index: new MemoryIndex(),
       }),
     );
   }
 
-  /** The power of these devices goes, at once. */
   powerOff(which: readonly number[]): void {
     for (const at of which) this.hosts[at]?.powerOff(this.random);
   }
 
-  /** This device, which must be off, comes back with an empty disk. */
+  /** The device must be off. */
   replaceDisk(at: number): void {
     const host = this.hosts[at];
     if (host === undefined) return;
@@ -152,7 +151,7 @@ export class World {
     });
   }
 
-  /** What each owner of everything holds, rows and blobs, as digests. */
+  /** The digest of each primary's rows and blobs. */
   async digests(): Promise<string[]> {
     const ask = { what: 'digests', power: 0, first: 0, count: 1 } as const;
     const hosts = owners.flatMap((at) => this.hosts[at] ?? []);
@@ -160,7 +159,7 @@ export class World {
     return (await this.settle(Promise.all(replies))).map(({ digests }) => digests.toString('hex'));
   }
 
-  /** Only for looking: what one device has. */
+  /** Direct access to one device, for checks. */
   deviceAt(at: number): DeviceService {
     const host = this.hosts[at];
     if (host === undefined) throw new RangeError(`no device ${at}`);
@@ -171,7 +170,7 @@ export class World {
     return this.hosts.map((_, at) => at);
   }
 
-  /** Lets virtual time run until the promise has settled. */
+  /** Advances virtual time until the promise settles. */
   async settle<T>(promise: Promise<T>): Promise<T> {
     let done = false;
     const mark = () => {

@@ -1,4 +1,4 @@
-/** A volume's default durability follows the cluster: `local` on one machine, `replicated` on several. */
+/** A volume's default durability: `local` on one machine, `replicated` on several. */
 import type { VolumeHead } from './head.ts';
 
 /** These can change while the gateway runs. */
@@ -16,7 +16,7 @@ export function needsReplication(head: VolumeHead, cluster: ClusterTraits): bool
   );
 }
 
-/** Store the result only when no flushed write is left in a local log: a `replicated` volume can be taken over. */
+/** Store the result only once no local log has flushed writes: `replicated` permits takeover. */
 export function withDefaultDurability(head: VolumeHead, cluster: ClusterTraits): VolumeHead {
   return needsReplication(head, cluster) ? { ...head, durability: 'replicated' } : head;
 }

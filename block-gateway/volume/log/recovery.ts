@@ -46,39 +46,42 @@ export interface Opened {
   readonly ciphers: Ciphers;
   /** The number of the next segment. */
   readonly next: number;
-  /** How much the segment before it holds. */
+  /** The length of the segment before `next`. */
   readonly previous: SegmentExtent;
   readonly unfinished?: Unfinished;
 }
 
-/** What is left of a recovery that met a full store. */
+/** The remaining steps of a recovery that a full cluster interrupted. */
 export interface Unfinished {
-  /** The last ones before `next`. The queue takes them out, so that their memory goes when they are stored. */
+  /** The segments just before `next`. The queue removes them, so their memory can be freed. */
   readonly segments: RecoveredSegment[];
-  /** Some of them may hold writes that were never flushed. */
+  /** Whether some came from shared memory, and may hold unflushed writes. */
   readonly isFromMemory: boolean;
-  /** Closes the previous run and begins this opening's, unless the head has it already. Only for when the segments are stored or checkpointed. */
+  /**
+   * Closes the previous run and adds this epoch's, idempotently. Apply it only once the segments
+   * are stored or checkpointed.
+   */
   readonly withNewRun: (head: VolumeHead) => VolumeHead;
-  /** Once the head has the new run. */
+  /** Call once the head has the new run. */
   readonly cleanUp: () => Promise<void>;
 }
 
-/** What was taken of an open-ended run: where the new run begins, and what comes next. */
+/** The recovered prefix of the open run. The new run starts at `settled`. */
 interface Kept {
   readonly settled: number;
   readonly next: number;
   readonly previous: SegmentExtent;
-  /** The last segment that the store had, whether it counts or not. */
+  /** The last segment found in the cluster, even if it is beyond the prefix. */
   readonly lastStored: number;
 }
 
 const noExtent: SegmentExtent = { entries: 0, dataBytes: 0 };
 
-/** Beyond the first segment that is missing, at most so many more may have been under way. */
+/** Bounds how far beyond the first missing segment uploads may have been in flight. */
 export const strayWindow = uploadWindow * 2;
 const headersAtOnce = 8;
 
-/** Looks at the head as it is when the volume is taken, and throws to leave it as it is. */
+/** Called with the head inside the compare-and-set. Throws to prevent the open. */
 export type MayOpen = (head: VolumeHead) => void;
 
 export async function openVolume(
@@ -118,12 +121,12 @@ class Recovery {
   private readonly options: RecoveryOptions;
   private readonly loader: ManifestLoader;
   private readonly state: VolumeState;
-  /** What the last process had in memory, by segment. */
+  /** The segments that the previous process left in shared memory. */
   private left: ReadonlyMap<number, () => LoggedSegment> = new Map();
-  /** Segments that were dead in the checkpoint: its writer may not have come to deleting them. */
+  /** Dead segments that the previous writer may not have deleted. */
   private dead: Segment[] = [];
   private readonly refused: RecoveredSegment[] = [];
-  /** The entries of each segment when the prefix was chosen. A second read of a replicated log may reach other devices. */
+  /** Each segment's entry count when the prefix was chosen. Rereading a journal may differ. */
   private readonly entryCounts = new Map<number, number>();
   /** Usually only one segment comes from a log, and is then read once. */
   private lastLogged: LoggedSegment | undefined;
@@ -147,7 +150,7 @@ class Recovery {
       for (const run of closed) await this.loader.replay(run);
       const last = before.tail.find((run) => run.end === undefined);
       const first = last?.first ?? closed.at(-1)?.end ?? before.checkpoint?.next ?? 1;
-      // At the border of the revert they still lived.
+      // Abandoned segments were still live at the revert's boundary, so they die at the next.
       await this.takeOver(before.abandoned ?? [], first + 1);
       const kept = last === undefined ? nothingKept(first) : await this.tail(last, logs);
       const tail = [...closed, ...closedRun(last, kept.settled), { epoch, first: kept.settled }];
@@ -186,7 +189,7 @@ class Recovery {
     }
   }
 
-  /** Before a revert the volume was made of other segments; those that pins or the past need stay known, dead since then. */
+  /** Adopts the segments that reverts abandoned, as dead, since pins or history may need them. */
   private async takeOver(abandoned: readonly Manifest[], border: number): Promise<void> {
     const { context, before, ciphers } = this.options;
     const { id: volumeId, sizeBytes } = before;
@@ -199,7 +202,7 @@ class Recovery {
         for (const segment of loader.state.segments.all()) {
           if (segment.owner !== undefined) continue;
           const mine = known.get(segment.blobId);
-          // Dead for what it is now, but until the revert it was part of what it was then.
+          // Dead in the current content, but part of the abandoned content until the revert.
           if (mine?.liveSectors === 0) mine.death = border;
           if (mine !== undefined) continue;
           const adopted = this.state.segments.adopt(segment, border);
@@ -212,7 +215,7 @@ class Recovery {
     }
   }
 
-  /** Takes what follows of the open-ended run; returns where the new run begins, and the next number. */
+  /** Recovers the usable prefix of the open run. */
   private async tail(run: Run, logs: readonly LogFile[]): Promise<Kept> {
     const { found, lastStored } = await this.stored(run);
     this.left = this.leftBy(run, found);
@@ -261,7 +264,7 @@ class Recovery {
     return left;
   }
 
-  /** The number after the last segment that counts. */
+  /** The number after the last usable segment. */
   private async prefixEnd(
     run: Run,
     found: ReadonlyMap<number, SegmentHeader>,
@@ -281,7 +284,7 @@ class Recovery {
     }
   }
 
-  /** The headers of the open-ended run's segments that are in the store; holes are possible near the end. */
+  /** The headers of the open run's stored segments. There may be gaps near the end. */
   private async stored(
     run: Run,
   ): Promise<{ readonly found: ReadonlyMap<number, SegmentHeader>; readonly lastStored: number }> {
@@ -306,7 +309,7 @@ class Recovery {
     return { found, lastStored };
   }
 
-  /** What memory has of a segment, or else a log: this host's, or the storage nodes' when the volume's FLUSHes went there. The longer one. */
+  /** A segment from shared memory, or else the longer of its local and replicated logs. */
   private async logged(
     run: Run,
     number: number,
@@ -327,7 +330,7 @@ class Recovery {
     return longer ? remote : local;
   }
 
-  /** A segment that one device alone has is found or not as that one answers; the next opening goes on without it. */
+  /** A segment on a single device may become unreachable. The next open then omits it. */
   private async dataOf(header: SegmentHeader): Promise<Buffer> {
     const { context, ciphers } = this.options;
     const { volumeId, number } = header;
@@ -339,7 +342,7 @@ class Recovery {
     }
   }
 
-  /** Stores a recovered segment under our epoch, or keeps it in memory when the store is full. */
+  /** Uploads a recovered segment under our epoch, or queues it if the cluster is full. */
   private async adopt(
     number: number,
     {
@@ -351,7 +354,7 @@ class Recovery {
   ): Promise<void> {
     const { context, before, epoch, ciphers } = this.options;
     const volumeId = before.id;
-    // All of a group is stored before the head row says so.
+    // No write group is recorded: all of its segments are stored before the head names them.
     const header = {
       volumeId,
       number,
@@ -407,11 +410,11 @@ class Recovery {
     }
   }
 
-  /** A checkpoint whose parts were written, but whose name never got into the head row. */
+  /** Deletes a checkpoint whose parts were written but never recorded in the head row. */
   private async deleteStrayCheckpoint(epoch: number): Promise<void> {
     const { context, before, pins } = this.options;
     const stray = { epoch, serial: (before.checkpoint?.serial ?? 0) + 1 };
-    // After a revert that may be the name of a checkpoint that others need.
+    // After a revert, this name may belong to a checkpoint that is still needed.
     const named = { ...stray, parts: 0, bytes: 0, next: 0 };
     const isRetired = before.retired?.some((one) => sameCheckpoint(one, named)) === true;
     if (isRetired || headNeeds(before, named) || pins.needsCheckpoint(named)) return;
@@ -441,7 +444,7 @@ function closedRun(last: Run | undefined, settled: number): Run[] {
   return [{ epoch: last.epoch, first: last.first, end: settled }];
 }
 
-/** The first of a run follows a segment that is known to be whole. */
+/** The first segment of a run follows one that is known to be complete. */
 function follows(claimed: SegmentExtent, seen: SegmentExtent | undefined): boolean {
   if (seen === undefined) return true;
   return claimed.entries === seen.entries && claimed.dataBytes === seen.dataBytes;

@@ -1,4 +1,4 @@
-/** The write log of a segment with durability `replicated`: a journal on the segment's own devices, or the tail blobs of an earlier release. */
+/** The replicated write log of a segment: a journal on its devices, or legacy tail blobs. */
 import type { Blobs } from '#cluster';
 import type { VolumeHead } from '../head/head.ts';
 import { segmentBlobId } from '../segments/blob-names.ts';
@@ -7,7 +7,7 @@ import { deleteTail, readTail } from './tail-blobs.ts';
 
 const journalOf = ({ volume, number, epoch }: SegmentId) => segmentBlobId(volume, number, epoch);
 
-/** All batches that may have been acknowledged, concatenated. `head` is the reader's, whose epoch fences the writer. */
+/** All batches that may have been acknowledged. The epoch of `head` fences the writer. */
 export async function readReplicatedLog(
   blobs: Blobs,
   head: VolumeHead,

@@ -1,4 +1,4 @@
-/** Reads the replicated write log that earlier releases left behind: each batch is a fenced blob in a partition of its own, named by its segment and index. */
+/** Reads the legacy replicated write log, in which each batch is a blob of its own. */
 import type { Blobs } from '#cluster';
 import { isFailure } from '#common';
 import type { Fence } from '#wire';

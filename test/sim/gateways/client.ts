@@ -1,4 +1,4 @@
-/** An NBD client that reconnects as QEMU does, seldom flushes, and must never miss a write that was acknowledged to anyone. */
+/** An NBD client that reconnects like QEMU, seldom flushes, and verifies every read. */
 import type { Random, Timer, VirtualClock } from '#common';
 import type { Moments } from '../volumes/content.ts';
 import type { KnownVolume } from '../volumes/known-volume.ts';
@@ -13,11 +13,11 @@ export interface ClientParts extends Pick<NbdDiskParts, 'connect' | 'exportName'
   readonly random: Random;
   readonly moments: Moments;
   readonly model: KnownVolume;
-  /** It uses `clientSectors` sectors from here. */
+  /** The first of its `clientSectors` sectors. */
   readonly first: number;
-  /** After so long without an answer it reconnects, as with TCP keepalive. */
+  /** It reconnects after this time without a reply, as with TCP keepalive. */
   readonly timeoutMs?: number;
-  /** A writer finds out at its next write that its gateway was fenced. Only the lease protects a reader. */
+  /** A writer notices a fenced gateway at its next write. Only the lease protects a reader. */
   readonly onlyReads?: boolean;
 }
 
@@ -39,13 +39,13 @@ export class Client {
     return this;
   }
 
-  /** Resolves when its request is answered. */
+  /** Resolves when its current request has completed. */
   async stop(): Promise<void> {
     this.isStopped = true;
     await this.working;
   }
 
-  /** After a crash, finds out which of its predecessor's unflushed writes are there. */
+  /** After a crash, reads which of its predecessor's unflushed writes have survived. */
   async boot(): Promise<void> {
     const { model, moments, report } = this.parts;
     const asked = moments.next();

@@ -1,4 +1,4 @@
-/** Three gateways that route to each other, over four storage machines, with what the users and faults of a run share. */
+/** The simulated cloud: three gateways that route to each other, over four storage machines. */
 import { createHash } from 'node:crypto';
 import { type VolumesOfGateway, volumeReferrers } from '#block-gateway';
 import { isFailure, type Random, randomUuid, seededRandom, VirtualClock } from '#common';
@@ -52,7 +52,7 @@ export class Cloud {
     const map = { clusterId: 'simulated', epoch: 1, ring: options.ring ?? ringOfFour(), nodes: [] };
     for (const { id, zone } of map.ring.devices.filter((device) => device !== undefined))
       machines.set(id, new Machine({ name: `m${id + 1}`, zone, time, random }));
-    // Segments that live long have long journals.
+    // Long-lived segments produce long journals.
     const settings = {
       ...settingsOf(random),
       logFileBytes: 256 * 1024,
@@ -110,7 +110,7 @@ export class Cloud {
     });
   }
 
-  /** With the default durability. */
+  /** Uses the default durability. */
   async newVolume({ sectors }: KnownVolume): Promise<string> {
     const wanted = {
       id: randomUuid(this.random),
@@ -121,7 +121,7 @@ export class Cloud {
     return (await this.until((volumes) => volumes.create(wanted))).id;
   }
 
-  /** At any gateway. Undefined after a failure that a controller would retry. */
+  /** Calls a random gateway. Undefined after a failure that a controller would retry. */
   async attempt<T>(
     call: (volumes: VolumesOfGateway) => Promise<T>,
   ): Promise<{ result: T } | undefined> {

@@ -1,4 +1,4 @@
-/** The faults of gateways, of the links between them, and of the devices that hold their journals. */
+/** Faults of gateways, of the links between them, and of devices. */
 import { attempt } from '../../../block-gateway/volumes/points.ts';
 import { fillFor } from '../simulation/full-disks.ts';
 import type { Machine } from '../simulation/machine.ts';
@@ -10,7 +10,7 @@ import type { Server } from './server.ts';
 
 export class Faults {
   count = 0;
-  /** Only then may a client have seen an error. */
+  /** Clients may see errors only if this is set. */
   wasFull = false;
   private readonly cloud: Cloud;
   private readonly kinds: readonly [
@@ -59,7 +59,7 @@ export class Faults {
           this.cut(mesh.cuts, gateway, gateways, forMs),
           this.cut(network.cuts, gateway, machines, forMs),
         ]),
-      // Its volumes are taken while it still reaches the devices.
+      // The gateway loses its volumes while it can still reach the devices.
       split: (forMs, gateway) => this.cut(mesh.cuts, gateway, gateways, forMs),
       partition: (forMs, gateway) =>
         this.cut(network.cuts, gateway, [cloud.some(machines)], 2 * forMs),
@@ -77,7 +77,7 @@ export class Faults {
           forMs,
         );
       },
-      // It takes minutes, and continues beside everything else.
+      // A ring change takes minutes, and overlaps the other faults.
       ring: async () => void ring.one().catch((error: unknown) => network.fail(error)),
       migrate: () => server.migrate(),
       evacuate: () => server.evacuate(),

@@ -1,4 +1,7 @@
-/** Two volumes with external clients, one of them multi-attached. They are the halves of one model, so a group snapshot must match it at one instant. */
+/**
+ * Two volumes with external clients, one of them multi-attached. They are the halves of one model,
+ * so a group snapshot must match it at one instant.
+ */
 import type { KnownVolume } from '../volumes/known-volume.ts';
 import { sectorBytes, stampsIn } from '../volumes/stamps.ts';
 import { Client, clientSectors } from './client.ts';

@@ -1,4 +1,4 @@
-/** Calls and streams between gateways. As between members, a link breaks when its peer has died, or has been silent for three seconds. */
+/** Calls and streams between gateways. A link breaks after three seconds of silence. */
 import { createServer, type Socket } from 'node:net';
 import type { GatewayPeers, HolderCalls } from '#block-gateway';
 import { createMetrics, Failure, type Random, type VirtualClock } from '#common';
@@ -87,7 +87,7 @@ export class Mesh {
     };
   }
 
-  /** The value as `caller` sees it: its functions run at `owner`. */
+  /** Wraps the value's functions, so that `caller` invokes them remotely at `owner`. */
   private carried(value: unknown, caller: Node, owner: Node): unknown {
     if (typeof value === 'function')
       return (...args: unknown[]) =>

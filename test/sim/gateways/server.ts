@@ -1,4 +1,4 @@
-/** A server with one disk, and what the compute service does to it: live migration, and evacuation when its machine is dead or believed to be. */
+/** A server with one disk, which is live-migrated, or evacuated if its machine seems dead. */
 import type { Gateway } from '../volumes/gateway.ts';
 import type { KnownVolume } from '../volumes/known-volume.ts';
 import { Client, clientSectors } from './client.ts';
@@ -8,11 +8,11 @@ import { entrances } from './mesh.ts';
 const attachment = 'root';
 
 export class Server {
-  /** Every guest that it has had; the last one is current. */
+  /** The last guest is the current one. */
   readonly guests: Client[] = [];
   volume = '';
   host: Gateway;
-  /** Its machines keep their power meanwhile. */
+  /** Its machines do not lose power while this is set. */
   isMoving = false;
   private readonly cloud: Cloud;
   private readonly model: KnownVolume;

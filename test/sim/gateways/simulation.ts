@@ -1,4 +1,4 @@
-/** Volumes that move between the gateways of a cluster: journals, write-through, relays, handovers and takeovers, on virtual time from one seed. */
+/** The gateway simulation: journals, write-through, relays, handovers and takeovers. */
 import { drive } from '../simulation/drive.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
 import { Verdicts } from '../simulation/verdicts.ts';
@@ -8,7 +8,7 @@ import { Group } from './group.ts';
 import { Server } from './server.ts';
 
 const dayMs = 86_400_000;
-/** The clients never rest, so a longer run is better spent on another seed. */
+/** The clients are never idle, so another seed finds more than a longer run. */
 const runMsMax = 600_000;
 const recoveryMsMax = 600_000;
 /** A violation ends the run. */
@@ -70,7 +70,7 @@ async function run({ cloud, server, group, faults }: Scene, forMs: number): Prom
   await Promise.all([
     faults.inject(forMs),
     repeat(20_000, () => group.checkSnapshot()),
-    // Like metering, which must never cost a guest its volume.
+    // Polls like metering, which must never take a volume from its guest.
     repeat(5000, () => cloud.attempt((volumes) => volumes.usage(server.volume))),
   ]);
   awaited = 'every client to make progress';

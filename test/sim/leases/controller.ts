@@ -1,4 +1,7 @@
-/** A controller for the lease simulation: the production `recoverHost` over a table of servers. A deposed one runs on with its stale copy, and commits nothing. */
+/**
+ * The lease simulation's controller: the production `recoverHost` over a table of servers. A
+ * deposed controller keeps running on its stale copy, and commits nothing.
+ */
 import { isFailure } from '#common';
 import {
   type FencedServers,
@@ -38,7 +41,7 @@ export async function runController(machine: Machine, cloud: Cloud): Promise<voi
     evacuate: async (host) => {
       for (const server of on(host)) {
         const target = cloud.machines[cloud.random.below(cloud.machines.length)];
-        // As if it lacked memory, so that evacuations take several rounds.
+        // Simulates a lack of memory, so that evacuations take several rounds.
         if (target?.process?.holder.isHeld !== true || cloud.random.below(6) > 0) continue;
         if (term !== cloud.term || target.name === host) continue;
         hosts.set(server, target.name);

@@ -1,4 +1,4 @@
-/** A member for the lease simulation: the production lease code on a drifting clock, with guests, and a link that delays and loses messages. */
+/** A simulated member: the production lease code with guests, clock drift and a lossy link. */
 import { type Clock, Failure, type Random, silentLogger, type VirtualClock } from '#common';
 import { type GuestGuard, LeaseHolder } from '../../../compute-hooks/availability/lease-holder.ts';
 import { LeaseMonitor } from '../../../compute-hooks/availability/lease-monitor.ts';
@@ -7,7 +7,7 @@ import type { Lease, LeaseStore } from '../../../compute-hooks/availability/leas
 export interface LeaseWorld {
   readonly clock: VirtualClock;
   readonly random: Random;
-  /** Linearizable, which the cluster simulation checks of real rows. */
+  /** Modeled as linearizable. The cluster simulation checks that of real rows. */
   readonly rows: Map<string, Lease>;
   readonly machines: readonly Machine[];
   messages: number;
@@ -28,7 +28,7 @@ export class Machine {
   process: { readonly holder: LeaseHolder; readonly monitor: LeaseMonitor } | undefined;
   private readonly world: LeaseWorld;
   private readonly rate: number;
-  /** The watchdog's, which outlives the process. */
+  /** The watchdog's deadline, which outlives the process. */
   private deadlineMs: number | undefined;
   private life = 0;
 
@@ -129,7 +129,7 @@ export class Machine {
       arm: (untilMs) => set(this.deadlineMs ?? untilMs),
       extend: set,
       pause: () => set(0),
-      // Guests that are paused stay so.
+      // Paused guests stay paused.
       disarm: () =>
         set((this.deadlineMs ?? Number.POSITIVE_INFINITY) > this.nowMs() ? undefined : 0),
       removeAllBut: async (kept) => {

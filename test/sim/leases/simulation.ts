@@ -1,4 +1,4 @@
-/** Host leases and fencing under faults. No server may ever run on two machines, and each episode checks one further promise. */
+/** The host lease simulation. No server may ever run on two machines. */
 import { createHash } from 'node:crypto';
 import { seededRandom, VirtualClock } from '#common';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';

@@ -1,4 +1,4 @@
-/** One region's volume API over a real gateway in memory. Calls between regions pass a hook that may fail them. */
+/** One region's volume API over a real gateway, with fault injection between regions. */
 import { expect } from 'vitest';
 import { mirrorCalls, type VolumesOfGateway, volumeExports } from '#block-gateway';
 import type { MirrorLink, VolumeEngine } from '#cloud/volume';
@@ -20,14 +20,14 @@ export class MirrorNetwork {
   isCut = false;
   /** Data bytes of all batches. */
   sentBytes = 0;
-  /** Asked before a call arrives, and before its answer does. */
+  /** Consulted before each call is delivered, and again before its reply is. */
   loses: (method: string) => boolean = () => false;
 
   constructor(scheduler: Scheduler) {
     this.scheduler = scheduler;
   }
 
-  /** Lets virtual time pass until `read` returns what `holds` accepts; returns its last result. */
+  /** Polls `read` on virtual time until `holds` accepts it, and returns its last result. */
   async reach<T>(read: () => Promise<T> | T, holds: (value: T) => boolean): Promise<T> {
     for (let waitedMs = 0; ; waitedMs += pollMs) {
       const value = await read();
@@ -107,7 +107,7 @@ export class MirrorRegion {
     await volume.write(offset, data, 0, data.length).finally(release);
   }
 
-  /** Connects by the volume's ID, as on the operator's socket, and stays until it is cut off. */
+  /** Connects by volume ID, as on the operator's socket, until the gateway disconnects it. */
   async connect(id: string): Promise<{ readonly readOnly: boolean; isCut: boolean }> {
     const cut = () => {
       connection.isCut = true;
@@ -119,7 +119,7 @@ export class MirrorRegion {
     return connection;
   }
 
-  /** The first word of the sector at each offset. */
+  /** The first 32-bit integer of the sector at each offset. */
   async read(id: string, offsets: readonly number[], snapshot?: string): Promise<number[]> {
     const { volume, release } = await this.volumes.openReadOnly(
       id,

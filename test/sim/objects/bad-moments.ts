@@ -1,4 +1,4 @@
-/** Orders of events that chance hardly brings about. They are arranged here, and judged by the names' models like everything else. */
+/** Scripted interleavings that random faults rarely produce. The usual models check them. */
 import { assert, type Random, type VirtualClock } from '#common';
 import type { RowKey } from '#wire';
 import { objectTable } from '../../../objects/rows/tables.ts';
@@ -13,14 +13,14 @@ export interface MomentParts {
   readonly random: Random;
   readonly network: Network;
   readonly doubts: Doubts;
-  /** One for each API node, which it alone uses. */
+  /** One client for each API node, which uses only that node. */
   readonly clients: readonly ObjectClient[];
   readonly fronts: readonly ObjectApiNode[];
 }
 
 /** Shorter than a call's timeout. */
 const stallMs = 1_200;
-/** A write is given up after 10 seconds, and enabling versioning takes up to 6. */
+/** A write times out after 10 seconds, and enabling versioning takes up to 6. */
 const lateMs = 30_000;
 
 /** Enough for the other API node to enable versioning and to write. */
@@ -29,7 +29,7 @@ const strandedMs = 20_000;
 const isHeadOf = (name: ObjectName) => (row: RowKey) =>
   row.table === objectTable && row.sort === name.name;
 
-/** A writer stalls after it has asked for the head. Meanwhile the other API node deletes that head's version, and writes again. */
+/** Stalls a writer after it reads the head, while the other API node deletes and rewrites it. */
 export async function overtakeWriter(parts: MomentParts, name: ObjectName): Promise<void> {
   const { time, random, network, clients, fronts } = parts;
   const [slow, fast] = random.below(2) === 0 ? clients : clients.toReversed();
@@ -69,8 +69,9 @@ export async function writeLate(
 }
 
 /**
- * A writer whose clock has jumped ahead reaches one replica and stalls, so nobody learns its time. The other API node runs `meanwhile`, and writes to
- * the remaining replicas. Only the row epoch orders that write after the stranded one.
+ * A writer with a fast clock reaches one replica and stalls, so its timestamp stays unknown. The
+ * other API node runs `meanwhile` and writes to the remaining replicas. Only the row epoch orders
+ * that write after the stranded one.
  */
 export async function strandWrite(
   { time, network, clients: [stale, fresh], fronts: [first, second] }: MomentParts,

@@ -1,4 +1,4 @@
-/** Objects made of others by reference, as images and volumes make them: each keeps its bytes, whatever becomes of the one that it was made of. */
+/** Objects that share the blobs of others, and must outlive changes to their sources. */
 import type { ObjectRef, ObjectService } from '#objects';
 import { account, type ObjectClient } from './object-clients.ts';
 import { readObject } from './read-object.ts';
@@ -10,7 +10,7 @@ const restMsMax = 20_000;
 
 export class Borrowers {
   private readonly client: ObjectClient;
-  /** Those that were acknowledged and that nobody tried to delete, with the write that they were first read as. */
+  /** The acknowledged objects that no client tried to delete, with their expected writes. */
   private readonly kept = new Map<string, number | undefined>();
   private made = 0;
 
@@ -31,7 +31,7 @@ export class Borrowers {
     return quietly(() => this.client.some(this.client.parts.fronts).ask(run));
   }
 
-  /** One in three is made of another borrower, which goes at the same time. */
+  /** One source in three is another borrower, which is deleted concurrently. */
   private async lend(): Promise<void> {
     const { client, kept } = this;
     const name = `borrower-${this.made++}`;

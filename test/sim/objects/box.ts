@@ -1,22 +1,22 @@
-/** A container of the simulation, with what is known of it. */
+/** The containers of the object simulation, and their expected state. */
 import type { Mode } from './versions-model.ts';
 
 export interface BoxPlan {
   readonly name: string;
   readonly mode: Mode;
   readonly names: readonly string[];
-  /** What becomes of how it keeps versions, while it is used. */
+  /** How its versioning state changes during the run. */
   readonly changes?: 'turned-on' | 'now-and-then';
   /** Every other version is locked for a while. */
   readonly isLocking?: boolean;
-  /** Rules of a lifecycle, as a bucket keeps them. */
+  /** Lifecycle rules in their stored form. */
   readonly rules?: string;
 }
 
 export class Box {
   readonly plan: BoxPlan;
   mode: Mode;
-  /** Until when a write is locked, in milliseconds of virtual time. */
+  /** Each locked write's retention date, in seconds. */
   readonly locks = new Map<number, number>();
 
   constructor(plan: BoxPlan) {
@@ -29,7 +29,7 @@ export class Box {
   }
 }
 
-/** So that objects are moved while everything goes wrong, and grow old within an episode. */
+/** Short, so that transitions and expirations happen during an episode's faults. */
 export const lifecycleDayMs = 2 * 60_000;
 
 const rule = (name: string, prefix: string, action: string): string =>

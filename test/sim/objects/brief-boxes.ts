@@ -1,4 +1,4 @@
-/** Containers that one client deletes while another writes the first object into them: an object that was acknowledged is there, with its container. */
+/** Races a container's deletion against its first write. An acknowledged object must survive. */
 import { isFailure } from '#common';
 import type { ObjectService } from '#objects';
 import { account, type ObjectClient } from './object-clients.ts';
@@ -6,7 +6,7 @@ import { readObject } from './read-object.ts';
 import { quietly } from './refused-by.ts';
 
 const restMsMax = 30_000;
-/** Longer than a deletion takes, and than a process remembers a container. */
+/** Longer than a deletion takes, and than a container stays cached. */
 const apartMsMax = 3_000;
 const name = 'only';
 
@@ -31,7 +31,7 @@ export class BriefBoxes {
     }
   }
 
-  /** Every API node has the container cached when it is replaced, and must find the object in its successor. */
+  /** Recreates a container that every API node has cached. All must find the new object. */
   private async recreate(box: string): Promise<void> {
     const { fronts, contents, report } = this.client.parts;
     const read = async (service: ObjectService) =>

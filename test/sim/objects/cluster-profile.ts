@@ -1,9 +1,9 @@
-/** What kind of cluster a seed simulates. */
+/** The clock skew that a seed simulates. */
 
 export interface ClusterProfile {
-  /** How far the clocks that make row versions may be off. */
+  /** The maximum skew of the clocks that generate row versions. */
   readonly versionSkewMs: number;
-  /** The same for the object service's own clock. Locks and lifecycle rules are about wall time, so they are judged only where it is nearly right. */
+  /** The same for the object service. Locks and lifecycle are checked only if it is small. */
   readonly serviceSkewMs: number;
 }
 

@@ -1,4 +1,4 @@
-/** The bytes of every write: each has its own, and they say whose they are. */
+/** Object bodies that identify the write which produced them. */
 import { Buffer } from 'node:buffer';
 import type { Clock } from '#common';
 
@@ -11,12 +11,12 @@ export class Contents {
     this.time = time;
   }
 
-  /** No version of this write is older. Zero for a marker of which nobody was told. */
+  /** A lower bound for the write's time. Zero for an unacknowledged delete marker. */
   madeMs(write: number | undefined): number {
     return this.times[write ?? -1] ?? 0;
   }
 
-  /** Of a new write, so many bytes or a few more. */
+  /** Creates the body of a new write, of at least 20 bytes. */
   make(length: number): { readonly write: number; readonly bytes: Buffer } {
     const write = this.lengths.length;
     this.lengths.push(Math.max(length, 20));
@@ -28,7 +28,7 @@ export class Contents {
     return Buffer.alloc(this.lengths[write] ?? 0, `write ${write} `);
   }
 
-  /** Whose bytes they are, whole and in order; undefined when they are nobody's. */
+  /** The write that produced exactly these bytes, if any. */
   writeOf(bytes: Buffer): number | undefined {
     const write = Number(/^write (\d+) /.exec(bytes.toString('latin1', 0, 20))?.[1] ?? -1);
     return this.bytesOf(write).equals(bytes) && bytes.length > 0 ? write : undefined;

@@ -1,4 +1,4 @@
-/** While every disk is full, versioned containers are read, emptied and deleted. No request may fail, and the bytes must go. */
+/** Reads, empties and deletes versioned containers on full disks, which must free space. */
 import type { VirtualClock } from '#common';
 import type { ObjectService } from '#objects';
 import { blobBytesOn, whileFull } from '../simulation/full-disks.ts';
@@ -20,7 +20,7 @@ export interface EmptyingParts {
   readonly report: (violation: string) => void;
 }
 
-/** Blobs of uploads wait twice. */
+/** The blobs of multipart uploads wait for the deletion delay twice. */
 const garbageMs = 2 * settings.blobDeleteDelayMs + 60_000;
 
 export async function emptyWhileFull(parts: EmptyingParts, boxes: readonly Box[]): Promise<void> {
@@ -38,7 +38,7 @@ export async function emptyWhileFull(parts: EmptyingParts, boxes: readonly Box[]
   });
 }
 
-/** Returns how many bytes of blobs the versions had. */
+/** Returns the size of the deleted versions that had blobs. */
 async function empty(
   { contents, report }: EmptyingParts,
   service: ObjectService,

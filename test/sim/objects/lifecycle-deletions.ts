@@ -1,4 +1,4 @@
-/** Deletions by lifecycle rules, as part of each name's history: the model allows one only in a state that justifies it. */
+/** Adds lifecycle deletions to a key's history, where the model checks them against the rule. */
 import { isFailure, type Random, type VirtualClock } from '#common';
 import { type DeleteOptions, type DeleteOutcome, notJustified, type ObjectRef } from '#objects';
 import { record } from '../simulation/record.ts';
@@ -12,11 +12,11 @@ export interface LifecycleDeletionsParts {
   readonly random: Random;
   readonly contents: Contents;
   readonly names: () => readonly ObjectName[];
-  /** Has a client do something to the name. */
+  /** Makes a client change the key. */
   readonly disturb: (name: ObjectName) => Promise<void>;
 }
 
-/** Clocks of API nodes may be off by so much. */
+/** The maximum clock skew of API nodes. */
 const skewMs = 5_000;
 
 export class LifecycleDeletions {
@@ -32,7 +32,7 @@ export class LifecycleDeletions {
     return this.inFlight === 0;
   }
 
-  /** Stands between the worker and the object service. What cannot be recorded now waits for the next round. */
+  /** Intercepts the worker's deletion. One that cannot be recorded waits for the next round. */
   async delete(
     ref: ObjectRef,
     { versionId }: DeleteOptions,
@@ -43,7 +43,7 @@ export class LifecycleDeletions {
       (one) => one.box.name === ref.container.name && one.name === ref.name,
     );
     if (name === undefined) throw new Error(`a rule deletes ${ref.name}, which nobody wrote`);
-    // In a long page much happens between the listing and a deletion.
+    // With long pages, a key may change between its listing and its deletion.
     if (random.below(2) === 0) await disturb(name);
     const version = versionId === 'null' ? versionId : name.writes.get(versionId ?? '');
     if (this.isPaused || name.isFull || (versionId !== undefined && version === undefined))

@@ -1,4 +1,4 @@
-/** Whole listings, page by page. */
+/** Reads all pages of a listing. */
 import type { Container, ObjectService, VersionSummary } from '#objects';
 
 export async function listAll(

@@ -1,4 +1,4 @@
-/** Somebody turns versions on, suspends them and turns them on again, while everybody goes on. */
+/** Enables, suspends and resumes versioning while clients are running. */
 import { isFailure, type Random, type VirtualClock } from '#common';
 import { withVersioning } from '#objects';
 import type { ObjectApiNode } from './object-api-node.ts';
@@ -15,7 +15,7 @@ export interface ModeChangesParts {
 
 const restMs = 5_000;
 
-/** Until it is acknowledged, by whichever API node. */
+/** Retries at random API nodes until the change is acknowledged. */
 export async function changeMode(
   { time, random, fronts, note }: ModeChangesParts,
   names: readonly ObjectName[],

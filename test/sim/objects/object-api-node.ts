@@ -1,4 +1,4 @@
-/** A process with the whole object service and its background work, over a simulated API node: with each life of that a new one begins. */
+/** A simulated API node with the object service and its background work. */
 
 import {
   type BackgroundWork,
@@ -23,13 +23,13 @@ import type { LifecycleDeletions } from './lifecycle-deletions.ts';
 
 const secret = Buffer.alloc(32, 9);
 const restMs = 60_000;
-/** So few that blobs share them. */
+/** Few enough that blobs share counters. */
 const holdCounters = 64;
 
 const { storageClasses } = defaultsOf(s3Settings);
 export const settings = {
   ...defaultsOf(proxySettings),
-  // Smaller blobs are never kept in fragments, and so would never move to another class.
+  // Inline objects are never erasure-coded, so they would never change storage class.
   inlineBytesMax: 200,
   blobBytesMax: 20_000,
   bodyBufferBytes: 9_000,
@@ -46,8 +46,7 @@ export class ObjectApiNode {
   private readonly fail: (error: unknown) => void;
   private readonly deletions: Pick<LifecycleDeletions, 'delete'>;
   private readonly profile: ClusterProfile;
-  /** By worker. */
-  /** Holds the deletion queue, and loses power with every life. */
+  /** Holds the deletion queue. It loses power at every restart. */
   private disk = new MemoryDisk();
   private services: readonly ObjectService[];
 
@@ -71,12 +70,12 @@ export class ObjectApiNode {
     return this.front.name;
   }
 
-  /** Undefined when the process died over it: then nobody knows. */
+  /** Returns `died` if the process died during the request, whose outcome is then unknown. */
   async ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | 'died'> {
     const { services, front } = this;
     const service = anyOf(services, this.random);
     const { clock } = front;
-    // Who stands still takes no request before it wakes.
+    // A paused process accepts no request until it resumes.
     return await front.ask(async () => {
       await new Promise<void>((resolve) => clock.run(resolve));
       return await run(service);
@@ -123,7 +122,7 @@ export class ObjectApiNode {
     });
   }
 
-  /** In the main thread. */
+  /** Runs in the main thread. */
   private startWork(service: ObjectService): void {
     const clock = this.serviceClock();
     const remove: ObjectService['objects']['delete'] = (ref, options = {}) =>
@@ -144,7 +143,7 @@ export class ObjectApiNode {
     for (const work of [lifecycle, service.shards.work]) this.repeat(work).catch(this.fail);
   }
 
-  /** As `cli` runs background work: at once while there is some, else after a rest. */
+  /** Paces background work as in production: continuously while busy, otherwise after a pause. */
   private async repeat(work: Pick<BackgroundWork, 'step'>): Promise<void> {
     const { signal } = new AbortController();
     const { clock } = this.front;

@@ -1,4 +1,4 @@
-/** What must hold of every container once all has healed: each version is there, whole, and nothing else; listings, counts and uploads agree. */
+/** Checks each container's versions, listings, counts and uploads after recovery. */
 import { isFailure, type VirtualClock } from '#common';
 import { type Container, type ObjectService, type VersionSummary, versioningOf } from '#objects';
 import { Verdicts } from '../simulation/verdicts.ts';
@@ -20,9 +20,9 @@ export interface ObjectChecksParts {
 
 const modes = { off: 'off', enabled: 'on', suspended: 'suspended' } as const;
 const pageMax = 7;
-/** Longer than a completion that was begun is waited for. */
+/** Longer than the claim of an unfinished completion lasts. */
 const claimMs = 40_000;
-/** A deletion whose process died counts as an object until a listing has had it finished. */
+/** An interrupted deletion counts as an object until a listing triggers its completion. */
 const finishMs = 10_000;
 
 export class ObjectChecks {
@@ -125,7 +125,7 @@ export class ObjectChecks {
       );
   }
 
-  /** Whatever became of them, they can be called off. */
+  /** Every upload must be abortable, whatever its state. */
   private async endUploads(service: ObjectService, container: Container): Promise<void> {
     const { entries } = await service.uploads.list(container, { limit: 1000 });
     if (entries.length > 0) await this.parts.time.sleep(claimMs);

@@ -1,4 +1,4 @@
-/** Clients of S3 and Swift at one API node: they write, read, put together, delete and list, go away in the middle, and remember what they were told. */
+/** Simulated S3 and Swift clients, which record each request and its outcome in a history. */
 import type { Buffer } from 'node:buffer';
 import { Failure, isFailure, type Random, type VirtualClock } from '#common';
 import type { ObjectRef, ObjectService, PutOutcome } from '#objects';
@@ -32,7 +32,7 @@ export interface ObjectClientParts {
   readonly time: VirtualClock;
   readonly random: Random;
   readonly fronts: readonly Pick<ObjectApiNode, 'ask' | 'name'>[];
-  /** What they have to do with at the moment. */
+  /** The keys that are currently in use. */
   readonly names: () => readonly ObjectName[];
   readonly contents: Contents;
   readonly report: (violation: string) => void;
@@ -43,18 +43,18 @@ export interface ObjectClientParts {
 const togetherMs = 10_000;
 const lockedMsMax = 3 * 3_600_000;
 const slowestPieceMs = 90_000;
-/** Clocks of API nodes may be off by so much. */
+/** The maximum clock skew of API nodes. */
 const skewMs = 5_000;
-/** Shorter bodies are kept in copies whatever their class. */
+/** Shorter bodies are replicated, whatever their storage class. */
 const fragmentBytesMin = 16_384;
-/** In the row, in copies, and long enough to move. */
+/** Body sizes: inline, replicated, and long enough for erasure coding. */
 const lengths = [
   [0, 200],
   [0, 9_000],
   [fragmentBytesMin, 20_000],
   [fragmentBytesMin, 20_000],
 ] as const;
-/** Of one in so many changes nobody hears what became of it; of more where several steps lead to it, which are undone or not by what is heard. */
+/** One change in this many has an unknown outcome; more often for multi-step operations. */
 const doubtEvery = { short: 40, long: 4, move: 2 };
 const gone = new Failure('closed', 'body-aborted', 'The client left');
 
@@ -73,7 +73,7 @@ export class ObjectClient {
     return !this.isBusy;
   }
 
-  /** Never ends. */
+  /** Never returns. */
   async run(): Promise<void> {
     const { time, random } = this.parts;
     for (;;) {
@@ -83,12 +83,12 @@ export class ObjectClient {
     }
   }
 
-  /** Nobody was told what became of a change: somebody looks. */
+  /** Reads a key after a change with an unknown outcome. */
   look(name: ObjectName): Promise<void> {
     return this.busy(() => this.read(name));
   }
 
-  /** At once and in one piece, unless it is at something. */
+  /** Writes immediately and in one piece, unless the client is busy. */
   write(name: ObjectName): Promise<void> {
     const { write, bytes } = this.parts.contents.make(this.length());
     return name.isFull ? Promise.resolve() : this.busy(() => this.put(name, write, bytes));
@@ -128,7 +128,7 @@ export class ObjectClient {
     return found;
   }
 
-  /** Asks some API node, as a request does: the container first. One client in twelve does not wait for the answer. */
+  /** Opens the container and runs a request. One request in twelve is abandoned early. */
   async ask<T>(
     { box, name }: ObjectName,
     run: (service: ObjectService, ref: ObjectRef) => Promise<T>,
@@ -144,7 +144,7 @@ export class ObjectClient {
     return await Promise.race([answer, left]);
   }
 
-  /** The same for a change, of whose outcome nothing may be heard. Nobody else begins anything with that name then. */
+  /** Like `ask`, but may lose the replies. Other clients leave the key alone meanwhile. */
   async change<T>(
     name: ObjectName,
     run: (service: ObjectService, ref: ObjectRef) => Promise<T>,
@@ -152,13 +152,13 @@ export class ObjectClient {
   ): Promise<T | 'died'> {
     const { fronts, random, doubts } = this.parts;
     const front = this.some(fronts);
-    // What is there stays the same when it moves, so there is no end of doubts about that.
+    // A transition does not change the content, so its unknown outcomes need no limit.
     const mayBe = kind === 'move' || name.openChanges === 0;
     if (!mayBe || random.below(doubtEvery[kind]) > 0) return await this.ask(name, run, front);
     let container: string | undefined;
     const table = random.below(4) === 0 ? versionTable : objectTable;
     const callOff = doubts.await(front.name, (row) => {
-      // The containers' own keys are followed by which of its parts it is, and names by which version.
+      // Partition keys end with the shard, and sort keys with the version.
       const isIt = row.partition.split('/')[0] === container && row.table === table;
       if (!isIt || row.sort.split('\0')[0] !== name.name) return false;
       name.isInDoubt = true;
@@ -181,7 +181,7 @@ export class ObjectClient {
     return await record(time, name, what, steps, () => onDoubt(name));
   }
 
-  /** Piece by piece, over minutes perhaps; in the middle of it one client in eight goes away. */
+  /** Streams the body, sometimes over minutes. One client in eight disconnects midway. */
   async *send(bytes: Buffer): AsyncIterable<Buffer> {
     const { random, time } = this.parts;
     const pieces = 1 + random.below(4);
@@ -277,7 +277,7 @@ export class ObjectClient {
     this.check(name, 'current', found);
   }
 
-  /** To where another storage class keeps it: what it is stays the same, whatever becomes of it, so it is no part of the name's history. */
+  /** Changes the storage class. The content is unaffected, so the history does not record it. */
   async move(name: ObjectName): Promise<void> {
     const { random } = this.parts;
     const versions = [...name.writes.keys()];
@@ -287,7 +287,7 @@ export class ObjectClient {
       this.change(
         name,
         async ({ objects }, ref) => {
-          // What is smaller stays where it is.
+          // Smaller objects do not move.
           if ((await objects.head(ref, options)).size < fragmentBytesMin) return;
           await objects.move(
             ref,
@@ -313,7 +313,7 @@ export class ObjectClient {
         this.ask(name, (service, ref) =>
           readObject(service, this.parts.contents, ref, { versionId }),
         ),
-      // A marker has no bytes, whether it is there or not.
+      // A delete marker reads the same whether or not it exists.
       apply: (seen) =>
         'write' in seen && !name.markers.has(write)
           ? readsVersion(write, seen.write !== undefined)
@@ -345,7 +345,7 @@ export class ObjectClient {
       this.parts.report(`${name.name}: version ${write} is listed twice`);
   }
 
-  /** At once: writes the name again, or takes its newest version away. */
+  /** Immediately overwrites the key, or deletes its newest version. */
   disturb(name: ObjectName): Promise<void> {
     return this.parts.random.below(2) === 0 ? this.write(name) : this.removeNewest(name);
   }
@@ -377,7 +377,7 @@ export class ObjectClient {
     if (outcome === 'done') name.writes.delete(versionId);
   }
 
-  /** Whatever was settled before it began and did not change until it ended must be in it, or not. */
+  /** The listing must match every key that did not change while it ran. */
   private async list(box: Box): Promise<void> {
     const of = this.parts.names().filter((one) => one.box === box);
     const quiet = of.filter((one) => one.inFlight === 0 && one.openChanges === 0);

@@ -1,29 +1,29 @@
-/** What clients did to one name of one container, and what they were told. */
+/** The history of requests for one key, and its linearizability check. */
 import { findViolation, type Operation, type Value } from '../../support/linearizability.ts';
 import type { Verdicts } from '../simulation/verdicts.ts';
 import type { Box } from './box.ts';
 import { type Entry, leadsTo, setsMode, shows, stateText } from './versions-model.ts';
 
 const operationsMax = 30;
-/** Of so many at once each order may make another list of versions. */
+/** Each order of concurrent requests may produce a different list of versions. */
 const inFlightMax = 4;
-/** With more changes of which nobody was told, the search for an order would not end. */
+/** More unknown outcomes would make the linearizability search intractable. */
 const openMax = 3;
-/** A second or two. */
+/** The search's step limit, which takes a second or two. */
 const stepsMax = 20_000;
 
 export class ObjectName {
   readonly box: Box;
   readonly name: string;
   settled: Value;
-  /** Versions by the ids that clients were told. */
+  /** Writes by the version IDs that clients received. */
   readonly writes = new Map<string, number>();
   /** The writes that are delete markers. */
   readonly markers = new Set<number>();
   history: Operation[] = [];
   changes = 0;
   inFlight = 0;
-  /** Somebody does not hear what becomes of a change, and is not joined by others. */
+  /** Set while a client's replies are being dropped. Other clients then skip the key. */
   isInDoubt = false;
 
   constructor(box: Box, name: string) {
@@ -50,7 +50,7 @@ export class ObjectName {
     return this.history.filter(({ mayVanish }) => mayVanish).length;
   }
 
-  /** What is there after everything has healed. */
+  /** Checks the history against the final state after recovery, and starts a new one. */
   settle(atMs: number, entries: readonly Entry[], verdicts: Verdicts): string | undefined {
     const seen = { mode: this.box.mode, entries };
     const last: Operation = {
@@ -64,7 +64,7 @@ export class ObjectName {
     const before = this.settled;
     this.history = [];
     this.settled = stateText(seen);
-    // Nearly always there is an order, and what is there in the end leads to it. Only when none was found that way all others are tried.
+    // A search pruned by the final state nearly always succeeds. Otherwise try all orders.
     const isOnTheWay = leadsTo(entries);
     const order =
       findViolation(all, before, { isOnTheWay, stepsMax }) &&

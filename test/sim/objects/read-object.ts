@@ -1,4 +1,4 @@
-/** Reads an object whole, and says whose bytes they are. */
+/** Reads a whole object and identifies the write that produced it. */
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import type { ObjectRef, ObjectService, StoredObject, VersionChoice } from '#objects';
@@ -6,7 +6,7 @@ import type { Contents } from './contents.ts';
 
 export type Found =
   | { readonly write: number | undefined }
-  /** It is there, and its bytes are not. */
+  /** The object exists, but its data is wrong or missing. */
   | { readonly wrong: string };
 
 const absent = new Set(['object-missing', 'version-missing', 'delete-marker']);
@@ -39,7 +39,7 @@ export async function readObject(
       return write === undefined ? { wrong: `wrong bytes, ${size} of them` } : { write };
     } catch (error) {
       if (!isFailure(error, 'missing')) throw error;
-      // Replaced and deleted while it was read: then something else is there now.
+      // If the object was replaced during the read, retry with the new row.
       if (before === now) return { wrong: `${error.code}, and its row is there` };
       before = now;
     }

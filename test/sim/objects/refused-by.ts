@@ -1,4 +1,4 @@
-/** How clients take refusals. */
+/** Maps expected request failures to values. */
 import { isFailure } from '#common';
 
 export function refusedBy(error: unknown, code: string): 'refused' {
@@ -6,7 +6,7 @@ export function refusedBy(error: unknown, code: string): 'refused' {
   return 'refused';
 }
 
-/** Undefined when it failed, or nobody knows. */
+/** Undefined if the request failed or its outcome is unknown. */
 export async function quietly<T>(run: () => Promise<T | 'died'>): Promise<T | undefined> {
   try {
     const answer = await run();

@@ -1,4 +1,4 @@
-/** One API node moves a container's rows as fast as it can, between requests of clients whose API nodes have the old shard map cached. */
+/** Reshards a container between requests to API nodes that have the old shard map cached. */
 import type { MomentParts } from './bad-moments.ts';
 import { account } from './object-clients.ts';
 import type { ObjectName } from './object-name.ts';

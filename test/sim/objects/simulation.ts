@@ -1,6 +1,6 @@
 /**
- * The object service of several processes on a simulated cluster, from one seed: clients that write, read, break off and try again, containers whose settings
- * change under way, and every fault of the cluster's own simulation; after each stretch of it everything heals and every promise is checked.
+ * The object simulation: the object service on two API nodes, with clients, changing container
+ * settings and the cluster's faults. Each episode ends with recovery and checks.
  */
 import { createHash } from 'node:crypto';
 import { isFailure, type Random, seededRandom, VirtualClock } from '#common';
@@ -42,13 +42,13 @@ const clientsPerFront = 3;
 const chaosMs = 15 * minuteMs;
 const calmMs = 45 * minuteMs;
 /**
- * Containers that get versions in each episode, one after the other, while most clients write to them. With fewer of them their names have seen too much
- * before the change, and slow uploads that began before it would find nobody who wrote since.
+ * The containers whose versioning is enabled under load in each episode. With fewer, their
+ * histories would be full before the change, and slow uploads would meet no later write.
  */
 const freshBoxes = 10;
 const reshardings = 4;
 const spreadShards = 4;
-/** Longer than a process remembers one. */
+/** Longer than a container stays cached. */
 const containerKnownMs = 5_000;
 const freshNames = ['a', 'Файл '.repeat(20)];
 
@@ -67,9 +67,9 @@ class ObjectSimulation {
   private readonly network: Network;
   private readonly fronts: readonly ObjectApiNode[];
   private readonly clients: readonly ObjectClient[];
-  /** Do nothing by themselves: one at each API node, ready for a moment that counts. */
+  /** One idle client at each API node, for scripted interleavings. */
   private readonly ready: readonly ObjectClient[];
-  /** They keep their own account of what must be there. */
+  /** Workloads that track their own expected state. */
   private readonly others: readonly (Borrowers | BriefBoxes)[];
   private readonly deletions: LifecycleDeletions;
   private readonly faults: Faults;
@@ -127,7 +127,7 @@ class ObjectSimulation {
     };
     const doubts = new Doubts({ time, random: random(), network, note });
     const parts = { time, contents, report, onDoubt, doubts, names: () => this.someNames() };
-    // Some know one API node only, others go from one to the other.
+    // Some clients use one API node, and others switch between them.
     this.clients = [...fronts.map((front) => [front]), fronts].flatMap((known) =>
       Array.from(
         { length: clientsPerFront },
@@ -192,7 +192,7 @@ class ObjectSimulation {
       operations: clients.reduce((sum, client) => sum + client.operations, 0),
       messages: network.messages,
       faults: this.faults.count,
-      // What nothing refers to is looked at by the simulation of rows and blobs.
+      // The cluster simulation checks the collection of orphaned blobs.
       reclaimedBlobs: 0,
       verdicts: this.checks.verdicts,
       trace: this.hash.digest('hex').slice(0, 16),
@@ -221,7 +221,7 @@ class ObjectSimulation {
     return box;
   }
 
-  /** What may be repeated is, until somebody says that it is done. */
+  /** Retries an idempotent request until it is acknowledged. */
   private async surely(run: (service: ObjectService) => Promise<void>): Promise<void> {
     for (let tries = 0; ; tries++)
       try {
@@ -271,7 +271,7 @@ class ObjectSimulation {
       const box = await this.open({ name, mode: 'off', names: freshNames, changes: 'turned-on' });
       this.crowded = this.namesOf(box);
       await time.sleep(chaosMs / freshBoxes / 2);
-      // Every process knows the container as it was when it is changed, and whoever waited for that replaces at once what is there, by whichever.
+      // Every process caches the container before the change, and overwrites a key right after.
       await time.sleep(containerKnownMs);
       for (const name of this.crowded)
         await Promise.all(ready.map(async (client) => client.write(name)));
@@ -279,7 +279,7 @@ class ObjectSimulation {
       const turnOn = () => changeMode(modes, names, 'on');
       const [first] = names;
       if (count % 3 === 2 && first !== undefined) {
-        // Any other write would outvote the late one.
+        // Any other write would supersede the late one.
         this.crowded = names.slice(1);
         await writeLate(arranged, first, turnOn);
       } else if (count % 3 === 0 && first !== undefined) {
@@ -313,14 +313,14 @@ class ObjectSimulation {
     for (const mode of ['suspended', 'on'] as const) {
       await time.sleep((moments.unit() * chaosMs) / 2);
       const names = this.namesOf(box);
-      // Every process knows the container as it was, and writes again as soon as the change is acknowledged.
+      // Every process caches the container, and writes as soon as the change is acknowledged.
       await Promise.all(ready.map((client) => client.write(client.some(names))));
       await changeMode(modes, names, mode);
       for (const client of ready) this.aside(client.write(client.some(names)));
     }
   }
 
-  /** A process stands still for a while, and goes on with what it was at. */
+  /** Pauses random API nodes for up to two minutes. */
   private async stalls(forMs: number): Promise<void> {
     const { time, moments, fronts } = this;
     const untilMs = time.monotonicMs() + forMs;
@@ -349,7 +349,7 @@ class ObjectSimulation {
     for (const client of clients) client.isPaused = false;
   }
 
-  /** What a minority holds has come to light by then. */
+  /** After convergence, writes that reached only a minority are visible too. */
   private async converges(): Promise<boolean> {
     const [first] = this.fronts;
     for (let pass = 0; pass < passesMax; pass++) {

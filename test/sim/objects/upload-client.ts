@@ -1,4 +1,4 @@
-/** An object put together from parts, by a client that tries again where it was told nothing, or calls it off. */
+/** A multipart upload by a client that retries or aborts after an unknown outcome. */
 import type { ObjectClient } from './object-clients.ts';
 import type { ObjectName } from './object-name.ts';
 import { quietly, refusedBy } from './refused-by.ts';
@@ -6,7 +6,7 @@ import { completes } from './versions-model.ts';
 
 const partsMax = 3;
 const triesMax = 4;
-/** Between two tries; the last is longer than the bytes of a deleted object stay. */
+/** Delays between retries. The last exceeds the deletion delay of blobs. */
 const restsMs = [12_000, 12_000, 150_000];
 
 interface Part {
@@ -47,7 +47,7 @@ export async function completeUpload(client: ObjectClient, name: ObjectName): Pr
               .catch((error: unknown) => refusedBy(error, 'upload-missing')),
           'long',
         ),
-      // Completed before, and what it made was replaced since.
+      // An earlier try completed the upload, and its object has been replaced since.
       apply: (done) => (done === 'refused' ? (state) => ({ next: state }) : completes(write)),
       maybe: completes(write),
       say: (done) => (done === 'refused' ? 'refused' : (done.info.versionId ?? '')),
@@ -57,7 +57,7 @@ export async function completeUpload(client: ObjectClient, name: ObjectName): Pr
     if (name.openChanges > 1 || random.below(3) === 0) break;
     await time.sleep(random.unit() * client.some(restsMs));
   }
-  // SDKs do that by themselves.
+  // SDKs abort failed uploads automatically.
   if (random.below(3) > 0)
     await quietly(() =>
       client.ask(name, ({ uploads }, ref) => uploads.abort({ ...ref, uploadId })),

@@ -1,16 +1,16 @@
 /**
- * What S3 promises of one name, as a plain model: which versions there are, newest first, and whether its container keeps them. A state is text, as the search
- * for an order wants it: `on o7,n3,m2` is a container with versions, an object, an older one called `null`, and a delete marker before both.
+ * A model of S3 versioning for one key. A state is text, for the linearizability search: `on
+ * o7,n3,m2` has versioning on and, newest first, an object, a null version and a delete marker.
  */
 import type { Operation, Value } from '../../support/linearizability.ts';
 
 export type Mode = 'off' | 'on' | 'suspended';
-/** Object or marker with an id of its own; object or marker called `null`. */
+/** An object or delete marker with a version ID (`o`, `m`), or with the null ID (`n`, `z`). */
 type Kind = 'o' | 'm' | 'n' | 'z';
 
 export interface Entry {
   readonly kind: Kind;
-  /** The write that made it; undefined for a marker of which nobody was told. */
+  /** The write that created it; undefined for an unacknowledged delete marker. */
   readonly write: number | undefined;
 }
 
@@ -62,14 +62,14 @@ export function puts(write: number): Apply {
   );
 }
 
-/** Of an upload whose completion may be repeated: there once at the most. */
+/** Completing an upload may be retried, and takes effect at most once. */
 export function completes(write: number): Apply {
   const put = puts(write);
   return (text) =>
     parseState(text).entries.some((one) => one.write === write) ? { next: text } : put(text);
 }
 
-/** Only where there is nothing; or, refused, only where there is something. */
+/** A conditional create succeeds if and only if there is no current object. */
 export function creates(write: number, isDone: boolean): Apply {
   const put = puts(write);
   return (text) => {
@@ -92,7 +92,7 @@ export function deletesVersion(write: number): Apply {
 
 type IsOld = (write: number | undefined) => boolean;
 
-/** By a lifecycle rule: only a current object that is old enough. */
+/** Lifecycle expiration, which needs a current object that is old enough. */
 export function expires(write: number, isOld: IsOld): Apply {
   const apply = deletes(write);
   return (text) => {
@@ -101,7 +101,7 @@ export function expires(write: number, isOld: IsOld): Apply {
   };
 }
 
-/** By a lifecycle rule: only a version that has been noncurrent for long enough, or a delete marker that is all there is. */
+/** Lifecycle deletion of a version that is noncurrent for long enough, or a lone marker. */
 export function expiresVersion(version: number | 'null', isOld: IsOld): Apply {
   return change(({ entries }) => {
     const at = entries.findIndex((one) =>
@@ -130,7 +130,7 @@ export function setsMode(mode: Mode): Apply {
   return (text) => ({ next: stateText({ ...parseState(text), mode }) });
 }
 
-/** In the end: everything that is there. */
+/** The final read, which sees all versions. */
 export function shows(seen: State): Apply {
   return (text) => {
     const { mode, entries } = parseState(text);
@@ -145,7 +145,7 @@ export function shows(seen: State): Apply {
   };
 }
 
-/** Every version is put on top of the others: so of those that are there in the end, a state on the way has the oldest. */
+/** Prunes the search: an intermediate state has only the oldest of the surviving versions. */
 export function leadsTo(end: readonly Entry[]): (state: Value) => boolean {
   const last = end.flatMap(({ write }) => (write === undefined ? [] : [write]));
   return (text) => {

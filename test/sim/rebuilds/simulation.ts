@@ -1,7 +1,6 @@
 /**
- * A large cluster loses a disk, then a machine, then a rack. Each time the operator removes the dead
- * devices from the ring, and the production code of ring changes and of the replicators restores
- * redundancy. It runs once with three replicas and once with erasure coding.
+ * The rebuild simulation: a large cluster loses a disk, a machine and a rack, and the production
+ * ring changes and replicators restore redundancy, with replicas and with erasure coding.
  */
 import type { Code } from '#cluster';
 import { silentLogger, Undo } from '#common';

@@ -1,4 +1,4 @@
-/** A process that serves clients: production code of the cluster client and the replicator, with a clock and a life of its own. */
+/** A simulated API node: the production cluster client and replicator, with its own clock. */
 import {
   type Cluster,
   clusterSettings,
@@ -32,12 +32,12 @@ export const salt = Buffer.alloc(16, 7);
 const refillEveryMs = 5000;
 const moveEveryMs = 10_000;
 
-/** Devices are reached by the network of the simulation alone. */
+/** Devices are reachable only through the simulated network. */
 function noNodes(): never {
   throw new Error('there are no nodes');
 }
 
-/** Every row names its blobs in its meta. */
+/** Every row lists its blobs in its metadata. */
 const ofRegisters: Referrers = {
   object: (row, found) => {
     for (const id of Bodies.idsIn(row.meta.toString())) found(id);
@@ -49,10 +49,10 @@ export interface ApiNodeParts {
   readonly time: VirtualClock;
   readonly random: Random;
   readonly network: Network;
-  /** Of the first life; what outlives one is kept. */
+  /** The initial map. Later ones persist across restarts. */
   readonly map: ClusterMap;
   readonly machines: ReadonlyMap<number, Machine>;
-  /** What its rows refer to; by default as `Register` writes them. */
+  /** The default handles the rows of `Register`. */
   readonly referrers?: Referrers;
   readonly stillNeeded?: (tables: Tables, clock: Clock) => (blobId: string) => Promise<boolean>;
   readonly paces?: Paces;
@@ -74,7 +74,7 @@ interface Life {
   readonly replicator: Replicator;
   readonly died: Promise<'died'>;
   readonly die: () => void;
-  /** The replicator's pass that is under way. */
+  /** The replicator's running pass. */
   turn: Promise<void>;
 }
 
@@ -83,15 +83,15 @@ export class ApiNode {
   readonly skew = { us: 0 };
   private readonly parts: ApiNodeParts;
   private readonly paces: Paces;
-  /** What outlives it: the replicator's cursors. */
+  /** The replicator's cursors, which survive restarts. */
   private readonly kept = new Map<string, string | number>();
-  /** Holds the scratch files of garbage collection, and loses power with every life. */
+  /** Holds the scratch files of garbage collection. It loses power at every restart. */
   private disk = new MemoryDisk();
   private map: ClusterMap;
   private life: Life;
-  /** A change of the ring is under way, its last part included, in which devices are emptied. */
+  /** Set during a ring change, including the final draining of devices. */
   isMoving = false;
-  /** Called with every life but the first. */
+  /** Called at each restart. */
   onBegin: () => void = () => undefined;
 
   constructor(parts: ApiNodeParts) {
@@ -106,7 +106,7 @@ export class ApiNode {
     return this.life.membership;
   }
 
-  /** The main thread's. */
+  /** The main thread's client. */
   get cluster(): Cluster {
     return this.life.cluster;
   }
@@ -119,18 +119,18 @@ export class ApiNode {
     return this.life.replicator;
   }
 
-  /** Of this life. */
+  /** The current process's clock. */
   get clock(): HostClock {
     return this.life.clock;
   }
 
-  /** Any worker takes the request. Its clients' promises end with it, without an answer. */
+  /** Runs a request on a random worker. Returns `died` if the process dies first. */
   async ask<T>(run: (cluster: ApiWorker['cluster']) => Promise<T>): Promise<T | 'died'> {
     const { died, workers } = this.life;
     return await Promise.race([run(anyOf(workers, this.parts.random).cluster), died]);
   }
 
-  /** Stands still for so long, and goes on where it was. */
+  /** Pauses the process. */
   async stall(forMs: number): Promise<void> {
     const { clock } = this.life;
     clock.stall();
@@ -144,7 +144,7 @@ export class ApiNode {
     this.onBegin();
   }
 
-  /** Goes by this map or a later one, in whichever life. */
+  /** Resolves once the node uses this map or a later one, across restarts. */
   async adopt(map: ClusterMap): Promise<void> {
     while (this.membership.map.epoch < map.epoch)
       await this.orDies((membership) => membership.adopt(map));
@@ -236,7 +236,7 @@ export class ApiNode {
     return { membership, clock, cluster, workers, replicator, died, die, turn: Promise.resolve() };
   }
 
-  /** One pass after the other, as its one worker does it. */
+  /** Serializes passes, as the replicator's single worker does. */
   async pass(run: (replicator: Replicator) => Promise<void>): Promise<void> {
     const { life } = this;
     const turn = life.turn.then(() => run(life.replicator));
@@ -244,7 +244,7 @@ export class ApiNode {
     await turn;
   }
 
-  /** The replicator's passes, at the paces of a small cloud. */
+  /** Runs the replicator's passes at the intervals of a small cloud. */
   private keepWhole(clock: HostClock, replicator: Replicator): void {
     const { random } = this.parts;
     const { repairEveryMs, reclaimEveryMs } = this.paces;
@@ -259,7 +259,7 @@ export class ApiNode {
       }
     };
     const usual = (ms: number) => ms * (0.5 + random.unit());
-    // A device that is being refilled or given partitions is come back to at once, as the replicator's own worker does.
+    // Like the real worker, repair runs more often during a refill or a move.
     const untilRepair = () => {
       const { refilling, moves } = replicator.status();
       if (refilling.length > 0) return refillEveryMs;

@@ -1,4 +1,4 @@
-/** What must hold once everything has healed: the promises of modules, checked on every device by itself. */
+/** The cluster's guarantees, checked on each device after recovery. */
 import { codeOfId, fragmentOf, isFragmentId, KeyHasher } from '#cluster';
 import { isFailure, type VirtualClock } from '#common';
 import type { RingView } from '#ring';
@@ -12,7 +12,7 @@ import { Verdicts } from './verdicts.ts';
 
 export interface CheckParts {
   readonly time: VirtualClock;
-  /** In force at the moment. */
+  /** The current ring. */
   readonly ring: RingView;
   readonly machines: ReadonlyMap<number, Machine>;
   readonly registers: readonly Register[];
@@ -22,7 +22,7 @@ export interface CheckParts {
   readonly report: (violation: string) => void;
 }
 
-/** Passes that repair may take. */
+/** The number of repair passes within which replicas must converge. */
 const passesMax = 12;
 
 export class Checks {
@@ -30,7 +30,7 @@ export class Checks {
   private readonly hasher = new KeyHasher(salt);
   private readonly fragments: FragmentChecks;
   private readonly orphanMsMax: number;
-  /** Blobs that no row refers to, since when. */
+  /** When each unreferenced blob was first seen. */
   private orphans = new Map<string, number>();
   reclaimed = 0;
   readonly verdicts = new Verdicts();
@@ -39,7 +39,7 @@ export class Checks {
     this.parts = parts;
     this.fragments = new FragmentChecks(parts);
     const { orphanGraceMs, reclaimEveryMs } = parts.paces;
-    // Grace, three passes over everything, and what of the time not all devices are at home.
+    // Allows for the grace period, three passes, and the time that devices are down.
     this.orphanMsMax = 6 * (orphanGraceMs + 4 * reclaimEveryMs);
   }
 
@@ -69,7 +69,7 @@ export class Checks {
     let differing: string[] = [];
     for (let pass = 0; pass < passesMax; pass++) {
       await front.pass((replicator) => replicator.runOnce());
-      // What a late message or a reader's repair brings is there by then.
+      // Lets late messages and read repair arrive.
       await time.sleep(60_000);
       differing = [...(await this.differing()), ...(await this.strangers())];
       const fragments = await this.heldFragments();
@@ -112,7 +112,7 @@ export class Checks {
     return wrong;
   }
 
-  /** Of a write in fragments that failed there may be too few to make a bad one again: it waits to be reclaimed. */
+  /** A failed erasure-coded write may have too few fragments to repair, and awaits collection. */
   private async badRecords(machine: Machine): Promise<string[]> {
     const ask = { what: 'quarantined', limit: 1000 } as const;
     const { quarantined } = await this.store(machine).survey(ask);
@@ -124,7 +124,7 @@ export class Checks {
     });
   }
 
-  /** Blobs that rows refer to, as a reader is told. */
+  /** The blobs that rows reference, according to quorum reads. */
   private async referred(): Promise<Set<string>> {
     const { registers, front } = this.parts;
     const ids = new Set<string>();
@@ -135,7 +135,7 @@ export class Checks {
     return ids;
   }
 
-  /** What each owner of a partition holds, where that is not the same. */
+  /** Describes how the primaries of a partition differ. */
   private async inside(partition: number): Promise<string> {
     const { ring, machines, registers } = this.parts;
     const told = new Map<string, string[]>();
@@ -166,7 +166,7 @@ export class Checks {
     return held;
   }
 
-  /** Rows and copies on devices that do not own them. */
+  /** Rows and replicas on devices that are not their primaries. */
   private async strangers(): Promise<string[]> {
     const wrong: string[] = [];
     for (const machine of this.parts.machines.values()) {
@@ -226,7 +226,7 @@ export class Checks {
     }
   }
 
-  /** Every owner has, by itself, what a reader may be told. */
+  /** Each primary must have every row and blob by itself. */
   private async checkCopies(): Promise<void> {
     const { registers, bodies, report } = this.parts;
     for (const register of registers) {
@@ -245,7 +245,7 @@ export class Checks {
   }
 
   private async wrongIn(id: string, body: Body): Promise<string[]> {
-    // What follows the random part says how it is coded, and has no part in its place.
+    // The ID's suffix names the erasure code, and does not affect placement.
     const hash = this.hasher.ofBlob(id.slice(0, 32));
     if (codeOfId(id) !== undefined) return await this.fragments.wrongIn(id, hash, body);
     const wrong: string[] = [];
@@ -257,7 +257,7 @@ export class Checks {
     return wrong;
   }
 
-  /** A row that comes late may refer to an orphan between two checks: then its time begins again at the next. */
+  /** A late row may reference an orphan between two checks, which restarts its age. */
   noteRow(meta: Buffer): void {
     for (const id of Bodies.idsIn(meta.toString())) this.orphans.delete(id);
   }
@@ -284,7 +284,7 @@ export class Checks {
   }
 }
 
-/** Undefined where it cannot be read. */
+/** Undefined if the blob cannot be read. */
 async function readAll(
   store: DeviceService,
   key: BlobKey,

@@ -1,4 +1,4 @@
-/** Clients of an API node: they write, read, append, create, delete and list, and remember what they were told. */
+/** Simulated clients of rows and blobs, which record each request and its outcome. */
 import type { Blobs, Code, RowValue, StoredRow } from '#cluster';
 import { isFailure, type Random, type VirtualClock } from '#common';
 import type { Version } from '#wire';
@@ -15,38 +15,38 @@ export interface ClientParts {
   readonly front: ApiNode;
   readonly registers: readonly Register[];
   readonly bodies: Bodies;
-  /** Ways to keep a body in fragments; every third is kept in copies. */
+  /** The erasure codes to choose from, besides replication. */
   readonly codes: readonly Code[];
   readonly paces: Paces;
   readonly report: (violation: string) => void;
-  /** Told of each acknowledged blob by its ID, and of each put by its version. */
+  /** Called with the ID of each acknowledged blob and the version of each acknowledged put. */
   readonly onWritten?: ((written: string | Version) => void) | undefined;
-  /** What became of a change is not known. */
+  /** Called after a change with an unknown outcome. */
   readonly onDoubt: (register: Register) => void;
 }
 
 const nothing = Buffer.alloc(0);
 const textMax = 400;
 const togetherMs = 10_000;
-/** The first few names are in everybody's way. */
+/** The first few keys get extra requests, for contention. */
 const crowded = 4;
-/** With more changes of which nobody was told, the search for an order would not end. */
+/** More unknown outcomes would make the linearizability search intractable. */
 const openMax = 4;
 const smallBytes = 20_000;
-/** One body in so many goes over the end of a segment. */
+/** One body in this many spans two erasure-coding segments. */
 const largeEvery = 50;
 const largeBytes = 1_048_576;
 
 export function rowOf(text: string): RowValue {
-  // Part of it is stored in the body, so that a body never goes with another version's meta unnoticed.
+  // The body repeats part of the text, which exposes a body from another version.
   return { meta: Buffer.from(text), bytes: text.length, body: Buffer.from(text.slice(-20)) };
 }
 
 export class Client {
   private readonly parts: ClientParts;
-  /** Between two operations, on average. */
+  /** The mean delay between operations. */
   thinkMs = 20_000;
-  /** What part of the names it has to do with: others are left alone long enough to be forgotten once they are deleted. */
+  /** The share of keys in use. The others stay idle long enough for tombstones to be purged. */
   share = 1;
   isPaused = false;
   private isBusy = false;
@@ -63,12 +63,12 @@ export class Client {
     return !this.isBusy;
   }
 
-  /** Never ends. */
+  /** Never returns. */
   async run(): Promise<void> {
     const { time, random } = this.parts;
     for (;;) {
       await time.sleep(-Math.log(1 - random.unit()) * this.thinkMs);
-      // Often several at the same moment.
+      // Aligns clients in time, so that requests often collide.
       if (random.below(2) === 0) await time.sleep(togetherMs - (time.monotonicMs() % togetherMs));
       if (this.isPaused) continue;
       this.isBusy = true;
@@ -97,14 +97,14 @@ export class Client {
     else await this.createOnly(register);
   }
 
-  /** Nobody was told what became of a change: one looks several times and goes on from there, while others do so too. */
+  /** After an unknown outcome, reads and updates the key concurrently with other clients. */
   async look(register: Register): Promise<void> {
     if (this.isBusy) return;
     this.isBusy = true;
     try {
       for (let times = 0; times < 4 && !this.isPaused && !register.isFull; times++) {
         this.operations += 1;
-        // Changes that depend on what is there, from several sides at once, are ballots against ballots.
+        // Concurrent conditional updates make ballots compete.
         const changes = times === 0 && !register.isAvailable && register.openChanges < openMax;
         if (changes && this.parts.random.below(3) === 0) await this.append(register);
         else await this.get(register);
@@ -114,7 +114,7 @@ export class Client {
     }
   }
 
-  /** While every disk is full and nothing else is wrong: each name is read, and some are changed as deletions do it. Nothing may fail. */
+  /** Reads every key on full disks, and changes some by using the reserve. Nothing may fail. */
   async useFullDisks(): Promise<void> {
     const { registers, random, report } = this.parts;
     for (const register of registers) {
@@ -171,7 +171,7 @@ export class Client {
     });
   }
 
-  /** A blob first, and after a while, a long one now and then, its row. */
+  /** Writes a blob and then its row, sometimes much later. */
   private async putBody(register: Register): Promise<void> {
     const { front, random, bodies, time } = this.parts;
     const { bodyMs } = this.parts.paces;
@@ -186,7 +186,7 @@ export class Client {
       id = stored.id;
       this.parts.onWritten?.(id);
       bodies.note(id, body);
-      // One in eight clients goes away in the middle.
+      // One client in eight disconnects before it writes the row.
       if (random.below(8) === 0) return;
     } catch (error) {
       if (isFailure(error)) return;
@@ -203,7 +203,7 @@ export class Client {
     if (!isLate() && !this.isPaused && !register.isFull) await this.put(register, text);
   }
 
-  /** In copies or in fragments, whole or piece by piece. */
+  /** Replicated or erasure-coded, whole or streamed. */
   private async store(blobs: Blobs, bytes: Buffer): Promise<{ readonly id: string }> {
     const { random, codes } = this.parts;
     const options = { code: codes[random.below(codes.length + 1)] };
@@ -279,7 +279,7 @@ export class Client {
     return text;
   }
 
-  /** What is wrong with it, if it is still referred to. */
+  /** Returns a violation, unless the blob is intact or no longer referenced. */
   private async readBody(register: Register, id: string): Promise<string | undefined> {
     const { front, bodies, random } = this.parts;
     const body = bodies.get(id);
@@ -308,7 +308,7 @@ export class Client {
     }
   }
 
-  /** Whatever was settled before it began and did not change until it ended must be in it, and be as it was. */
+  /** The listing must match every key that did not change while it ran. */
   private async list(partition: string): Promise<void> {
     const { front, registers, report } = this.parts;
     const of = registers.filter((one) => one.partition === partition && !one.isAvailable);
@@ -332,7 +332,7 @@ export class Client {
   }
 }
 
-/** Whole entries go, so that no part of a blob's id is taken for another. */
+/** Drops whole entries, so that no truncated blob ID is mistaken for another. */
 function shortened(text: string): string {
   return text.length <= textMax ? text : text.slice(text.indexOf('+', text.length - textMax));
 }

@@ -1,6 +1,6 @@
 /**
- * Looks at devices the moment one of them is told to delete a blob that a row refers to. Only a device that does not own it may do so, and only when every
- * owner has it. Later repairs would hide a copy that went too early, and the next write of the row a blob that is gone.
+ * Checks each deletion of a referenced blob when it happens, before repair can hide it. Only a
+ * device that is not a primary may delete it, and only once all primaries have it.
  */
 import { isFragmentId } from '#cluster';
 import { isFailure } from '#common';
@@ -11,11 +11,11 @@ import { outcomeOf } from './record.ts';
 import { Bodies, type Register } from './registers.ts';
 
 export interface DeletionCheckParts {
-  /** In force at the moment. */
+  /** The current ring. */
   readonly ring: RingView & { readonly before?: RingView; readonly after?: RingView };
   readonly machines: ReadonlyMap<number, Machine>;
   readonly registers: readonly Register[];
-  /** Its disk may have rotted or been swapped since it was last asked. */
+  /** Whether its disk may have been corrupted or replaced. */
   readonly mayHaveForgotten: (machine: Machine) => boolean;
   readonly report: (violation: string) => void;
 }
@@ -27,7 +27,7 @@ export class DeletionCheck {
     this.parts = parts;
   }
 
-  /** Before `name` deletes it. */
+  /** Call before machine `name` deletes the blob. */
   async look(name: string, key: BlobKey): Promise<void> {
     const { machines, mayHaveForgotten, report } = this.parts;
     const register = isFragmentId(key.id) ? undefined : this.referrerOf(key.id);
@@ -35,7 +35,7 @@ export class DeletionCheck {
     if (register === undefined || deleter === undefined) return;
     const owners = this.ownersOf(key.hash);
     const [isHeld, ...held] = await Promise.all([deleter, ...owners].map((one) => holds(one, key)));
-    // A message that comes a second time.
+    // Ignores a duplicate message.
     if (isHeld !== true) return;
     const what = `${name} deletes blob ${key.id} of ${register.name}`;
     if (owners.includes(deleter)) return report(`${what}, and owns it`);
@@ -51,7 +51,7 @@ export class DeletionCheck {
     });
   }
 
-  /** While a replica moves: those who own it before and after. */
+  /** During a move, only devices that are primaries in both rings count. */
   private ownersOf(hash: number): Machine[] {
     const { ring, machines } = this.parts;
     const idsIn = (view: RingView) => view.primaries(view.partitionOf(hash)).map(({ id }) => id);
@@ -62,7 +62,7 @@ export class DeletionCheck {
   }
 }
 
-/** Undefined of one that is off or being refilled. */
+/** Undefined if the device is off or refilling. */
 async function holds({ store }: Machine, key: BlobKey): Promise<boolean | undefined> {
   try {
     return store === undefined ? undefined : (await store.statBlob(key)) !== undefined;

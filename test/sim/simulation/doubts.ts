@@ -1,6 +1,6 @@
 /**
- * Doubt just where it counts: a row is written, and whoever asked for it never hears so, nor anything else about that row for a while. Everything besides goes
- * on as usual, so what is done after a doubtful answer is done at once, and few know of more than one.
+ * Injects unknown outcomes: a row is written, but its writer gets no replies about it for a while.
+ * Other traffic is unaffected, so the code that handles the timeout runs immediately.
  */
 import type { Random, VirtualClock } from '#common';
 import type { RowKey } from '#wire';
@@ -13,7 +13,7 @@ export interface DoubtParts {
   readonly note: (what: string) => void;
 }
 
-/** A change of a row is given up when first its write and then the question what became of it had no answer in time, which takes 10 seconds. */
+/** A row change fails after 10 seconds, once its write and its follow-up read time out. */
 const shortestMs = 6_000;
 
 const isSame = (a: RowKey, b: RowKey) =>
@@ -26,12 +26,12 @@ export class Doubts {
     this.parts = parts;
   }
 
-  /** About the next of these rows that this process writes. Returns how to call it off when none was written. */
+  /** Affects the next matching row that process `by` writes. Returns a function to cancel. */
   await(by: string, isAbout: (row: RowKey) => boolean): () => void {
     return this.onWrite(by, isAbout, (row) => this.begin(by, row));
   }
 
-  /** The same, but that write reaches the devices only after `forMs`. `onSent` is called when it has left. */
+  /** Delays that write by `forMs` instead. `onSent` is called when it has been sent. */
   awaitLate(
     by: string,
     isAbout: (row: RowKey) => boolean,

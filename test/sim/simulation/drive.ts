@@ -1,9 +1,9 @@
-/** Lets virtual time run. */
+/** Advances virtual time. */
 import type { VirtualClock } from '#common';
 
 const stepsPerTurn = 8;
 
-/** Until the promise has settled, or somebody has thrown who must not. */
+/** Runs until the promise settles or an unexpected error is recorded. */
 export async function drive<T>(
   time: VirtualClock,
   network: { readonly failure: unknown },
@@ -15,7 +15,8 @@ export async function drive<T>(
   };
   promise.then(mark, mark);
   for (let steps = 0; ; steps++) {
-    // A tick comes when no promise has anything left to do, and costs a tenth of a turn of the event loop; who waits for such a turn gets one now and then.
+    // A tick drains promises at a tenth of the cost of an event loop iteration, so full iterations
+    // run only now and then.
     const isTurn = steps % stepsPerTurn === 0;
     await new Promise<void>((resolve) => {
       if (isTurn) setImmediate(resolve);

@@ -1,6 +1,6 @@
 /**
- * What goes wrong, one thing after another and some of them at once: within what the cluster promises to survive. One device at a time forgets what it
- * had acknowledged (its disk rots or is swapped for an empty one), and none other does so before everything has healed.
+ * Injects overlapping faults, within what the cluster guarantees to survive: between two
+ * recoveries, only one device may lose acknowledged data.
  */
 import type { Random, VirtualClock } from '#common';
 import type { ApiNode } from './api-node.ts';
@@ -15,7 +15,7 @@ export interface FaultParts {
   readonly machines: readonly Machine[];
   readonly fronts: readonly ApiNode[];
   readonly note: (what: string) => void;
-  /** How far the clocks of API nodes may be off. */
+  /** The maximum clock skew of API nodes. */
   readonly frontSkewMs?: number;
 }
 
@@ -23,7 +23,7 @@ const minuteMs = 60_000;
 
 export class Faults {
   private readonly parts: FaultParts;
-  /** The one device that may forget, until everything has healed. */
+  /** The one device that may lose data before the next recovery. */
   private forgetful: Machine | undefined;
   private ending: Promise<void>[] = [];
   count = 0;
@@ -32,7 +32,7 @@ export class Faults {
     this.parts = parts;
   }
 
-  /** A fault every minute or so for this long, each with an end of its own. */
+  /** Starts a fault about every minute, each with its own duration. */
   async rage(forMs: number): Promise<void> {
     const { time, random } = this.parts;
     const untilMs = time.monotonicMs() + forMs;
@@ -42,7 +42,7 @@ export class Faults {
     }
   }
 
-  /** Everything is repaired that machines and people repair; what copies lost is the replicator's. */
+  /** Ends all faults. Restoring lost replicas is left to the replicator. */
   async heal(): Promise<void> {
     const { network, machines, fronts } = this.parts;
     await Promise.all(this.ending);
@@ -113,7 +113,7 @@ export class Faults {
     network.weather = fair;
   }
 
-  /** Between one API node and a zone, so that another API node still reaches it. */
+  /** Cuts a zone off from one API node or from all. */
   private async partition(machines: readonly Machine[], forMs: number): Promise<void> {
     const { fronts, random } = this.parts;
     await this.cut(random.below(2) === 0 ? fronts : [this.some(fronts)], machines, forMs);
@@ -139,7 +139,7 @@ export class Faults {
     disk.syncMs = 1;
   }
 
-  /** One disk or all. */
+  /** Fills one disk or all. */
   private async full(machine: Machine, forMs: number): Promise<void> {
     const machines = this.parts.random.below(2) === 0 ? this.parts.machines : [machine];
     await fillFor({ ...this.parts, machines }, forMs);
@@ -157,7 +157,7 @@ export class Faults {
     front.restart();
   }
 
-  /** The next message of some kind, or the second or third, is the first that it does not send any more. */
+  /** Crashes the API node just before one of its next four messages of a kind. */
   private crashMidway(front: ApiNode, what = this.kind()): void {
     const { network, random, note } = this.parts;
     const set = (left: number) => {
@@ -171,7 +171,7 @@ export class Faults {
     set(random.below(4));
   }
 
-  /** Power goes in the midst of a call: before it is heard, or when it took effect and was not answered. */
+  /** Cuts the power during a call: before it arrives, or between its effect and its reply. */
   private async outageMidway(machine: Machine, forMs: number): Promise<void> {
     const { network, random, time } = this.parts;
     const what = this.kind();
@@ -185,7 +185,7 @@ export class Faults {
     await machine.start();
   }
 
-  /** Each API node sees other zones, and one of them goes away with a change half sent. */
+  /** Cuts each API node off from a different zone, and crashes one in the middle of a write. */
   private async splitView(forMs: number): Promise<void> {
     const { fronts, random, machines } = this.parts;
     const zones = [...new Set(machines.map(({ zone }) => zone))];
@@ -209,8 +209,8 @@ export class Faults {
   }
 
   /**
-   * Each copy in its turn: one machine misses what is written, comes back as another's disk is swapped for an empty one, and then the third is out of
-   * reach until the first and the empty one may have come to an agreement of their own.
+   * Hits each replica in turn. The first misses writes, and returns as the second loses its disk.
+   * The third is then unreachable, so the first two could form a quorum without the data.
    */
   private async succession(forMs: number): Promise<void> {
     const { machines, time } = this.parts;
@@ -233,7 +233,7 @@ export class Faults {
     for (const machine of third ?? []) await machine.start();
   }
 
-  /** Who may is the only one until everything has healed. */
+  /** Only the first machine to be asked about may lose data, until the next recovery. */
   mayForget(machine: Machine): boolean {
     this.forgetful ??= machine;
     return this.forgetful === machine;

@@ -1,4 +1,4 @@
-/** Erasure-coded blobs after everything has healed: every owner has its fragment, and it is what the code makes of the body. */
+/** Checks that each primary has the correct fragment of every erasure-coded blob. */
 import { codeOfId, fragmentId, fragmentOf, fragmentsOver, ownersOf, trailerBytes } from '#cluster';
 import type { RingView } from '#ring';
 import type { BlobKey } from '#wire';
@@ -11,7 +11,7 @@ export interface Held extends BlobKey {
 }
 
 export interface FragmentChecksParts {
-  /** In force at the moment. */
+  /** The current ring. */
   readonly ring: RingView;
   readonly machines: ReadonlyMap<number, Machine>;
 }
@@ -23,7 +23,7 @@ export class FragmentChecks {
     this.parts = parts;
   }
 
-  /** Of these blobs: fragments that their owner lacks, or that others keep. */
+  /** Lists the missing and misplaced fragments of these blobs. */
   amiss(held: readonly Held[], blobIds: ReadonlySet<string>): string[] {
     const wrong: string[] = [];
     const there = new Map<string, Set<number>>();
@@ -42,7 +42,7 @@ export class FragmentChecks {
     return wrong;
   }
 
-  /** What is wrong with a blob that a row refers to. */
+  /** Compares each fragment of a referenced blob with its expected bytes. */
   async wrongIn(blobId: string, hash: number, body: Body): Promise<string[]> {
     const code = codeOfId(blobId);
     if (code === undefined) return [];

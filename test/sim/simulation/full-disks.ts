@@ -1,4 +1,4 @@
-/** Disks fill, and later have space again. */
+/** Fills simulated disks and frees them again. */
 import type { Random, VirtualClock } from '#common';
 import type { BlobInfo } from '#wire';
 import { type Machine, reserveBytes } from './machine.ts';
@@ -11,13 +11,10 @@ export interface FullDiskParts {
 }
 
 const refillMs = 1000;
-/** Left above the reserve, or in all. */
+/** The most space that is left beyond the reserve, or in total. */
 const slackBytesMax = 20_000;
 
-/**
- * As a fault among others, for so long. Two times in three the devices keep their reserve; otherwise another program has taken that too, and
- * even deletions may fail.
- */
+/** A full-disk fault. One time in three the reserve is used up too, and deletions may fail. */
 export async function fillFor(parts: FullDiskParts, forMs: number): Promise<void> {
   const { time, random, machines, note } = parts;
   const keepsReserve = random.below(3) > 0;
@@ -29,8 +26,8 @@ export async function fillFor(parts: FullDiskParts, forMs: number): Promise<void
 }
 
 /**
- * Keeps every disk full while `work` runs, for checks of what must succeed then; call it when nothing else is wrong. Space that is freed is taken
- * again within a second, and what is borrowed from the reserve is not replaced.
+ * Keeps every disk full while `work` runs, with no other fault active. Freed space is filled again
+ * within a second, and space borrowed from the reserve is not replaced.
  */
 export async function whileFull<T>(
   { time, machines, note }: Omit<FullDiskParts, 'random'>,
@@ -42,7 +39,7 @@ export async function whileFull<T>(
     for (const machine of machines) if (isFull) await machine.fill(reserveBytes - slackBytesMax);
   };
   await fill();
-  // Otherwise the devices would go by their last poll for up to a second, and tell the gateways that there is space.
+  // Refresh the devices' cached free space, which may be a second old.
   for (const { store } of machines) await store?.status();
   const refilling = (async () => {
     while (isFull) await time.sleep(refillMs).then(fill);
@@ -57,7 +54,7 @@ export async function whileFull<T>(
   }
 }
 
-/** The length of all blobs on all devices. Rows are left out: their space comes back with compaction. */
+/** The size of all blobs on all devices. Rows are omitted, as only compaction frees them. */
 export async function blobBytesOn(machines: readonly Machine[]): Promise<number> {
   return (await blobsOn(machines)).reduce((bytes, { length }) => bytes + length, 0);
 }

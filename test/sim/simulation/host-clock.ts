@@ -1,15 +1,15 @@
-/** The clock of one process on one machine: wrong by as much as it is told, late while the process stands still, and silent once it is dead. */
+/** A simulated process's clock. Its timers wait during a pause, and stop at its death. */
 import type { Clock, Timer, VirtualClock } from '#common';
 
-/** Whoever waits for the last billionth of a millisecond would wait for ever. */
+/** A delay below floating-point resolution would never advance the time. */
 const shortestMs = 0.001;
 
 export class HostClock implements Clock {
-  /** How far the wall clock is off; it may be set at any time, and so jump. */
+  /** The wall clock's offset. Changing it makes the clock jump. */
   readonly skew: { us: number };
   isAlive = true;
   private readonly time: VirtualClock;
-  /** What came while it stands still. */
+  /** The callbacks that became due during a pause. */
   private waiting: (() => void)[] | undefined;
 
   constructor(time: VirtualClock, skew: { us: number }) {
@@ -17,14 +17,14 @@ export class HostClock implements Clock {
     this.skew = skew;
   }
 
-  /** Lets something happen in the process. */
+  /** Runs a callback in the process: now, after its pause, or never if it is dead. */
   run(what: () => void): void {
     if (!this.isAlive) return;
     if (this.waiting === undefined) what();
     else this.waiting.push(what);
   }
 
-  /** The process stands still, as under a debugger or when its machine is out of memory. */
+  /** Pauses the process, as a debugger or heavy swapping would. */
   stall(): void {
     this.waiting ??= [];
   }
@@ -32,7 +32,7 @@ export class HostClock implements Clock {
   wake(): void {
     const late = this.waiting ?? [];
     this.waiting = undefined;
-    // One after the other, each with all that follows from it.
+    // Separate timers let each callback's promises settle before the next one runs.
     for (const what of late) this.time.after(0, () => this.run(what));
   }
 
@@ -53,14 +53,14 @@ export class HostClock implements Clock {
     const timer = this.time.after(inMs, () => this.run(ring));
     return {
       cancel: () => {
-        // It may have rung already, in a process that stands still.
+        // The timer may have fired already during a pause.
         isCancelled = true;
         timer.cancel();
       },
     };
   }
 
-  /** Whoever sleeps in a process that dies is never woken. */
+  /** Never resolves if the process dies. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       this.time.sleep(delayMs, signal).then(

@@ -1,6 +1,6 @@
 /**
- * The cluster simulation on three zones of three devices, where a zone is one machine (odd seeds) or a region of three (even seeds).
- * At the moment of each acknowledgement, the write must be recoverable without any one of them.
+ * The quorum simulation: three zones of three devices, each zone one machine (odd seeds) or one
+ * region (even seeds). An acknowledged write must survive the loss of any zone.
  */
 import { codeOfId, fragmentId } from '#cluster';
 import { buildClusterRing, parseRingSpec, type Ring } from '#ring';

@@ -1,4 +1,4 @@
-/** A machine with one device: production code of the storage node on a disk that forgets what was not synced. */
+/** A simulated machine: the production storage node on a disk that loses unsynced writes. */
 import {
   createMetrics,
   defaultsOf,
@@ -24,7 +24,7 @@ import { anyOf, oneWorker, startThreads, type WorkerCounts } from './workers.ts'
 
 const folder = '/device';
 const folderOf = (store: number) => (store === 0 ? folder : `${folder}/stores/${store}`);
-/** Room for a few dozen segments of volumes, as in production. */
+/** Holds a few dozen volume segments, as in production. */
 export const reserveBytes = 2 * 1024 * 1024;
 /** Small files, so that a few writes reach every path. */
 const settings = {
@@ -47,10 +47,10 @@ export class Machine implements Callee {
   ringEpoch = 0;
   losses = 0;
   disk: SlowDisk;
-  /** What the network calls; a call arrives at any worker. */
+  /** The network's entry point. A call arrives at a random worker. */
   device: DeviceService | undefined;
   private opened: WorkersDevice | undefined;
-  /** An open or a close that is under way. */
+  /** The open or close in progress. */
   private changing: Promise<void> | undefined;
   private readonly workers: WorkerCounts;
   private clock: HostClock;
@@ -78,18 +78,18 @@ export class Machine implements Callee {
     this.disk = new SlowDisk(this.clock, new MemoryDisk(), this.random);
   }
 
-  /** For checks: it answers without delay. */
+  /** Direct access without delays, for checks. */
   get store(): DeviceService | undefined {
     return this.opened?.direct;
   }
 
-  /** May be cut short by the next loss of power. */
+  /** A power loss may interrupt the start. */
   async start(): Promise<void> {
     while (this.changing !== undefined) await this.changing;
     if (this.opened === undefined) await this.change(this.open());
   }
 
-  /** A folder is open in one process at a time. */
+  /** Only one process at a time may have the folder open. */
   private change(work: Promise<void>): Promise<void> {
     this.changing = Promise.race([work, this.died.promise]).finally(() => {
       this.changing = undefined;
@@ -113,7 +113,7 @@ export class Machine implements Callee {
         metrics: createMetrics(),
         replaced: this.isReplaced,
         hasPeers: true,
-        // Never full, because the garbage collector would then decide what is cached.
+        // Never full, or V8's garbage collector would decide what is cached.
         readCache: new ReadCache({ bytesMax: 2 ** 30, clock, readBytesMin: 8 * 1024 }),
         indexOf: (store) => {
           const index = indexes.get(store) ?? new MemoryIndex();
@@ -135,19 +135,19 @@ export class Machine implements Callee {
     this.died = Promise.withResolvers<void>();
     const { capacityBytes } = this.disk.inner.faults;
     const left = this.disk.powerOff(this.random);
-    // A device does not open without a byte to spare, so only a disk with its reserve stays full.
+    // A device needs some space to open, so only a disk with its reserve stays full.
     if (capacityBytes !== undefined && this.hasReserve) left.faults.capacityBytes = capacityBytes;
     this.clock = new HostClock(this.time, this.skew);
     this.disk = new SlowDisk(this.clock, left, this.random);
     this.opened = undefined;
     this.device = undefined;
-    // Every second life finds no index and makes it again from the log.
+    // Half of the restarts lose the index, and rebuild it from the log.
     for (const [store, index] of this.indexes)
       if (this.random.below(2) === 0) this.indexes.delete(store);
       else this.indexes.set(store, index.crash(this.random));
   }
 
-  /** Leaves at most so much free on its disk. A machine that is off is left alone: an empty disk needs room to become a device. */
+  /** Leaves at most `freeBytes` free. Skips a machine that is off, which may need to format. */
   async fill(freeBytes: number): Promise<void> {
     if (this.store === undefined) return;
     const { faults } = this.disk.inner;
@@ -169,7 +169,7 @@ export class Machine implements Callee {
     await this.start();
   }
 
-  /** As an operator does: a device that lost files stays out of service until it is restarted. */
+  /** A device that lost files stays out of service until an operator restarts it. */
   async restartIfFailed(): Promise<void> {
     try {
       await this.store?.status();
@@ -179,7 +179,7 @@ export class Machine implements Callee {
     }
   }
 
-  /** It must be off. An empty disk stands where this one was. */
+  /** The machine must be off. */
   replaceDisk(): void {
     this.losses += 1;
     this.disk = new SlowDisk(this.clock, new MemoryDisk(), this.random);
@@ -187,7 +187,7 @@ export class Machine implements Callee {
     this.isReplaced = true;
   }
 
-  /** It must be off. Deletes the folder of a store other than the first, and returns its path if there was one. */
+  /** Deletes a store other than the first, and returns its path. The machine must be off. */
   async loseStore(): Promise<string | undefined> {
     const { inner } = this.disk;
     if (!(await inner.exists(`${folder}/stores`))) return undefined;
@@ -200,7 +200,7 @@ export class Machine implements Callee {
     return folderOf(store);
   }
 
-  /** It must be off, and has left the ring: it may come as a new device, which nobody expects anything of. */
+  /** Makes it a new, empty device. It must be off and removed from the ring. */
   wipe(): void {
     this.replaceDisk();
     this.isReplaced = false;

@@ -1,6 +1,6 @@
 /**
- * Looks at devices the moment they own a partition alone with the others, and those who left it may go: what nobody has touched since the change of the ring
- * began must be there. Later repairs would hide that it was not.
+ * Checks new primaries as a move completes, before repair can hide a gap: each must have every row
+ * that has not changed since the move began.
  */
 import { KeyHasher } from '#cluster';
 import { isFailure } from '#common';
@@ -26,13 +26,13 @@ export class MoveCheck {
     this.parts = parts;
   }
 
-  /** From here on partitions may move. */
+  /** Call before partitions start to move. */
   begin(ring: Ring): void {
     this.ring = ring;
     this.touched = new Map(this.parts.registers.map((one) => [one, one.changes]));
   }
 
-  /** Another ring is in force, and no other beside it. */
+  /** Call when `ring` has become the only ring. */
   async end(ring: Ring): Promise<void> {
     const { ring: before, touched } = this;
     this.begin(ring);
@@ -64,7 +64,7 @@ export class MoveCheck {
     return newest;
   }
 
-  /** Unknown of one that is off, bad, or has been given another disk since. */
+  /** `unknown` if the device is off, faulty or refilling. */
   private async versionOn(id: number, key: RowKey): Promise<Version | 'unknown' | undefined> {
     try {
       const store = this.parts.machines.get(id)?.store;

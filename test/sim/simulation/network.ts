@@ -1,51 +1,49 @@
-/** Carries calls from processes to devices, late, twice, out of order or not at all; everything by one seed. */
+/** The simulated network, which delays, duplicates, reorders and drops calls to devices. */
 import { Failure, type Random, type Timer, type VirtualClock } from '#common';
 import type { AcceptOutcome, BlobKey, DeviceService, RowKey, RowWrite, Version } from '#wire';
 
-/** Who calls. */
 export interface Caller {
   readonly name: string;
-  /** A dead one hears no answer any more; what it sent may still arrive. */
+  /** A dead caller receives no replies, but its requests may still arrive. */
   readonly isAlive: () => boolean;
-  /** Lets it hear an answer: at once, unless it stands still. */
+  /** Delivers a reply, after any pause of the caller. */
   readonly hear: (answer: () => void) => void;
-  /** Of the ring that it goes by. */
   readonly ringEpoch: () => number;
 }
 
-/** Who is called: whatever lives there when the call arrives. */
+/** A machine. A call reaches the device that is running when it arrives. */
 export interface Callee {
   readonly name: string;
   readonly device: DeviceService | undefined;
-  /** Whoever goes by an older ring is sent away. */
+  /** Callers with an older ring are rejected. */
   readonly ringEpoch: number;
-  /** How often it may have lost what it had acknowledged. */
+  /** How often it may have lost acknowledged data. */
   readonly losses: number;
 }
 
-/** Whether a message may arrive twice, and the second time hours later; `value`: like `late`, of a write that is no tombstone. */
+/** Whether and when a duplicate may arrive. `value` is `late`, for a row that is no tombstone. */
 type Again = 'never' | 'soon' | 'late' | 'value';
 
 export interface Weather {
   readonly loss: number;
   readonly duplicates: number;
-  /** Each way, and as much again by chance. */
+  /** The minimum one-way delay. The usual delay is up to twice this. */
   readonly delayMs: number;
-  /** Messages that arrive once more hours later, from a connection that was stuck. */
+  /** The share of messages that arrive again hours later, as from a stuck connection. */
   readonly stuck: number;
-  /** Answers that are lost, beside what is lost either way. */
+  /** The share of replies that are lost, in addition to `loss`. */
   readonly mute?: number;
 }
 
-/** Springs at a moment that chance alone would hardly hit: in the midst of what one process does. */
+/** A one-time fault trigger, which fires at a particular message. */
 export interface Trap {
-  /** Name of the caller or of the one who is called. */
+  /** The name of the caller or the callee. */
   readonly at: string;
-  /** Any message when left out. */
+  /** The kind of message. The default is any. */
   readonly what?: string;
-  /** `send`: the message does not leave; `arrive`: it is not heard; `done`: it took effect, and is not answered. */
+  /** Before it is sent, before it arrives, or between its effect and its reply. */
   readonly when: 'send' | 'arrive' | 'done';
-  /** Messages about other rows do not touch it. */
+  /** Restricts the trigger to messages about these rows. */
   readonly isAbout?: (row: RowKey) => boolean;
   readonly spring: (row: RowKey | undefined) => void;
 }
@@ -59,7 +57,7 @@ interface Held extends Unheard {
   readonly forMs: number;
 }
 
-/** Messages about these rows are lost, unless it lets them through. */
+/** Drops messages about these rows, except to the devices that `reaches` accepts. */
 export interface RowFilter {
   readonly isAbout: (row: RowKey) => boolean;
   readonly reaches: (device: string) => boolean;
@@ -67,28 +65,31 @@ export interface RowFilter {
 
 export const fair: Weather = { loss: 0, duplicates: 0, delayMs: 0.5, stuck: 0.01 };
 const lateMs = 60_000;
-/** Then a connection on which nothing came back counts as lost, and its calls as failed. */
+/** A call without a reply fails after this time. */
 const lostAfterMs = 30_000;
 
 export class Network {
   weather: Weather = fair;
-  /** What stayed in a stuck connection comes that late: longer than tombstones are kept. */
+  /** The longest delay of a stuck message, which exceeds the lifetime of tombstones. */
   stuckMsMax = 5 * 3_600_000;
-  /** When set, every write of a value does so, whatever the weather, and so much later at the earliest. No tombstone: it would hide them. */
+  /**
+   * If set, every row write is replayed after at least this time. Tombstones are not, since they
+   * would hide the replays.
+   */
   writesAgainMs: number | undefined;
-  /** Pairs of caller and callee between whom nothing goes through. */
+  /** Partitioned pairs of caller and callee. */
   readonly cuts = new Set<string>();
   readonly traps = new Set<Trap>();
-  /** What is asked about these rows by one caller is carried out, and not answered. */
+  /** One caller's requests for these rows take effect, but get no reply. */
   readonly unheard = new Set<Unheard>();
-  /** What one caller writes to these rows is on its way for so long. */
+  /** One caller's writes to these rows are delayed. */
   readonly held = new Set<Held>();
   rowFilter: RowFilter | undefined;
-  /** Told of what took effect where. */
+  /** Called after a request has taken effect. */
   onDone: (at: string, what: string) => void = () => undefined;
-  /** Told of a blob that is about to be deleted there. */
+  /** Called before a device deletes a blob. */
   onDeleting: (at: string, key: BlobKey) => void = () => undefined;
-  /** Told of the value of a row that arrives at some device. */
+  /** Called when a row arrives at any device. */
   onRow: (meta: Buffer) => void = () => undefined;
   /** Every kind of message that was ever sent. */
   readonly kinds = new Set<string>();
@@ -99,7 +100,7 @@ export class Network {
   private readonly time: VirtualClock;
   private readonly random: Random;
   private readonly note: (what: string) => void;
-  /** What somebody threw who must not: the simulation ends with it. */
+  /** The first unexpected error, which ends the simulation. */
   failure: unknown;
 
   constructor(time: VirtualClock, random: Random, note: (what: string) => void) {
@@ -112,7 +113,7 @@ export class Network {
     this.failure ??= error;
   }
 
-  /** Fair weather, everywhere. */
+  /** Ends all network faults. */
   heal(): void {
     this.weather = fair;
     this.cuts.clear();
@@ -135,7 +136,7 @@ export class Network {
       row?: RowKey,
     ) => this.carry({ from, to, what, again, run, ...(row === undefined ? {} : { row }) });
     const stored = ({ id }: BlobKey, storing: Promise<void>) => {
-      // Its failure is the caller's.
+      // The caller handles the failure.
       storing.then(
         () => this.takersOf(id).add(to.name),
         () => undefined,
@@ -205,12 +206,12 @@ export class Network {
     readonly from: Caller;
     readonly to: Callee;
     readonly what: string;
-    /** It may arrive twice: a stream's pieces do not, connections see to that. */
+    /** `never` for the pieces of a stream, which a connection does not duplicate. */
     readonly again: Again;
     readonly row?: RowKey;
     readonly run: (device: DeviceService) => Promise<T>;
     readonly onDone?: (value: T) => void;
-    /** Its effect went with a disk before any other device learned of it. */
+    /** Whether its effect was lost with a disk before it reached any other device. */
     readonly leftNoTrace?: () => boolean;
   }): Promise<T> {
     const { from, to, what, row, run } = request;
@@ -249,14 +250,14 @@ export class Network {
           (error: unknown) => answer(() => reject(error)),
         );
       };
-      // Of a change that nobody was told of, the first that is heard may be hours later: allowed, but after a check it would look like a loss.
+      // A write may legally first arrive hours late, but after a check it would look like a loss.
       const arriveLate = () => {
         if (healings === this.healings || (tookEffect && request.leftNoTrace?.() !== true))
           arrive();
       };
       this.kinds.add(what);
       this.spring(from.name, what, 'send', row);
-      // The dead send nothing.
+      // The trigger may have killed the caller.
       if (!from.isAlive()) return;
       patience = this.time.after(lostAfterMs, () => from.hear(() => reject(lost(to.name))));
       if (row !== undefined && this.rowFilter?.isAbout(row) && !this.rowFilter.reaches(to.name))
@@ -280,7 +281,7 @@ export class Network {
   }
 
   private spring(at: string, what: string, when: Trap['when'], row: RowKey | undefined): void {
-    // What springs may set the next, which is for another message.
+    // Iterate over a copy: a trigger may add another, which is meant for a later message.
     for (const trap of [...this.traps]) {
       if (trap.at !== at || trap.when !== when) continue;
       if (trap.what !== undefined && trap.what !== what) continue;
@@ -309,7 +310,7 @@ export class Network {
     return this.isCut(from, to) || this.random.unit() < this.weather.loss;
   }
 
-  /** Nearly always about the same; now and then far more, so that messages overtake each other. */
+  /** One message in a hundred takes far longer, which reorders messages. */
   private delayMs(): number {
     const { delayMs } = this.weather;
     const usual = delayMs * (1 + this.random.unit());
@@ -317,7 +318,7 @@ export class Network {
   }
 }
 
-/** A copy is let through whatever was forgotten, so it must not be on its way for longer than tombstones are kept. */
+/** Devices accept a repair copy despite purged tombstones, so it must not outlive them. */
 function againOf({ copied, deleted }: RowWrite): Again {
   if (copied === true) return 'soon';
   return deleted ? 'late' : 'value';

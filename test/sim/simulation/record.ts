@@ -1,19 +1,19 @@
-/** Writes down what a client asked for and was told, so that an order of all that happened can be looked for. */
+/** Records a client's request and its outcome for the linearizability check. */
 import { isFailure, type VirtualClock } from '#common';
 import type { Operation, Value } from '../../support/linearizability.ts';
 
 export interface Recorded {
   readonly history: Operation[];
-  /** Rises with whatever begins or ends. */
+  /** Incremented whenever a request starts or ends. */
   changes: number;
   inFlight: number;
 }
 
 export interface RecordedSteps<T> {
   readonly run: () => Promise<T | 'died'>;
-  /** What it did, given the answer. */
+  /** The request's effect on the model, given its reply. */
   readonly apply: (answer: T) => Operation['apply'];
-  /** What it did if nobody knows. */
+  /** Its possible effect if the outcome is unknown. */
   readonly maybe?: Operation['apply'];
   readonly say?: (answer: T) => string;
 }
@@ -55,7 +55,7 @@ export async function record<T>(
   }
 }
 
-/** What may be there after operations of which all ended: undefined when that takes a search. */
+/** The state after a sequential history. Undefined if requests overlapped. */
 export function outcomeOf({
   settled,
   history,

@@ -1,6 +1,6 @@
 /**
- * Looks at a device the moment it says that it holds again what it should: from here on it answers readers, so whatever was acknowledged must be on a
- * majority once more. Later repairs would hide that it was not.
+ * Checks that acknowledged rows are on a majority when a device reports its refill complete. It
+ * serves reads from then on, and later repair would hide a gap.
  */
 import { KeyHasher } from '#cluster';
 import type { RingView } from '#ring';
@@ -10,7 +10,7 @@ import type { Machine } from './machine.ts';
 import type { Register } from './registers.ts';
 
 export interface RefillCheckParts {
-  /** In force at the moment. */
+  /** The current ring. */
   readonly ring: RingView & { readonly before?: RingView };
   readonly machines: ReadonlyMap<number, Machine>;
   readonly registers: readonly Register[];
@@ -32,7 +32,7 @@ export class RefillCheck {
 
   private async lookAt(register: Register, name: string): Promise<void> {
     const { ring: view, machines, report } = this.parts;
-    // While a replica moves, what was acknowledged before is on a majority of its owners before.
+    // During a move, earlier writes are on a majority of the old primaries.
     const ring = view.before ?? view;
     const { changes } = register;
     const hash = this.hasher.ofPartition('object', register.partition);
@@ -42,7 +42,7 @@ export class RefillCheck {
     if (!owners.some((owner) => owner.name === name)) return;
     const versions: (Version | undefined)[] = [];
     for (const owner of owners) {
-      // What is off or cannot be read may hold it.
+      // A device that is off or unreadable may have the row.
       if (owner.store === undefined) return;
       try {
         const row = await owner.store.readRow({ ...register.ref, hash }, { body: false });

@@ -1,23 +1,20 @@
-/**
- * What clients did to each name and were told, so that it can be said whether that could have happened one thing after the other; and the bytes of
- * every blob that was ever begun.
- */
+/** The request history of each row, for the linearizability check, and the bodies of blobs. */
 import { findViolation, type Operation, type Value } from '../../support/linearizability.ts';
 import type { Verdicts } from './verdicts.ts';
 
-/** So many in a row without a look at the whole: the search for an order grows with them. */
+/** Limits the history between two checks, since the search grows with its length. */
 const operationsMax = 48;
-/** Some seconds. */
+/** The search's step limit, which takes a few seconds. */
 const stepsMax = 100_000;
 
 export class Register {
   readonly partition: string;
   readonly sort: string;
-  /** Written with handoffs where need be: the newest wins in the end, and that is all that is promised. */
+  /** Written in `available` mode, which guarantees only that the newest write eventually wins. */
   readonly isAvailable: boolean;
   settled: Value;
   history: Operation[] = [];
-  /** Rises with whatever begins or ends. */
+  /** Incremented whenever a request starts or ends. */
   changes = 0;
   inFlight = 0;
 
@@ -43,12 +40,12 @@ export class Register {
     return this.history.filter(({ mayVanish }) => mayVanish).length;
   }
 
-  /** Whether it is known what a reader must see at this moment. */
+  /** Whether no request is in flight or has an unknown outcome. */
   get isQuiet(): boolean {
     return this.inFlight === 0 && this.history.every(({ mayVanish }) => !mayVanish);
   }
 
-  /** The last operation, a read after everything has healed, is added; from here on its answer is all there is to know. */
+  /** Checks the history with a final read after recovery, and restarts it from that value. */
   settle(atMs: number, found: Value, verdicts: Verdicts): string | undefined {
     const { history, settled } = this;
     this.history = [];
@@ -106,7 +103,7 @@ export class Bodies {
     return body;
   }
 
-  /** Of copies 32 digits, of fragments 38. */
+  /** An ID has 32 digits if the blob is replicated, and 38 if it is erasure-coded. */
   static idsIn(text: Value): string[] {
     return [...(text ?? '').matchAll(/[0-9a-f]{32}(?:[0-9a-f]{6})?/g)].map(([id]) => id);
   }

@@ -1,6 +1,6 @@
 /**
- * An operator who changes the ring while everything else goes on: devices are added, drained, swapped and removed, weights and the number of copies change,
- * and some of it is undone halfway. Production code of the cluster's map and of ring changes (`membership/`) does it; the first API node is the controller.
+ * A simulated operator who changes the ring during faults, and undoes some changes halfway. It runs
+ * the production code of `membership/`, with the first API node as the controller.
  */
 import { type Random, silentLogger, Undo, type VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
@@ -18,9 +18,9 @@ export interface RingChangesParts extends MoveCheckParts {
   readonly random: Random;
   readonly controller: ApiNode;
   readonly others: readonly ApiNode[];
-  /** So many devices hold something at all times. */
+  /** The minimum number of devices with a weight. */
   readonly devicesMin: number;
-  /** Whether this one may lose what it has: it may be off when it leaves, and is wiped then. */
+  /** Whether the machine may lose data. A removed device may be off, and is wiped. */
   readonly mayForget: (machine: Machine) => boolean;
   readonly note: (what: string) => void;
 }
@@ -33,7 +33,7 @@ export class RingChanges implements Told {
   private readonly parts: RingChangesParts;
   private file: ChangeFile | undefined;
   private change: { readonly ring: RingChange; readonly opened: Undo } | undefined;
-  /** It is to be gone when the change is done. */
+  /** The device that the running change removes. */
   private removed: RingDevice | undefined;
   private working = false;
   private readonly moves: MoveCheck;
@@ -54,13 +54,13 @@ export class RingChanges implements Told {
     return this.parts.controller.membership.view;
   }
 
-  /** Why the change that is under way does not end. */
+  /** The progress of the running change, if any. */
   get waitsFor(): string | undefined {
     if (!this.working) return undefined;
     return JSON.stringify(this.change?.ring.progress());
   }
 
-  /** First the API nodes: devices send away whoever goes by an older map. */
+  /** API nodes get the map first, because devices reject callers with an older one. */
   async tell(map: ClusterMap): Promise<ReadonlySet<string>> {
     this.checkMotion(map);
     if (map.next === undefined) await this.moves.end(map.ring);
@@ -82,7 +82,7 @@ export class RingChanges implements Told {
     }
   }
 
-  /** One change from its beginning to its end, unless another is under way. */
+  /** Runs one change to its end, unless another is running. */
   async one(): Promise<void> {
     if (this.working || this.change === undefined) return;
     const { time, random, note, controller } = this.parts;
@@ -135,7 +135,7 @@ export class RingChanges implements Told {
       for (const { device } of active) weights[device] = 50 + random.below(150);
       return wish;
     }
-    // Where there is none to spare one comes for each that goes.
+    // Add a spare device if there is one, so that another may leave.
     if (idle !== undefined) weights[idle.device] = 100;
     const mayLeave = active.length + (idle === undefined ? 0 : 1) > devicesMin;
     if (leaving === undefined || !mayLeave || (kind === 2 && idle !== undefined)) return wish;
@@ -146,7 +146,7 @@ export class RingChanges implements Told {
     return { weights, remove: [leaving.device] };
   }
 
-  /** What was taken out is wiped, and comes as a new one that holds nothing yet. */
+  /** Wipes a removed device and adds it again with weight 0. */
   private async bringBack(device: RingDevice): Promise<void> {
     if (this.ring().devices[device.id] !== undefined) return;
     const { controller, machines, note } = this.parts;
@@ -165,7 +165,7 @@ export class RingChanges implements Told {
       await controller.orDies((membership) => membership.change(add, signal));
   }
 
-  /** As the controller's process does when it begins: it goes on with what it had begun. */
+  /** Resumes an unfinished change, as the controller does at startup. */
   private open(): void {
     const { membership, replicator } = this.parts.controller;
     membership.tells([this]);

@@ -1,6 +1,6 @@
 /**
- * A whole cluster on virtual time from one seed: machines in zones, API nodes with clients, weather and faults; days of alternating chaos and calm, and after
- * each chaos everything heals and every promise is checked.
+ * The cluster simulation: machines, API nodes and clients on virtual time, from one seed. Periods
+ * with and without faults alternate, and each ends with recovery and checks.
  */
 import { createHash } from 'node:crypto';
 import type { Code } from '#cluster';
@@ -29,11 +29,11 @@ export interface SimulationOptions {
   readonly seed: number;
   readonly days: number;
   readonly ring?: Ring;
-  /** Of every process; the seed decides when left out. */
+  /** Workers per process. By default the seed decides. */
   readonly workers?: number;
-  /** Kinds of trouble that are left out. */
+  /** Kinds of fault to exclude. */
   readonly without?: readonly string[];
-  /** Told of every event, for whoever wants to read what happened. */
+  /** Called with each event, for `--events`. */
   readonly onEvent?: (line: string) => void;
 }
 
@@ -46,7 +46,7 @@ export interface SimulationReport {
   readonly faults: number;
   readonly reclaimedBlobs: number;
   readonly verdicts: Verdicts;
-  /** Of every message and fault with its time: the same seed gives the same. */
+  /** A hash of every message and fault with its time, which is equal for equal seeds. */
   readonly trace: string;
 }
 
@@ -61,7 +61,7 @@ const codes: readonly Code[] = [
   { k: 2, m: 2 },
 ];
 
-/** Three zones of two machines each, and one to spare. */
+/** Three zones of two machines each, and one spare. */
 export function smallRing(): Ring {
   const devices = [1, 1, 2, 2, 3, 3, 1].map((zone, id) => ({
     id,
@@ -98,7 +98,7 @@ class Simulation {
   private readonly machines = new Map<number, Machine>();
   private readonly network: Network;
   private readonly clients: Client[] = [];
-  /** They look at what became of changes of which nobody was told. */
+  /** Clients that read a key after a change with an unknown outcome. */
   private readonly lookers: Client[] = [];
   private readonly faults: Faults;
   private readonly rings: RingChanges;
@@ -109,7 +109,7 @@ class Simulation {
     const { time } = this;
     const ring = named(options.ring ?? smallRing());
     const map: ClusterMap = { clusterId: 'simulated', epoch: 1, ring, nodes: [] };
-    // A stream of its own for everybody, so that what one does more does not change the others.
+    // Each component has its own random stream, so that its draws do not affect the others.
     const seeds = seededRandom(options.seed);
     const random = () => seededRandom(seeds.below(2 ** 32));
     this.moments = random();
@@ -141,7 +141,7 @@ class Simulation {
     const doubts = random();
     const onDoubt = (register: Register) =>
       void time.after(doubts.unit() * doubtMsMax, () => this.lookAt(register));
-    // Where fragments share devices, losing one device is more than codes promise to survive.
+    // If fragments shared a device, its loss could exceed what the code tolerates.
     const active = ring.devices.filter((device) => device !== undefined && device.weight > 0);
     const possible = codes.filter(({ k, m }) => k + m <= active.length);
     const onWritten = checkWrite?.bind(undefined, { network, machines, report });
@@ -201,7 +201,7 @@ class Simulation {
     const { availableNames = 1 } = this.tempo;
     const found: Register[] = [];
     for (let container = 0; container < containers; container++) {
-      // The first is the busiest. With four workers, two of these slices have no store of their own.
+      // The first is the busiest. With four workers, two of these slices share a store.
       const slice = isSliced ? (container + 1) % containers : 0;
       const partition = partitionInSlice(`container-${container}`, slice);
       for (let name = 0; name < namesPerContainer; name++)
@@ -254,13 +254,13 @@ class Simulation {
     await this.settled();
     this.event('calm');
     for (const client of clients) Object.assign(client, { thinkMs: 10 * minuteMs, share: 0.6 });
-    // What was sent by an older ring is refused: without a change it may still arrive when all else has forgotten it.
+    // A ring change rejects old messages, so skip it sometimes to let them arrive very late.
     if (this.moments.below(2) === 0) this.changeRing(60 * minuteMs);
     await time.sleep(calmMs);
     await this.settled();
   }
 
-  /** At some moment within so long. */
+  /** Starts a ring change at a random time within `withinMs`. */
   private changeRing(withinMs: number): void {
     const { time, rings, network } = this;
     if (this.tempo.keepsRing === true) return;
@@ -269,7 +269,7 @@ class Simulation {
     });
   }
 
-  /** Nobody begins anything; what is under way ends; everything heals, and is looked at. */
+  /** Pauses the clients, ends all faults, waits for requests in flight, and runs the checks. */
   private async settled(): Promise<void> {
     const { time, faults, clients, checks } = this;
     const everybody = [...clients, ...this.lookers];
@@ -294,7 +294,7 @@ class Simulation {
   }
 }
 
-/** Each device with a name of its own, by which operators speak of it. */
+/** Gives each device a unique name, which ring changes need. */
 export function named(ring: Ring): Ring {
   const devices = ring.devices.map((one) => one && { ...one, device: `d${one.id + 1}` });
   return new Ring({ ...ring, devices });

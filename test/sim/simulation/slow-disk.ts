@@ -1,4 +1,4 @@
-/** A disk in memory on which syncing takes time, writes overtake each other, and whose bytes may rot. */
+/** An in-memory disk with slow syncs, reordered writes and bit rot. */
 import {
   type Clock,
   type Disk,
@@ -10,7 +10,7 @@ import {
   type Random,
 } from '#common';
 
-/** As in a pool of threads, one write in so many begins late: by up to so many times what a sync takes. */
+/** As in a thread pool, one write in eight starts late, by up to 30 sync times. */
 const lateOneIn = 8;
 const lateSyncsMax = 30;
 
@@ -20,7 +20,7 @@ export class SlowDisk implements Disk {
   private readonly clock: Clock;
   private readonly random: Random | undefined;
 
-  /** Without `random` every write begins at once. */
+  /** Without `random`, no write is delayed. */
   constructor(clock: Clock, inner = new MemoryDisk(), random?: Random) {
     this.random = random;
     this.clock = clock;
@@ -41,7 +41,7 @@ export class SlowDisk implements Disk {
   private inTime<T>(write: () => Promise<T>): Promise<T> {
     const { random, clock, syncMs } = this;
     if (random === undefined || random.below(lateOneIn) > 0) return write();
-    // A disk that is slow already is not made slower by as much again.
+    // The cap keeps a slow disk from being slowed down twice.
     return clock.sleep(random.unit() * lateSyncsMax * Math.min(syncMs, 10)).then(write);
   }
 
@@ -82,7 +82,7 @@ export class SlowDisk implements Disk {
     return this.inner.space();
   }
 
-  /** The power goes: whoever calls from now on is refused. Returns what is left, for the next life. */
+  /** Fails all later calls, and returns the disk as the next start finds it. */
   powerOff(random: Random): MemoryDisk {
     const left = this.inner.crash(random);
     this.inner.faults.before = (operation, path) => {
@@ -93,7 +93,7 @@ export class SlowDisk implements Disk {
     return left;
   }
 
-  /** Takes a file of this folder away, as a repair of a file system may. Returns which, if there was any. */
+  /** Deletes a random file, as fsck may. Returns a description if there was one. */
   async lose(folder: string, random: Random): Promise<string | undefined> {
     const files = await this.filesIn(folder);
     const path = files[random.below(Math.max(1, files.length))];
@@ -102,7 +102,7 @@ export class SlowDisk implements Disk {
     return `${path} is gone`;
   }
 
-  /** Turns over one byte in one of the files below these folders, behind everybody's back. Returns which, if there was any. */
+  /** Flips one bit in a random file. Returns a description if there was one. */
   async rot(folders: readonly string[], random: Random): Promise<string | undefined> {
     const files = (await Promise.all(folders.map((folder) => this.filesIn(folder)))).flat();
     const path = files[random.below(Math.max(1, files.length))];

@@ -1,10 +1,10 @@
-/** How fast things go in a simulated cluster: the paces of weeks, in hours; the order of the times to one another is that of the defaults. */
+/** Timing profiles, which compress the production intervals from weeks to hours. */
 
 const minuteMs = 60_000;
 
 export interface Paces {
   readonly orphanGraceMs: number;
-  /** The longest from a blob's beginning to its row. */
+  /** The longest time from the start of a blob to the write of its row. */
   readonly bodyMs: number;
   readonly tombstoneAgeMs: number;
   readonly tombstoneSettleMs: number;
@@ -25,13 +25,13 @@ export interface Tempo {
   readonly paces: Paces;
   readonly chaosMs: number;
   readonly calmMs: number;
-  /** Between two operations of a client, in chaos. */
+  /** The mean delay between a client's operations during faults. */
   readonly thinkMs: number;
-  /** What stayed in a stuck connection comes that late. */
+  /** The longest delay of a stuck message. */
   readonly stuckMsMax: number;
-  /** Every write of a value comes once more, so much later at the earliest. */
+  /** If set, every row write is replayed after at least this time. */
   readonly writesAgainMs?: number;
-  /** Of the names of a container so many are written with handoffs where need be; one when left out. */
+  /** How many keys of each container are written in `available` mode. The default is 1. */
   readonly availableNames?: number;
   readonly keepsRing?: boolean;
 }
@@ -41,11 +41,11 @@ const usual: Tempo = {
   chaosMs: 15 * minuteMs,
   calmMs: 240 * minuteMs,
   thinkMs: 15_000,
-  // Longer than tombstones are kept.
+  // Longer than the lifetime of tombstones.
   stuckMsMax: 300 * minuteMs,
 };
 
-/** Reclaim is far ahead of repair, and rows stay as they are for longer: so it meets many of which not all copies agree. */
+/** Garbage collection runs far more often than repair, so it meets replicas that disagree. */
 const reclaimFirst: Tempo = {
   chaosMs: 30 * minuteMs,
   calmMs: 60 * minuteMs,
@@ -57,11 +57,11 @@ const reclaimFirst: Tempo = {
     repairEveryMs: 40 * minuteMs,
     reclaimEveryMs: 2 * minuteMs,
   },
-  // Before the grace of what it refers to is over.
+  // Shorter than the grace period of the blobs that a stuck row references.
   stuckMsMax: 2 * minuteMs,
 };
 
-/** What was sent by an older ring is refused. Here the ring stays, and the writes of the chaos come once more between the end of their tombstones and the next check. */
+/** Replays writes after their tombstones are purged. A ring change would reject the replays. */
 const lateWrites: Tempo = {
   ...usual,
   keepsRing: true,
@@ -70,7 +70,6 @@ const lateWrites: Tempo = {
   stuckMsMax: 240 * minuteMs,
 };
 
-/** Seeds take turns with them. */
 export function tempoOf(seed: number): Tempo {
   return [reclaimFirst, usual, lateWrites, reclaimFirst, usual][seed % 5] ?? usual;
 }

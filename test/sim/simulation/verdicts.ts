@@ -1,4 +1,4 @@
-/** What the searches for an order of what clients were told came to. Of a history whose search was given up nobody knows anything, so there may be few of them. */
+/** Counts the results of linearizability checks. Only a few may exceed their step limit. */
 import type { findViolation } from '../../support/linearizability.ts';
 
 const undecidedShareMax = 0.01;
@@ -7,7 +7,7 @@ export class Verdicts {
   histories = 0;
   undecided = 0;
 
-  /** Notes what a search found: whether it has nothing against the history. */
+  /** Records a search's result. False if it found a violation. */
   isFine(found: ReturnType<typeof findViolation>): boolean {
     this.histories += 1;
     if (found === 'undecided') this.undecided += 1;
@@ -19,7 +19,7 @@ export class Verdicts {
     this.undecided += undecided;
   }
 
-  /** Too little was decided to call the rest right. */
+  /** Whether too many histories were undecided for the run to count as a pass. */
   get isVague(): boolean {
     return this.undecided > Math.max(1, this.histories * undecidedShareMax);
   }

@@ -1,4 +1,4 @@
-/** Worker threads of a simulated process: how many it has, and how late their messages to each other arrive. */
+/** The worker threads of a simulated process: their number and their message delays. */
 import { type Clock, memoryThreads, type Random, type ThreadCalls } from '#common';
 
 /** At each start, a process takes one of these numbers of workers. */
@@ -6,7 +6,7 @@ export type WorkerCounts = readonly number[];
 
 export const oneWorker: WorkerCounts = [1];
 
-/** Seeds take turns, unless `workers` is given. */
+/** Depends on the seed, unless `workers` is set. */
 export function workerCountsOf(options: {
   readonly seed: number;
   readonly workers?: number;
@@ -22,14 +22,14 @@ export function startThreads(counts: WorkerCounts, clock: Clock, random: Random)
   return memoryThreads(anyOf(counts, random), (deliver) => clock.after(delayMs(random), deliver));
 }
 
-/** Draws nothing if there is no choice. */
+/** Consumes no random number if there is only one choice. */
 export function anyOf<T>(choices: readonly T[], random: Random): T {
   const found = choices[choices.length > 1 ? random.below(choices.length) : 0];
   if (found === undefined) throw new RangeError('nothing to choose from');
   return found;
 }
 
-/** Mostly less than the network takes; at times the receiver is busy or collects garbage. */
+/** Usually faster than the network, with rare long delays for a busy receiver. */
 function delayMs(random: Random): number {
   const luck = random.below(1000);
   return random.unit() * (luck === 0 ? 300 : luck < 30 ? 10 : 0.1);

@@ -39,7 +39,7 @@ export class Scheduler {
     }
   }
 
-  /** For real I/O, such as opening a database or a port. Everything else stands still meanwhile. */
+  /** Stops virtual time during real I/O, such as opening a database or a port. */
   async paused<T>(work: () => Promise<T>): Promise<T> {
     await this.clock.sleep(0);
     this.isPaused = true;

@@ -1,4 +1,4 @@
-/** The volume API on a scheduler's clock and random numbers. Requests reach it within the process, since sockets deliver in an order of their own. */
+/** The volume API on virtual time. Requests bypass sockets, whose order is not deterministic. */
 import { type ClientRequest, startApiServer } from '#cloud/api';
 import { createOperations, operationMigrations, operationSettings } from '#cloud/operations';
 import { createQuotas, quotaMigrations } from '#cloud/quotas';

@@ -1,4 +1,4 @@
-/** A store of backups that outlives every gateway, and takes its time. */
+/** A slow backup store that survives gateway restarts. */
 import type { BackupRecord, BackupStore } from '#block-gateway';
 import type { Random, VirtualClock } from '#common';
 import { MemoryBackups } from '../../../block-gateway/testing/memory-backups.ts';
@@ -38,7 +38,7 @@ export class SlowBackups implements BackupStore {
     await this.inner.delete(name);
   }
 
-  /** What is wrong with what a backup holds: it is put together in memory, which costs no volume. */
+  /** Restores the backup into memory, and returns any difference from the model. */
   async misread(record: BackupRecord, { content, bounds }: Point): Promise<string | undefined> {
     const { sizeBytes } = record;
     const all = Buffer.alloc(sizeBytes);
@@ -50,7 +50,7 @@ export class SlowBackups implements BackupStore {
     return content.copy().settle(stampsIn(all, 0), bounds);
   }
 
-  /** Now and then for long: then whoever waits may have died or lost its lease. */
+  /** One delay in twenty is long enough for the caller to die or lose its lease. */
   private async wait(): Promise<void> {
     const usualMs = 5 + this.random.unit() * 20;
     await this.time.sleep(this.random.below(20) === 0 ? usualMs * 200 : usualMs);

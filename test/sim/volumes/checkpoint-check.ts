@@ -1,4 +1,4 @@
-/** Every checkpoint is read back as it is stored: most are replaced before anybody loads them, and one that cannot be loaded would go unnoticed. */
+/** Decodes every checkpoint as it is stored, since most are replaced before any open reads them. */
 import type { Blobs } from '#cluster';
 import { decodeCheckpointPart } from '../../../block-gateway/volume/map/checkpoint-format.ts';
 import { ExtentMap } from '../../../block-gateway/volume/map/extent-map.ts';

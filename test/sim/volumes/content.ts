@@ -1,12 +1,13 @@
 /**
- * The plain model of a volume: each sector's writes in their order, with the moments at which each was asked for and answered. What somebody reads is right
- * when there is one moment, within bounds that the reader names, at which the volume may have held just that: everything answered before it and nothing
- * asked for after it. So a prefix of the writes after a loss of power, a snapshot, an instant and a backup are all the same question.
+ * The model of a volume: each sector's writes, with their request and reply times. A read is
+ * correct if, at some instant within its bounds, the volume may have held exactly that data: all
+ * writes acknowledged before, and none requested after. This one check covers crash recovery,
+ * snapshots, points in time and backups.
  */
 import type { VirtualClock } from '#common';
 import { describeStamp, type Stamp } from './stamps.ts';
 
-/** Virtual milliseconds; no two things happen at the same moment. */
+/** Virtual milliseconds. No two events have the same value. */
 export type Moment = number;
 
 export class Moments {
@@ -26,7 +27,7 @@ export class Moments {
 export interface Write {
   readonly stamp: Stamp;
   readonly asked: Moment;
-  /** Infinity until then, and for ever when nobody heard the answer. */
+  /** Infinity until the reply arrives, and forever if it is lost. */
   answered: Moment;
 }
 
@@ -38,11 +39,11 @@ export interface Bounds {
 type Seen = readonly (Stamp | undefined)[];
 
 export class Content {
-  /** Oldest first; the first of each is what was there before the others. */
+  /** Each sector's writes, oldest first, starting with its initial content. */
   private sectors: Write[][];
-  /** What was overwritten by then is asked for no more. */
+  /** Writes that were overwritten before this time are pruned. */
   horizon: Moment = 0;
-  /** Nobody knows what it was: it is what is read of it first. */
+  /** The content is unknown, so the first read defines it. */
   private isUnknown = false;
 
   constructor(sectors: number) {
@@ -54,7 +55,7 @@ export class Content {
     return this.sectors.length;
   }
 
-  /** As it is now, with all that is not decided yet; the two are independent from here on. */
+  /** An independent copy, including undecided writes. */
   copy(): Content {
     const other = new Content(0);
     other.sectors = this.sectors.map((writes) => [...writes]);
@@ -81,7 +82,7 @@ export class Content {
     }
   }
 
-  /** For each sector that was written twice: from the end of its last write but one to the beginning of the last. */
+  /** For each sector, the interval between its last two writes. */
   lastPauses(): Bounds[] {
     return this.sectors.flatMap((writes) => {
       const [before, last] = writes.slice(-2);
@@ -89,7 +90,7 @@ export class Content {
     });
   }
 
-  /** What is wrong with what was read sector by sector while all of the bounds passed; undefined when nothing is. */
+  /** Checks a read whose sectors may come from different instants. Undefined if correct. */
   misread(first: number, seen: Seen, within: Bounds): string | undefined {
     if (this.isUnknown) return undefined;
     for (const [at, stamp] of seen.entries()) {
@@ -99,7 +100,7 @@ export class Content {
     return undefined;
   }
 
-  /** The same for content of one moment within the bounds; from then on it is known to be just this. */
+  /** Checks that all sectors come from one instant, and then fixes the model to that content. */
   settle(seen: Seen, within: Bounds): string | undefined {
     let possible: Bounds[] = [within];
     for (const [at, stamp] of this.isUnknown ? [] : seen.entries()) {
@@ -111,26 +112,26 @@ export class Content {
         return `${wrong(at, stamp, writes)}; all before it was of ${before?.from} to ${before?.until}`;
     }
     const read = seen.map((stamp) => [{ stamp: stamp ?? 0, asked: 0, answered: 0 }]);
-    // It may have grown while it was read.
+    // The volume may have grown during the read.
     this.sectors = [...read, ...this.sectors.slice(seen.length)];
     this.isUnknown = false;
     return undefined;
   }
 }
 
-/** Whether a sector may have held this at some moment within the bounds. */
+/** Whether the sector may have held this stamp at some time within the bounds. */
 function mayHold(writes: readonly Write[], stamp: Stamp | undefined, within: Bounds): boolean {
   for (let at = writes.length - 1; at >= 0; at--) {
     const write = writes[at];
     if (write === undefined) return false;
     if (write.stamp === stamp && write.asked < within.until) return true;
-    // What was there before was overwritten by then.
+    // Earlier writes were overwritten before the bounds began.
     if (write.answered < within.from) return false;
   }
   return false;
 }
 
-/** When a sector may have held this; the spans do not overlap. */
+/** The disjoint intervals in which the sector may have held this stamp. */
 function spansOf(writes: readonly Write[], stamp: Stamp | undefined): Bounds[] {
   const spans: Bounds[] = [];
   for (const [at, write] of writes.entries()) {

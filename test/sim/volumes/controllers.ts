@@ -1,6 +1,6 @@
 /**
- * Operations as several controllers carry them out: each is tried until it is done or refused, by the same controller or by another, which does not wait for
- * one whose lease has run out. One that stood still goes on when it wakes, and does not know.
+ * Simulated controllers, which retry an operation until it succeeds or is rejected. When a lease
+ * expires another controller takes over, and the paused one may later resume.
  */
 
 import type { VolumesOfGateway } from '#block-gateway';
@@ -14,24 +14,27 @@ export interface ControllerParts {
   readonly note: (what: string) => void;
   readonly report: (violation: string) => void;
   readonly fail: (error: unknown) => void;
-  /** A gateway begins what it was asked for; about which volume. */
+  /** Called when a gateway starts an attempt. */
   readonly onAttempt: (gateway: Gateway, volumeId: string) => void;
 }
 
 export type Outcome<T> = { readonly value: T } | { readonly refused: Failure };
 type Ended<T> = Outcome<T> & { readonly tries: number };
 
-/** Refusals that no second try changes. */
+/** Failures that a retry would not change. */
 const final = new Set(['conflict', 'invalid', 'missing', 'denied']);
-/** Nobody deletes what is still referred to. */
+/** These mean that referenced data was deleted, which is a violation. */
 const losses = new Set(['blob-missing', 'blob-lost']);
-/** It may have taken effect; where a volume was until now it is closed soon; and one that lost its lease may get in the way of its successor. */
+/**
+ * Retried despite their kind: the outcome is unknown, the old holder will close the volume soon, or
+ * a deposed controller interfered.
+ */
 const again = new Set(['update-contended', 'volume-open-elsewhere', 'fenced']);
 const againMs = 2000;
-/** One first try in so many is repeated only when a lease has run out: guests and other operations go on meanwhile. */
+/** Every second first retry is slow, so that guests and other operations run in between. */
 const slowEvery = 2;
 const slowAgainMs = 30_000;
-/** Who tries for long is let alone, or would bring about the trouble that keeps the others waiting. */
+/** Later tries trigger no faults, or one long operation would starve the others. */
 const troubledTries = 2;
 
 export class Controllers {
@@ -41,7 +44,7 @@ export class Controllers {
     this.parts = parts;
   }
 
-  /** `id`: of the volume that it is about. `home`: who tries first. `stays`: and nobody else. */
+  /** `home` makes the first try, and with `stays` all of them. */
   async operate<T>(
     what: string,
     at: { readonly id: string; readonly home: Gateway; readonly stays?: boolean },
@@ -55,7 +58,7 @@ export class Controllers {
       const gateway = tries === 1 || at.stays === true ? at.home : other;
       note(`${what} at ${gateway.name}${tries === 1 ? '' : `, try ${tries}`}`);
       if (tries <= troubledTries) this.parts.onAttempt(gateway, at.id);
-      // Nobody begins again beside itself.
+      // A gateway never retries concurrently with its own attempt.
       const lost = at.stays === true ? [] : [gateway.lostLease()];
       const outcome = await Promise.race([this.attempt(gateway, run), ...lost]);
       stalled = outcome === 'lost' ? gateway : undefined;
@@ -68,7 +71,7 @@ export class Controllers {
     }
   }
 
-  /** Undefined when it may be tried again. */
+  /** Undefined if the attempt should be retried. */
   private async attempt<T>(
     gateway: Gateway,
     run: (volumes: VolumesOfGateway) => Promise<T>,

@@ -1,4 +1,4 @@
-/** What must succeed while every disk is full and nothing else is wrong: trims free space, volumes open and are read, deletions end. */
+/** Checks that trims, opens, reads and deletions succeed while every disk is full. */
 import { randomUuid } from '#common';
 import { segmentBlobId } from '../../../block-gateway/volume/segments/blob-names.ts';
 import { blobsOn, whileFull } from '../simulation/full-disks.ts';
@@ -16,7 +16,7 @@ export interface FullCheckParts extends TenantParts {
   readonly operations: Operations;
   readonly visits: Visits;
   readonly volumes: readonly KnownVolume[];
-  /** Reports work that does not end. */
+  /** Reports a violation if the work does not finish. */
   readonly ends: (what: string, work: Promise<unknown>) => Promise<void>;
 }
 
@@ -25,7 +25,7 @@ const pieceBytes = 16 * 1024;
 const segmentsMax = 100;
 const epochsMax = 10;
 const freeingMs = 20_000;
-/** So little that memory has space for all of it. */
+/** Small enough to fit in the segment buffers. */
 const writersMax = 2;
 const writtenSectorsMax = 48;
 
@@ -70,7 +70,7 @@ export class FullChecks {
     return id;
   }
 
-  /** Three quarters of every piece, so that no segment dies by itself. */
+  /** Trims three quarters of every piece, so that no segment dies without compaction. */
   private async trim(id: string, home: Gateway): Promise<void> {
     await this.expectFreed('a trim', { id, bytes: scratchBytes / 2 }, async () => {
       const disk = await this.connect(id, home);
@@ -96,11 +96,11 @@ export class FullChecks {
     work: () => Promise<void>,
   ): Promise<void> {
     const { machines, report } = this.parts;
-    // Other volumes and the replicator take some of the room at once, so only this volume's segments count.
+    // Other volumes and the replicator use freed space at once, so count only this volume.
     const ids = new Set<string>();
     for (let number = 1; number <= segmentsMax; number++)
       for (let epoch = 1; epoch <= epochsMax; epoch++) ids.add(segmentBlobId(id, number, epoch));
-    // A segment counts once, until its last replica is gone: one that was written while a device was suspended has only two.
+    // Count each segment once: one written while a device was suspended has only two replicas.
     const storedBytes = async () => {
       const lengths = new Map((await blobsOn(machines)).map((blob) => [blob.id, blob.length]));
       return [...ids].reduce((sum, segment) => sum + (lengths.get(segment) ?? 0), 0);

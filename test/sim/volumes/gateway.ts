@@ -1,4 +1,4 @@
-/** An API node with its block gateway: production code of the volume service and the NBD server, on a disk that outlives it. */
+/** A simulated API node with the production volume service and NBD server. */
 import type { Socket } from 'node:net';
 import { zstdCompressSync } from 'node:zlib';
 import {
@@ -28,7 +28,7 @@ import { MemoryNet, type Party } from './wire.ts';
 
 const socketPath = '/run/nbd.sock';
 const againMs = 1000;
-/** Then another controller carries on what one was doing. */
+/** After this time, another controller takes over a paused one's operations. */
 const operationLeaseMs = 10_000;
 
 export interface GatewayParts {
@@ -55,7 +55,6 @@ interface Life {
 export class Gateway {
   readonly name: string;
   readonly front: ApiNode;
-  /** How often its machine lost its power: what it had not synced was lost then. */
   powerLosses = 0;
   private readonly parts: GatewayParts;
   private disk = new MemoryDisk();
@@ -69,7 +68,7 @@ export class Gateway {
     this.name = parts.front.name;
   }
 
-  /** After so long it takes a `replicated` volume from a gateway that has not closed it, without what was not flushed there. */
+  /** After this time it takes over a `replicated` volume, losing the unflushed writes. */
   get takeOverMs(): number {
     const { idleCloseMs, leaseMs } = this.parts.settings;
     return idleCloseMs + leaseMs;
@@ -84,7 +83,7 @@ export class Gateway {
     return this.life?.volumes && this.life.net.accept(path, client);
   }
 
-  /** Serves as soon as it can; whoever starts it tries again when it ends at once. */
+  /** Retries until the process has started, as a supervisor would. */
   async start(): Promise<void> {
     while (this.volumes === undefined) {
       if (this.life === undefined) await this.begin();
@@ -130,13 +129,13 @@ export class Gateway {
     }
   }
 
-  /** The process is killed; what it had handed to the system is there. */
+  /** Kills the process. Its page cache and shared memory survive. */
   kill(): void {
     this.end();
     this.memory = this.memory.survivors();
   }
 
-  /** With its machine: of what was not synced anything may be lost. */
+  /** Any unsynced write may be lost. */
   powerOff(): void {
     this.powerLosses += 1;
     this.end();
@@ -151,7 +150,7 @@ export class Gateway {
     life?.net.hangUp();
   }
 
-  /** The disk of its write log takes no writes for so long, or until the machine starts again. */
+  /** Fails writes to the write-log disk for `forMs`, or until the next power loss. */
   async breakLog(forMs: number): Promise<void> {
     const { faults } = this.disk;
     faults.before = (operation) => {
@@ -161,7 +160,7 @@ export class Gateway {
     delete faults.before;
   }
 
-  /** It stands still for so long, and does not know. */
+  /** Pauses the process. */
   async stall(forMs: number): Promise<void> {
     const lease = this.parts.time.after(operationLeaseMs, () => {
       this.lease.resolve('lost');
@@ -171,12 +170,12 @@ export class Gateway {
     lease.cancel();
   }
 
-  /** Resolves when others may carry on what it has under way. */
+  /** Resolves when other controllers may take over its operations. */
   lostLease(): Promise<'lost'> {
     return this.lease.promise;
   }
 
-  /** Undefined when it died meanwhile, or is down. */
+  /** Undefined if the process is down, or dies during the call. */
   async ask<T>(run: (volumes: VolumesOfGateway) => Promise<T>): Promise<T | undefined> {
     const { volumes } = this;
     if (volumes === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** A guest at a volume: reads all there is when it comes, then writes, reads, flushes and trims, several requests at a time, and knows what it must find. */
+/** A simulated guest. It verifies the whole volume, then reads, writes, flushes and trims. */
 import type { Random, VirtualClock } from '#common';
 import { commandFlag } from '../../../block-gateway/nbd/protocol.ts';
 import type { Moments } from './content.ts';
@@ -14,7 +14,7 @@ export interface GuestParts {
   readonly volume: KnownVolume;
   readonly gateway: Gateway;
   readonly report: (violation: string) => void;
-  /** Between two requests of one of its workers. */
+  /** The mean delay between two requests of one worker. */
   readonly thinkMs: number;
   readonly onAnswer: () => void;
 }
@@ -23,7 +23,7 @@ const workers = 3;
 const burstLength = 4;
 const readSectors = 128;
 const placeBlocks = 5;
-/** Of one in so many requests it goes elsewhere. */
+/** One request in this many moves the hot spot. */
 const placeEvery = 40;
 
 export class Guest {
@@ -33,10 +33,10 @@ export class Guest {
   private readonly disk: NbdDisk;
   private isHere = true;
   private working = 0;
-  /** Some guests flush often, some seldom. */
+  /** The flush interval, which varies between guests. */
   private readonly flushMs: number;
   private flushedMs = 0;
-  /** Where it is at for a while: what is stored there is written again and again, and then for long not. */
+  /** The first sector of the hot spot, which is overwritten repeatedly and then left alone. */
   private place = 0;
 
   constructor(parts: GuestParts) {
@@ -51,7 +51,7 @@ export class Guest {
     volume.guests.add(this);
   }
 
-  /** Resolves when it works, or has left. */
+  /** Resolves when the guest is running or has left. */
   async start(): Promise<void> {
     const { volume, moments, time, gateway } = this.parts;
     const takeOver = time.after(gateway.takeOverMs, () => {
@@ -62,7 +62,7 @@ export class Guest {
     const asked = moments.next();
     const seen = await this.readAll();
     if (!this.isHere) return;
-    // What a former guest did not flush is there now, and may still go with the power.
+    // An earlier guest's unflushed writes are visible, but a power loss could still drop them.
     await this.disk.flush();
     if (!this.isHere) return;
     if (volume.guests.size === 1) {
@@ -70,7 +70,7 @@ export class Guest {
       if (wrong !== undefined) return this.report(`a new guest: ${wrong}`);
     }
     for (let worker = 0; worker < workers; worker++) void this.work();
-    // The guest itself notices nothing, and reads on what it wrote before.
+    // After a reconnect, verify that no acknowledged write was lost.
     this.disk.onReturn = () => void this.review();
   }
 
@@ -80,7 +80,7 @@ export class Guest {
       await this.read({ first, count: Math.min(readSectors, sectors - first) });
   }
 
-  /** The same disk, still there after whatever happened to the gateway. */
+  /** The number of I/O errors that the guest has seen. */
   get errors(): number {
     return this.disk.errors;
   }
@@ -89,7 +89,7 @@ export class Guest {
     this.disk.cut();
   }
 
-  /** Finishes what it began, flushes and goes. */
+  /** Completes its requests and disconnects. Most guests flush first. */
   async leave(): Promise<void> {
     this.isHere = false;
     while (this.working > 0 && this.volume.guests.has(this)) await this.parts.time.sleep(50);
@@ -123,7 +123,7 @@ export class Guest {
   private async work(): Promise<void> {
     const { time, random, thinkMs, onAnswer } = this.parts;
     while (this.isHere) {
-      // It comes in bursts, in which the same place is written more than once.
+      // Requests come in bursts, which overwrite the same sectors.
       const isBurst = random.below(burstLength) > 0;
       await time.sleep(random.unit() * 2 * thinkMs * (isBurst ? 0.1 : burstLength - 1));
       if (!this.isHere) return;
@@ -147,7 +147,7 @@ export class Guest {
     unlock();
   }
 
-  /** Mostly small, and half of them where it is at. */
+  /** Most ranges are small, and half are in the hot spot. */
   private range(): Range {
     const { random, volume } = this.parts;
     const { sectors } = volume;

@@ -1,14 +1,14 @@
-/** A volume as its users know it: what was written and answered, its snapshots, and who has it. */
+/** A volume's expected state: its content, snapshots and guests. */
 import type { Bounds, Content, Moment, Moments, Write } from './content.ts';
 import type { Gateway } from './gateway.ts';
 import type { Guest } from './guest.ts';
 import { type Stamp, stampOf } from './stamps.ts';
 
-/** Something that never changes: a snapshot, or what a backup holds. */
+/** Immutable content: a snapshot or a backup. */
 export interface Point {
   readonly id: string;
   readonly content: Content;
-  /** It is of one moment in between. */
+  /** The content is that of one instant within these bounds. */
   readonly bounds: Bounds;
 }
 
@@ -17,7 +17,7 @@ export interface Range {
   readonly count: number;
 }
 
-/** Instants may be asked for that are as old. */
+/** How far back points in time may be requested. */
 export const retainedMs = 60_000;
 
 export class KnownVolume {
@@ -26,29 +26,29 @@ export class KnownVolume {
   readonly durability: 'local' | 'replicated';
   readonly retentionS: number;
   content: Content;
-  /** Where its guests are. */
+  /** The gateway that its guests connect to. */
   home: Gateway;
   readonly guests = new Set<Guest>();
   readonly points = new Map<string, Point>();
-  /** One operation at a time. */
+  /** Set during an operation, so that only one runs at a time. */
   isBusy = false;
-  /** Guests may come. */
+  /** Whether guests may attach. */
   isOpen = true;
   private readonly moments: Moments;
   private serial = 0;
-  /** Everything that was answered before is safe from a loss of power. */
+  /** Writes acknowledged before this time survive a power loss. */
   private safe: Moment = 0;
-  /** Since the last guest settled what there is, the power went, or the volume was taken from a gateway that holds its log. */
+  /** Set after a power loss or takeover, until a guest has read the whole volume. */
   private isDoubtful = false;
-  /** Of the moment that its content is of, as long as nobody has read it. */
+  /** The bounds of the state that it was created from, until the first full read. */
   private origin: Bounds | undefined;
-  /** What was there before is forgotten. */
+  /** The time of the last full read. The model has no history before it. */
   private settled: Moment = 0;
-  /** Before it the volume may have been half filled. */
+  /** Before this time the volume may have been partly filled. */
   madeAt: Moment = 0;
-  /** What requests are under way for, or were when their guest vanished. */
+  /** The ranges with a write in flight, including those of guests that crashed. */
   private readonly locks = new Set<Range>();
-  /** Begun operations that will ask how it was meanwhile. */
+  /** The start times of running operations, which keep the history from being pruned. */
   private readonly holds = new Set<Moment>();
 
   constructor(parts: {
@@ -80,7 +80,7 @@ export class KnownVolume {
     return stampOf(this.number, this.serial);
   }
 
-  /** Undefined when somebody has a request under way there. */
+  /** Undefined if the range overlaps a write in flight. */
   lock(range: Range): (() => void) | undefined {
     const end = range.first + range.count;
     for (const { first, count } of this.locks)
@@ -97,18 +97,18 @@ export class KnownVolume {
     return write;
   }
 
-  /** A FLUSH that was asked for then was answered. Before somebody has read what a loss left, it says nothing about what was lost. */
+  /** Records a completed FLUSH. It is ignored until a full read has shown what a crash lost. */
   flushed(asked: Moment): void {
     if (!this.isDoubtful) this.safe = Math.max(this.safe, asked);
   }
 
-  /** What follows may hold less than was answered, but all that was flushed; `all`: not even that. */
+  /** Records that unflushed writes may be lost, or with `all` any write. */
   doubt(what: 'unflushed' | 'all' = 'unflushed'): void {
     this.isDoubtful = true;
     if (what === 'all') this.safe = 0;
   }
 
-  /** The first guest after a while reads everything: nobody else writes. */
+  /** Checks the full read of a new guest, while no other guest writes. */
   settle(seen: readonly (Stamp | undefined)[], asked: Moment): string | undefined {
     const from = this.isDoubtful ? this.safe : asked;
     const wrong = this.content.settle(seen, this.origin ?? { from, until: this.moments.next() });
@@ -120,38 +120,38 @@ export class KnownVolume {
     return wrong;
   }
 
-  /** Begins something that takes the content as it is at some moment; the end says what that may be. */
+  /** Starts a snapshot-like operation. The result returns its possible content when it ends. */
   beginPoint(): () => { readonly content: Content; readonly bounds: Bounds } {
     const from = this.moments.next();
     this.holds.add(from);
     return () => {
       this.holds.delete(from);
-      // A new guest has read what there was, and what was there before it is forgotten; this may be of a moment before that.
+      // A new guest has reset the model, and the snapshot may be older than that.
       if (this.settled > from)
         return { content: this.content.unknown(), bounds: { from, until: this.moments.next() } };
-      // After a loss of power it may be as it was at the last flush, until a guest has seen how it is.
+      // After a power loss, the content may be as old as the last flush.
       const since = this.isDoubtful ? Math.min(from, this.safe) : from;
       const bounds = this.origin ?? { from: since, until: this.moments.next() };
       return { content: this.content.copy(), bounds };
     };
   }
 
-  /** Whether it went on without a loss, and without a new guest, since then: else nobody knows how it was before. */
+  /** Whether neither a crash nor a new guest has reset the model since `moment`. */
   isSameSince(moment: Moment): boolean {
     return this.settled <= moment && !this.isDoubtful;
   }
 
-  /** As it was at an instant, which is known to so many milliseconds; undefined when nobody knows it any more. */
+  /** The content within `withinMs` of an instant. Undefined if the model cannot tell. */
   pointAt(at: Moment, withinMs: number): { content: Content; bounds: Bounds } | undefined {
     const bounds = { from: at - withinMs, until: at + withinMs };
-    // What is written from now on may still belong to it.
+    // Future writes could still fall within the bounds.
     if (bounds.until > this.moments.next() || bounds.from <= this.madeAt) return undefined;
     if (bounds.from <= this.settled || this.isDoubtful || this.origin !== undefined)
       return undefined;
     return { content: this.content.copy(), bounds };
   }
 
-  /** The content is that of a point from now on; a volume that was enlarged since keeps its size. */
+  /** Replaces the content with that of a point. An extended volume keeps its size. */
   become({ content, bounds }: Point): void {
     const { sectors } = this;
     this.content = content.copy();

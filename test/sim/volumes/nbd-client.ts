@@ -1,6 +1,6 @@
 /**
- * A guest's disk as QEMU has it (`reconnect-delay`): when the connection ends it comes back by itself, asks again for what was not answered, and the guest
- * notices nothing but the time. What fails is asked for again as well.
+ * An NBD client like QEMU with `reconnect-delay`: it reconnects, and resends unanswered and failed
+ * requests.
  */
 import type { Socket } from 'node:net';
 import type { Random, VirtualClock } from '#common';
@@ -21,10 +21,10 @@ import type { Party } from './wire.ts';
 export interface NbdDiskParts {
   readonly time: VirtualClock;
   readonly random: Random;
-  /** Undefined when nobody listens. */
+  /** Undefined if no server is listening. */
   readonly connect: (client: Party) => Socket | undefined;
   readonly exportName: string;
-  /** What must not happen whatever the weather. */
+  /** Reports a protocol violation, which no fault excuses. */
   readonly report: (violation: string) => void;
 }
 
@@ -40,7 +40,7 @@ interface Request {
 
 const retryMs = 500;
 
-/** The bytes of a stream, taken in pieces of the sizes that the protocol says. */
+/** Buffers a stream and returns it in pieces of a requested size. */
 class Incoming {
   private bytes: Buffer = Buffer.alloc(0);
   private waiting: { readonly count: number; readonly give: (piece: Buffer) => void } | undefined;
@@ -66,14 +66,14 @@ class Incoming {
   }
 }
 
-/** Sockets are closed in good order whatever becomes of who held them. */
+/** The kernel closes sockets even after their process has died. */
 const kernel: Party = { isAlive: true, run: (what) => what() };
 
 export class NbdDisk {
-  /** False once the guest is gone; whoever waits for an answer waits for ever. */
+  /** False once the guest has ended. Its pending requests then never complete. */
   private isAlive = true;
   sizeBytes = 0;
-  /** Called when it is connected again. */
+  /** Called after each reconnect. */
   onReturn: () => void = () => undefined;
   private isReturning = false;
   private readonly parts: NbdDiskParts;
@@ -88,7 +88,7 @@ export class NbdDisk {
     this.begin();
   }
 
-  /** Resolves when it has been connected for the first time. */
+  /** Resolves after the first handshake. */
   get ready(): Promise<void> {
     return this.onReady.promise;
   }
@@ -109,14 +109,14 @@ export class NbdDisk {
     await this.ask(command.flush, 0, 0);
   }
 
-  /** Says goodbye when all is answered. */
+  /** Sends DISC. All requests must have completed. */
   leave(): void {
     if (this.isReady) this.send(this.encode(command.disconnect, { offset: 0, length: 0 }, 0, 0));
     this.socket?.end();
     this.isAlive = false;
   }
 
-  /** The guest is gone at once, perhaps in the midst of a request. */
+  /** Drops the connection, sometimes in the middle of a write's payload. */
   vanish(): void {
     const { socket, parts } = this;
     if (this.isReady && parts.random.below(2) === 0) {
@@ -127,7 +127,7 @@ export class NbdDisk {
     this.isAlive = false;
   }
 
-  /** The connection breaks, and the guest lives on. */
+  /** Breaks the connection. The client then reconnects. */
   cut(): void {
     this.socket?.destroy();
   }
@@ -211,7 +211,7 @@ export class NbdDisk {
     }
     this.isReady = true;
     this.onReady.resolve();
-    // Each gets another name, so that an answer of the old connection could not be taken for one.
+    // Resent requests get new cookies, so that a stale reply cannot match them.
     const again = [...this.unanswered.values()];
     this.unanswered.clear();
     for (const request of again) this.submit(request);
@@ -220,7 +220,7 @@ export class NbdDisk {
     for (;;) await this.answer(incoming);
   }
 
-  /** False when the export is not to be had now. */
+  /** False if the server rejects the export. */
   private async shakeHands(incoming: Incoming, isStructured: boolean): Promise<boolean> {
     const greeting = await incoming.take(18);
     if (!greeting.subarray(0, 8).equals(initMagic)) throw new Error('no greeting');
@@ -281,7 +281,7 @@ export class NbdDisk {
     if (this.isAlive) request.done(request.data);
   }
 
-  /** The guest stops at an error, and somebody lets it go on. */
+  /** Retries after an error, like a guest that is paused and then resumed. */
   private repeat(cookie: number, request: Request): void {
     const { time } = this.parts;
     this.errors += 1;
@@ -292,7 +292,7 @@ export class NbdDisk {
     });
   }
 
-  /** How often it was told that something failed. */
+  /** The number of error replies. */
   errors = 0;
 }
 

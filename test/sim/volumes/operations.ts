@@ -1,4 +1,4 @@
-/** What people ask of the volume service, each with what must be there afterwards. */
+/** Random operations on the volume service, each with its effect on the model. */
 import type { BackupRecord } from '#block-gateway';
 import { randomUuid } from '#common';
 import { SlowBackups } from './backups.ts';
@@ -19,8 +19,8 @@ export interface OperationParts extends TenantParts {
 type Run = (volume: KnownVolume) => Promise<void>;
 
 /**
- * What people of one seed do most of the time, one of these: much of what may go wrong takes several steps of one kind with one volume, which hardly ever meet
- * when everybody does everything. The empty one is everything alike.
+ * Each seed favors one of these groups, because many bugs need several related operations on one
+ * volume. The empty group favors none.
  */
 const habits: readonly (readonly string[])[] = [
   [],
@@ -81,7 +81,7 @@ export class Operations {
       );
   }
 
-  /** Something with a volume that nobody else does anything with. */
+  /** Runs a random operation on an idle volume. */
   async some(): Promise<void> {
     const volume = this.one(this.parts.volumes.filter(({ isBusy }) => !isBusy));
     const run = this.one(this.kinds);
@@ -94,7 +94,7 @@ export class Operations {
     }
   }
 
-  /** A snapshot and a volume, while nobody else does anything. */
+  /** Deletes a snapshot and a volume. No other operation may be running. */
   async deleteSomething(): Promise<void> {
     const withPoints = this.one(this.parts.volumes.filter(({ points }) => points.size > 0));
     if (withPoints !== undefined) await this.forget(withPoints);
@@ -164,7 +164,7 @@ export class Operations {
     this.parts.report(`${what} is refused: ${why.message}`);
   }
 
-  /** As it is, or as it was a little before. */
+  /** Snapshots the current state or a recent point in time. */
   private async snapshot(volume: KnownVolume): Promise<Point | undefined> {
     const { random, moments, controllers, time } = this.parts;
     if (volume.points.size >= pointsMax) await this.forget(volume);
@@ -191,7 +191,7 @@ export class Operations {
     return point;
   }
 
-  /** Half of them are between two writes to one place that came soon after each other, and so mostly into one segment. */
+  /** Half of the instants fall between two close writes to one sector, mostly in one segment. */
   private instantOf({ content }: KnownVolume): Moment {
     const { random, moments, instantMs } = this.parts;
     const now = moments.next();
@@ -203,7 +203,7 @@ export class Operations {
     return pause ? Math.round((pause.from + pause.until) / 2) : now - random.below(instantAgeMs);
   }
 
-  /** Two volumes at one gateway, as they are at one moment. */
+  /** A group snapshot of two volumes at one gateway. */
   private async together(volume: KnownVolume): Promise<void> {
     const { volumes, controllers } = this.parts;
     const others = volumes.filter(({ isBusy, home }) => !isBusy && home === volume.home);
@@ -224,7 +224,7 @@ export class Operations {
     other.isBusy = false;
   }
 
-  /** Of a new snapshot; mostly what changed since another one that was backed up. */
+  /** Backs up a new snapshot, usually incrementally. */
   private async backup(volume: KnownVolume): Promise<void> {
     const { random, controllers } = this.parts;
     const point = await this.snapshot(volume);
@@ -274,8 +274,8 @@ export class Operations {
   }
 
   /**
-   * A few readers at nearly the same moment, some of which leave early and come back: what one asked for arrives when another has just come. Where the volume
-   * is not open nobody else knows what they read, so all that is remembered of it goes with the last of them.
+   * Overlapping readers, some of which leave early, so that their fetches complete after another
+   * has opened the snapshot. The last one to leave releases the cache IDs.
    */
   private async visit(volume: KnownVolume): Promise<void> {
     const { visits, time, random, gateways } = this.parts;
@@ -306,7 +306,8 @@ export class Operations {
     if ('refused' in outcome) return this.unexpected(what, outcome.refused);
     wanted.become(point ?? { id, ...now });
     if (outcome.tries > 1) {
-      // What a clone has lost in a failed attempt shows only when its source has gone. The backup reads it before a guest can fill the cache or overwrite it.
+      // Data that a failed attempt left unprotected is lost only when the source is deleted. The
+      // backup reads it before a guest can cache or overwrite it.
       await this.delete(volume);
       await this.backup(wanted);
     }
@@ -328,7 +329,7 @@ export class Operations {
     });
   }
 
-  /** Its content is replaced by a clone of one of its snapshots. Some of these operations are undone after the swap. */
+  /** Replaces the content by a clone of a snapshot. A third of the swaps are undone. */
   private async replace(volume: KnownVolume): Promise<void> {
     const { random, controllers, moments } = this.parts;
     const points = [...volume.points.values()];
@@ -365,7 +366,7 @@ export class Operations {
     });
   }
 
-  /** While nobody has it. */
+  /** Runs while no guest is attached. */
   private async apart(volume: KnownVolume, run: () => Promise<void>): Promise<void> {
     volume.isOpen = false;
     await this.parts.leave(volume);
@@ -373,7 +374,7 @@ export class Operations {
     volume.isOpen = true;
   }
 
-  /** Its clients are cut off to come back and see it. */
+  /** Its clients are disconnected, so that they see the new size. */
   private async extend(volume: KnownVolume): Promise<void> {
     const sectors = volume.sectors + 8 * (1 + this.parts.random.below(16));
     const what = `extend volume ${volume.number}`;
@@ -386,7 +387,7 @@ export class Operations {
     volume.content.grow(sectors);
   }
 
-  /** Now and then its guests are cut off just then: what waited for the old limit is overtaken by what they send again. */
+  /** Sometimes also disconnects the guests, whose resent requests overtake the throttled ones. */
   private async limit(volume: KnownVolume): Promise<void> {
     const { random, controllers } = this.parts;
     const qos =
@@ -410,20 +411,20 @@ export class Operations {
   private async delete(volume: KnownVolume): Promise<void> {
     const { volumes, controllers } = this.parts;
     await this.apart(volume, async () => {
-      // Until its guests have left, a loss of power takes them along.
+      // It stays listed until here, so that a power loss also ends its remaining guests.
       volumes.splice(volumes.indexOf(volume), 1);
       const what = `delete volume ${volume.number}`;
       const at = { id: volume.id, home: volume.home };
       const outcome = await controllers.operate(what, at, (service) =>
         service.delete(volume.id, { force: true, cascade: true }),
       );
-      // An earlier try may have deleted it, and nobody else.
+      // Only an earlier try may have deleted it.
       if ('refused' in outcome && (outcome.refused.kind !== 'missing' || outcome.tries === 1))
         this.unexpected(what, outcome.refused);
     });
   }
 
-  /** Its guests go on at another gateway. */
+  /** Moves its guests to a random gateway. */
   private async move(volume: KnownVolume): Promise<void> {
     await this.apart(volume, async () => {
       volume.home = this.one(this.parts.gateways) ?? volume.home;
@@ -442,7 +443,7 @@ export class Operations {
   }
 }
 
-/** What was not flushed went with the power while an instant before was asked for. */
+/** The model was reset during the snapshot, so its content is unknown. */
 function lost({ content }: KnownVolume): { readonly content: Content } {
   return { content: content.unknown() };
 }

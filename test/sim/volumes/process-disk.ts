@@ -1,6 +1,6 @@
 /**
- * A process's view of a disk, which outlives the process. As with a pool of threads, a write happens some time after it was asked for, with what its buffers
- * hold then, and in any order with others; what a process has under way when it dies does not happen.
+ * A process's view of its disk. As in a thread pool, writes run later, in any order, and read their
+ * buffers only then. Writes that are pending when the process dies never happen.
  */
 import type { Disk, DiskFile, OpenMode } from '#common';
 import type { Party, WireParts } from './wire.ts';
@@ -8,7 +8,7 @@ import type { Party, WireParts } from './wire.ts';
 const writeMsMax = 0.3;
 
 export function diskOf(owner: Party, disk: Disk, { time, random }: WireParts): Disk {
-  // Whoever is dead waits for ever.
+  // A dead process's calls never complete.
   const living = <T>(run: () => Promise<T>): Promise<T> =>
     owner.isAlive ? run() : new Promise<T>(() => undefined);
   const written = async <T>(write: () => Promise<T>): Promise<T> => {

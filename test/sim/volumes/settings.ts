@@ -1,4 +1,4 @@
-/** The settings of simulated gateways: everything small, so that a few writes reach every path, and not the same for each seed. */
+/** Gateway settings that vary by seed, and are small so that few writes reach every path. */
 import { type BlockGatewaySettings, blockGatewaySettings } from '#block-gateway';
 import { defaultsOf, type Random } from '#common';
 

@@ -1,6 +1,6 @@
 /**
- * Volumes on virtual time from one seed: gateways over a simulated cluster, guests that write what they can recognise, people who snapshot, clone, back up and
- * delete, and faults of all kinds; after each time of trouble everything heals and is looked at.
+ * The volume simulation: gateways over a simulated cluster, with guests, volume operations and
+ * faults. Each period of faults ends with recovery and checks.
  */
 import { createHash } from 'node:crypto';
 import { volumeReferrers } from '#block-gateway';
@@ -79,7 +79,7 @@ class VolumeSimulation {
     const fail = (error: unknown) => network.fail(error);
     this.gateways = gatewayNames.map((name) => {
       const parts = { name, time, random: random(), network, map, machines };
-      // Of whichever life it has then.
+      // Getters, because a restart replaces the cluster client.
       const store = {
         get tables() {
           return front.cluster.tables;
@@ -158,7 +158,7 @@ class VolumeSimulation {
     };
   }
 
-  /** Neither part lasts beyond the end, so that a short run is short. */
+  /** Both phases stop at `endMs`, so that a short run stays short. */
   private async episode(endMs: number): Promise<void> {
     const { tenants, troubles, time } = this;
     const left = (mostMs: number) => Math.min(mostMs, Math.max(0, endMs - time.monotonicMs()));
@@ -176,5 +176,5 @@ class VolumeSimulation {
   }
 }
 
-/** A broken promise ends the run. */
+/** A violation ends the run. */
 const stop = new Error('a promise was broken');

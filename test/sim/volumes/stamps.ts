@@ -1,8 +1,8 @@
-/** What clients write: every sector names the volume it was written to, its own place and the number of the write. */
+/** Self-identifying sectors: each holds its volume, its sector number and its write's serial. */
 
 export const sectorBytes = 512;
 
-/** Which write a sector is of; 0 for zeros. */
+/** Identifies a write. 0 stands for zeros. */
 export type Stamp = number;
 
 const magic = 0x56534d31;
@@ -16,7 +16,7 @@ export function describeStamp(stamp: Stamp | undefined): string {
   return `write ${stamp % 2 ** 32} of volume ${Math.floor(stamp / 2 ** 32)}`;
 }
 
-/** The bytes of so many sectors from `first` on. */
+/** The data of `count` sectors, starting at sector `first`. */
 export function stamped(stamp: Stamp, first: number, count: number): Buffer {
   const bytes = Buffer.alloc(count * sectorBytes);
   if (stamp === 0) return bytes;
@@ -31,7 +31,7 @@ export function stamped(stamp: Stamp, first: number, count: number): Buffer {
   return bytes;
 }
 
-/** What each sector says; undefined where it says nothing that was ever written there. */
+/** Each sector's stamp, or undefined for data that was never written to that sector. */
 export function stampsIn(bytes: Buffer, first: number): (Stamp | undefined)[] {
   const found: (Stamp | undefined)[] = [];
   for (let at = 0; at < bytes.length; at += sectorBytes)
@@ -40,7 +40,7 @@ export function stampsIn(bytes: Buffer, first: number): (Stamp | undefined)[] {
 }
 
 function stampAt(bytes: Buffer, at: number, sector: number): Stamp | undefined {
-  // A sector repeats its first bytes to the end.
+  // A sector repeats its first 16 bytes.
   const last = at + sectorBytes - stampBytes;
   if (bytes.compare(bytes, last, last + stampBytes, at, at + stampBytes) !== 0) return undefined;
   const volume = bytes.readUInt32BE(at + 4);

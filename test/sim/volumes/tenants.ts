@@ -1,4 +1,4 @@
-/** The people of the cloud: they keep guests at their volumes, let one operation follow the other, and look at everything when it is quiet. */
+/** The workload: attaches guests, runs operations, and verifies all data after recovery. */
 import type { Random, VirtualClock } from '#common';
 import type { Machine } from '../simulation/machine.ts';
 import type { Moments } from './content.ts';
@@ -13,7 +13,7 @@ import { Visits } from './visits.ts';
 export interface TenantParts {
   readonly time: VirtualClock;
   readonly random: Random;
-  /** A stream of its own for whoever asks. */
+  /** Returns a new, independent random stream. */
   readonly seeds: () => Random;
   readonly moments: Moments;
   readonly gateways: readonly Gateway[];
@@ -21,9 +21,9 @@ export interface TenantParts {
   readonly note: (what: string) => void;
   readonly report: (violation: string) => void;
   readonly fail: (error: unknown) => void;
-  /** Kinds of operation that are left out. */
+  /** Kinds of operation to exclude. */
   readonly without: readonly string[];
-  /** How exactly instants are kept apart. */
+  /** The resolution of point-in-time recovery. */
   readonly instantMs: number;
 }
 
@@ -35,12 +35,12 @@ export interface Pace {
 const people = 3;
 const endMsMax = 10 * 60_000;
 const volumesAtFirst = 3;
-/** A guest that is told of so many errors is switched off. */
+/** A guest is stopped after this many I/O errors. */
 const errorsMax = 20;
 
 export class Tenants {
   operations = 0;
-  /** Called when a gateway begins what somebody asked for. */
+  /** Called when a gateway starts an attempt of an operation. */
   onAttempt: (gateway: Gateway, volumeId: string) => void = () => undefined;
   readonly volumes: KnownVolume[] = [];
   private readonly parts: TenantParts;
@@ -81,7 +81,7 @@ export class Tenants {
     this.working.push(this.attend());
   }
 
-  /** Everybody stops; then everything that there is is read. Nothing is wrong any more, so all of it comes to an end. */
+  /** Stops the workload and reads all volumes and snapshots. No fault may be active. */
   async settle(): Promise<void> {
     this.isWorking = false;
     await this.ends('an operation', Promise.all(this.working));
@@ -104,13 +104,13 @@ export class Tenants {
     timer.cancel();
   }
 
-  /** The machine of the gateway goes with its guests. */
+  /** A power loss also ends the machine's guests. */
   losePower(gateway: Gateway): void {
     this.switchOff(gateway);
     for (const volume of this.volumes) if (volume.home === gateway) volume.doubt();
   }
 
-  /** All guests of a gateway vanish. */
+  /** Crashes all guests of a gateway. */
   switchOff(gateway: Gateway): void {
     for (const { guests } of this.volumes)
       for (const guest of guests) if (guest.gateway === gateway) guest.vanish();
@@ -131,7 +131,7 @@ export class Tenants {
     }
   }
 
-  /** Sees to it that volumes have guests, most of the time. */
+  /** Attaches guests to volumes that have none. */
   private async attend(): Promise<void> {
     const { time, random } = this.parts;
     while (this.isWorking) {
@@ -160,7 +160,7 @@ export class Tenants {
     await new Guest({ ...shared, volume, gateway }).start();
   }
 
-  /** All guests finish and go; who does not come to an end is switched off. */
+  /** Stops all guests, by force after a minute. */
   private async leave(volume: KnownVolume): Promise<void> {
     const { time } = this.parts;
     const guests = [...volume.guests];

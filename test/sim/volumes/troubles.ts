@@ -1,4 +1,4 @@
-/** What goes wrong, one thing after another and some of them at once. */
+/** Injects overlapping faults into the volume simulation. */
 import type { Random, VirtualClock } from '#common';
 import type { RowKey } from '#wire';
 import { Doubts } from '../simulation/doubts.ts';
@@ -16,33 +16,33 @@ export interface TroubleParts {
   readonly gateways: readonly Gateway[];
   readonly tenants: Tenants;
   readonly note: (what: string) => void;
-  /** Kinds that are left out. */
+  /** Kinds of fault to exclude. */
   readonly without: readonly string[];
 }
 
 interface Tempo {
   readonly pauseMs: number;
   readonly troubleMs: number;
-  /** One in so many operations has an accident. */
+  /** One operation in this many triggers a fault. */
   readonly accidentEvery: number;
 }
 
 /**
- * Each seed has one of these. Where hardly anything works, little of what people begin comes to its end, and what takes several steps never happens: so with half
- * of them trouble is rare, and mostly comes in the midst of what somebody does.
+ * Frequent faults keep long operations from completing. So half of the seeds have few, most of them
+ * triggered by operations.
  */
 const tempos: readonly [Tempo, Tempo] = [
   { pauseMs: 20_000, troubleMs: 30_000, accidentEvery: 6 },
   { pauseMs: 90_000, troubleMs: 15_000, accidentEvery: 5 },
 ];
-/** So many messages after its beginning at the most. */
+/** A triggered fault comes within this many messages of the operation's start. */
 const accidentMessagesMax = 30;
-/** Of one in so many operations a row is in doubt: one of the first so many writes, or of the first so many to the volume's head. */
+/** One operation in six loses the replies for one of its first row writes or head writes. */
 const doubtEvery = 6;
 const doubtWritesMax = 8;
 const doubtHeadWritesMax = 2;
 const sendsPerWrite = 3;
-/** Of one in so many operations a write arrives late: one of the first so many, and so much later at the most. */
+/** One operation in six has one of its first row writes delayed. */
 const lateEvery = 6;
 const lateWritesMax = 4;
 const lateMsMax = 20_000;
@@ -56,7 +56,7 @@ export class Troubles {
   private readonly doubts: Doubts;
   private ending: Promise<void>[] = [];
   private isRaging = false;
-  /** An accident is on its way. */
+  /** Whether a fault trigger is armed. */
   private isSet = false;
 
   constructor(parts: TroubleParts) {
@@ -111,7 +111,7 @@ export class Troubles {
     this.parts.network.traps.clear();
   }
 
-  /** Something happens in the midst of an operation, which chance alone would seldom hit: after some message, or after one about the volume's rows. */
+  /** Arms a fault for a random message of the operation, or one about the volume's rows. */
   private meet(gateway: Gateway, volumeId: string): void {
     const { random, network, time } = this.parts;
     const { accidentEvery, troubleMs } = this.tempo;
@@ -138,8 +138,8 @@ export class Troubles {
   }
 
   /**
-   * The gateway does not hear what became of one of the volume's rows that it writes: its head, its place in the list, its use of another's snapshot. Every
-   * second time it is the head, by which an operation takes effect, however many other rows come before.
+   * Drops the replies for one of the volume's rows. Half of the time it is the head, whose write
+   * commits an operation.
    */
   private doubt({ name }: Gateway, volumeId: string): void {
     const { random, time } = this.parts;
@@ -151,7 +151,7 @@ export class Troubles {
     time.after(this.tempo.troubleMs, callOff);
   }
 
-  /** One of the volume's rows reaches the devices when others have looked for it and gone on. Two times in three its writer is dead by then. */
+  /** Delays a row write past other reads. Two times in three its writer is killed meanwhile. */
   private delay(gateway: Gateway, volumeId: string): void {
     const { random, time, without } = this.parts;
     if (random.below(lateEvery) > 0) return;
@@ -182,7 +182,7 @@ export class Troubles {
     return found;
   }
 
-  /** The process dies and its machine does not: guests wait for it. */
+  /** Kills only the process, so its guests wait for the restart. */
   private async kill(forMs: number, gateway = this.some(this.parts.gateways)): Promise<void> {
     this.parts.note(`kill ${gateway.name}`);
     gateway.kill();
@@ -190,7 +190,7 @@ export class Troubles {
     await gateway.start();
   }
 
-  /** With the machine its guests go. */
+  /** The machine's guests end too. */
   private async power(forMs: number): Promise<void> {
     const gateway = this.some(this.parts.gateways);
     this.parts.note(`power off ${gateway.name}`);
@@ -222,7 +222,7 @@ export class Troubles {
     network.weather = fair;
   }
 
-  /** Everything is heard and carried out, and many answers are lost. */
+  /** All requests take effect, but many replies are lost. */
   private async silence(forMs: number): Promise<void> {
     const { network, random, note } = this.parts;
     network.weather = { ...fair, mute: 0.3 + random.unit() * 0.5 };
@@ -240,7 +240,7 @@ export class Troubles {
     );
   }
 
-  /** A gateway's log takes nothing. For a part of that time the store is out of reach as well and guests go, so that their volumes cannot be closed. */
+  /** Fails the write log, partitions the gateway and ends its guests, so that closes fail. */
   private async log(forMs: number): Promise<void> {
     const { random, machines, gateways, tenants, note } = this.parts;
     const gateway = this.some(gateways);
@@ -262,7 +262,7 @@ export class Troubles {
     for (const pair of pairs) network.cuts.delete(pair);
   }
 
-  /** All disks at once, or one: nothing more can be stored. */
+  /** Fills one disk or all. */
   private async full(forMs: number): Promise<void> {
     const { machines, random } = this.parts;
     const full = random.below(2) === 0 ? machines : [this.some(machines)];
@@ -278,7 +278,7 @@ export class Troubles {
   }
 }
 
-/** Rows of a volume, and those of others that name it. */
+/** Matches the volume's rows, and other volumes' rows that name it. */
 function isOf(volumeId: string): (row: RowKey) => boolean {
   return ({ partition, sort }) => partition === volumeId || sort.includes(volumeId);
 }

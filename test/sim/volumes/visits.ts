@@ -1,4 +1,4 @@
-/** Readers of what never changes: they come over NBD, read in sequence, and often leave in the midst of it. */
+/** Sequential NBD readers of snapshots, which often disconnect midway. */
 import type { Gateway } from './gateway.ts';
 import type { KnownVolume, Point } from './known-volume.ts';
 import { NbdDisk } from './nbd-client.ts';
@@ -24,7 +24,7 @@ export class Visits {
     await this.read({ volume, point, gateway: volume.home }, point.content.length);
   }
 
-  /** Reads from the beginning to somewhere. */
+  /** Reads the whole snapshot or a random prefix. */
   async some(visit: Visit): Promise<void> {
     const { random } = this.parts;
     const { length } = visit.point.content;

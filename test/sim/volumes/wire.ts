@@ -1,4 +1,4 @@
-/** Connections in memory and on virtual time: bytes come late and in order; whoever dies or stands still reads nothing. */
+/** In-memory connections on virtual time. Bytes arrive late and in order. */
 import { type Server, Socket } from 'node:net';
 import { nextTick } from 'node:process';
 import { type Address, type Net, type Random, renderAddress, type VirtualClock } from '#common';
@@ -6,7 +6,7 @@ import { type Address, type Net, type Random, renderAddress, type VirtualClock }
 /** The process at one end. */
 export interface Party {
   readonly isAlive: boolean;
-  /** Lets something happen in it, now or when it goes on. */
+  /** Runs a callback in the process, after any pause. */
   run(what: () => void): void;
 }
 
@@ -15,7 +15,7 @@ export interface WireParts {
   readonly random: Random;
 }
 
-/** One end of a connection: a socket to whoever holds it, without a system below. */
+/** One end of a connection: a `Socket` without a file descriptor. */
 class End extends Socket {
   private readonly parts: WireParts;
   private readonly own: Party;
@@ -33,7 +33,7 @@ class End extends Socket {
   }
 
   override _read(): void {
-    // What comes is pushed, however much it is: clients of the simulation wait for answers.
+    // No backpressure is needed, since simulated clients wait for their replies.
   }
 
   override _write(chunk: Buffer, _encoding: string, done: (error?: Error | null) => void): void {
@@ -59,16 +59,15 @@ class End extends Socket {
   override _destroy(error: Error | null, done: (error?: Error | null) => void): void {
     this.carry((other) => other.hangUp());
     done(error);
-    // A socket says so by itself, when the system has closed what is below it.
+    // A real socket emits this when its handle closes.
     nextTick(() => this.emit('close', error !== null));
   }
 
-  /** The other end is gone for good. */
   hangUp(): void {
     if (!this.destroyed) this.destroy();
   }
 
-  /** In the order of sending. The dead send nothing. */
+  /** Delivers in order. A dead process sends nothing. */
   private carry(arrive: (other: End) => void): void {
     const { time, random } = this.parts;
     const { other, own } = this;
@@ -82,7 +81,7 @@ class End extends Socket {
   }
 }
 
-/** Where servers of one process listen. */
+/** The listeners of one process. */
 export class MemoryNet implements Net {
   private readonly parts: WireParts;
   private readonly own: Party;
@@ -102,7 +101,7 @@ export class MemoryNet implements Net {
     this.servers.set(renderAddress(address), server);
   }
 
-  /** Undefined when nobody listens there. */
+  /** Undefined if no server listens on the path. */
   accept(path: string, client: Party): Socket | undefined {
     const server = this.servers.get(renderAddress({ path }));
     if (server === undefined || !this.own.isAlive) return undefined;
@@ -116,7 +115,7 @@ export class MemoryNet implements Net {
     return near;
   }
 
-  /** The process is gone, and its machine tells everybody who was connected. */
+  /** Resets all connections, as the kernel does when the process dies. */
   hangUp(): void {
     this.servers.clear();
     for (const near of this.ends) near.hangUp();
