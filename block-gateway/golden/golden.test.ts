@@ -1,4 +1,4 @@
-/** Bytes that earlier versions wrote must be written the same way, or at least still be read. */
+/** Golden files: current formats must encode identically, and old ones must still decode. */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
@@ -65,8 +65,8 @@ describe('stored formats', () => {
     expect(stored.equals(golden('volume-segment-4.bin').subarray(4096))).toBe(true);
   });
 
-  // What zstd makes of the same bytes may differ from release to release, so packed ones are only read.
-  it.each(['packed', 'packed-sealed'])('a segment of version 4 with lines that are %s', (how) => {
+  // zstd's output may change between its releases, so compressed segments are only decoded.
+  it.each(['packed', 'packed-sealed'])('a segment of version 4 with blocks that are %s', (how) => {
     const bytes = golden(`volume-segment-4-${how}.bin`);
     const cipher = how === 'packed' ? undefined : samples.cipher;
     expect(bytes.length).toBeLessThan(12_000);
@@ -81,7 +81,7 @@ describe('stored formats', () => {
     }
   });
 
-  it.each([2, 3, 4])('a sealed segment of version %i', (version) => {
+  it.each([2, 3, 4])('an encrypted segment of version %i', (version) => {
     const bytes = golden(`volume-segment-${version}-sealed.bin`);
     if (version === 4) expect(samples.segment(samples.cipher).equals(bytes)).toBe(true);
     expect(segmentData(bytes, samples.cipher).equals(samples.data)).toBe(true);
@@ -100,7 +100,7 @@ describe('stored formats', () => {
     expect(decodeLog(bytes.subarray(0, 4096))).toBeUndefined();
   });
 
-  it.each([1, 2])('memory of a segment, version %i', (version) => {
+  it.each([1, 2])('a segment in shared memory, version %i', (version) => {
     const bytes = Buffer.from(gunzipSync(golden(`volume-memory-${version}.bin.gz`)));
     if (version === 2) expect(samples.memory().equals(bytes)).toBe(true);
     const left = decodeKept(bytes);
@@ -110,7 +110,7 @@ describe('stored formats', () => {
     expect(left?.entries.count).toBe(5);
     expect(left?.data.equals(samples.data)).toBe(true);
     expect(() => decodeKept(bytes.subarray(0, bytes.length - 512))).toThrow('is corrupt');
-    // The process ended before it had said whose it is.
+    // The process died before it marked the record as valid.
     bytes.writeUInt32LE(0, 60);
     expect(decodeKept(bytes)).toBeUndefined();
   });

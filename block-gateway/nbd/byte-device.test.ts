@@ -2,14 +2,14 @@ import { expect, it } from 'vitest';
 import { volumeId, World } from '../testing/world.ts';
 import { ByteDevice, within } from './byte-device.ts';
 
-it('writers of one sector lose nothing to each other, wherever it is', async () => {
+it('concurrent partial writes to one sector all take effect, whether it is cached or not', async () => {
   const world = new World();
   await world.addVolume(64 * 1024);
   const engine = await world.engine();
   const before = await engine.open(volumeId);
   await before.write(0, Buffer.alloc(1024, 0xee), 0, 1024);
   await before.close();
-  // In the store now: each has to wait for it.
+  // After reopening, each write has to fetch the sector.
   const volume = await engine.open(volumeId);
   const device = new ByteDevice(volume);
   const writes = Array.from({ length: 68 }, (_, at) =>
@@ -26,7 +26,7 @@ it('writers of one sector lose nothing to each other, wherever it is', async () 
   await engine.close();
 });
 
-it('cuts runs to the bytes that were asked for', () => {
+it('trims status runs to the requested range', () => {
   const runs = [{ bytes: 512 }, { bytes: 1024 }, { bytes: 512 }];
   expect(within(runs, 100, 1500)).toEqual([{ bytes: 412 }, { bytes: 1024 }, { bytes: 64 }]);
   expect(within(runs, 512, 10)).toEqual([{ bytes: 10 }]);

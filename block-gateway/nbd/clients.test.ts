@@ -1,4 +1,4 @@
-/** The programs that people use against the NBD server, as they come from the distribution. */
+/** The distribution's NBD client programs against the server. */
 // @needs images fio libnbd-bin python3-libnbd
 import { randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -18,7 +18,7 @@ describe('NBD clients', () => {
     await world.close();
   });
 
-  it('nbdinfo sees what the server can', async () => {
+  it("nbdinfo reports the server's capabilities", async () => {
     const seen = JSON.parse(await world.client('nbdinfo', '--json', world.uri));
     expect(seen.protocol).toBe('newstyle-fixed');
     expect(seen.structured).toBe(true);
@@ -33,7 +33,7 @@ describe('NBD clients', () => {
     expect(list).toContain('6f1c2a52');
   });
 
-  it('nbdcopy brings a file there and back over several connections', async () => {
+  it('nbdcopy copies a file in and out over several connections', async () => {
     const file = join(world.folder, 'in');
     const back = join(world.folder, 'out');
     const content = Buffer.alloc(64 * mib);
@@ -62,7 +62,7 @@ describe('NBD clients', () => {
     expect(world.volume.stats().liveBytes).toBe(9 * mib);
   });
 
-  it('libnbd trims, zeroes, flushes and is refused what makes no sense', async () => {
+  it('libnbd trims, zeroes and flushes, and its invalid requests are rejected', async () => {
     const script = `
 import nbd, errno
 h = nbd.NBD()
@@ -94,7 +94,7 @@ print("good")
     expect(await world.client(python, '-c', script)).toContain('good');
   });
 
-  it('serves any offset and length, as disks of bytes do', async () => {
+  it('serves unaligned offsets and lengths', async () => {
     const script = `
 import nbd, random
 h = nbd.NBD(); h.connect_uri("${world.uri}")
@@ -126,7 +126,7 @@ print("good")
     expect(out + (await io('read -P 0 1000100 99', 'read -P 7 1000199 579'))).not.toContain('fail');
   });
 
-  it('serves a client without structured replies and one that names its export the old way', async () => {
+  it('serves clients without structured replies, and clients that use EXPORT_NAME', async () => {
     const script = `
 import nbd
 for set in (lambda h: h.set_request_structured_replies(False), lambda h: h.set_handshake_flags(0)):

@@ -1,7 +1,4 @@
-/**
- * A gateway that is frozen while a guest writes through it, loses its volume by force to another one, and thaws: whatever it still gets is refused, and
- * the volume is what the other gateway made of it.
- */
+/** A gateway is frozen under a writing guest and loses its volume. It must not write after. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,10 +22,10 @@ import { Client, command } from '../testing/raw-nbd-client.ts';
 import { createVolumes } from '../volumes/volumes.ts';
 
 const sizeBytes = 16 * 1024 * 1024;
-/** Short, since a takeover waits for it. A lease that runs out is renewed, and fails no request. */
+/** Short, since a takeover waits for it. An expired lease is renewed, and fails no request. */
 const leaseMs = 500;
 
-/** Writes a block and flushes, again and again; returns what ended that. */
+/** Writes and flushes in a loop, and returns the outcome that ended it. */
 async function writeAndFlush(client: Client, onFlushed: () => void): Promise<string> {
   for (let at = 0; ; at++) {
     const write = { type: command.write, offset: BigInt((at % 64) * 4096), length: 4096 };
@@ -49,7 +46,7 @@ describe('a frozen gateway', () => {
   });
 
   it.each(['local', 'replicated'] as const)(
-    'that thaws can change nothing (%s)',
+    'cannot change the volume after it resumes (%s)',
     async (durability) => {
       const shared = { clock: systemClock, random: systemRandom, log: silentLogger };
       const devices = new Map(
@@ -111,7 +108,7 @@ describe('a frozen gateway', () => {
         mine.copy(before, 4096);
         expect(after.equals(before)).toBe(true);
         if (durability === 'replicated') {
-          // Every flush that was answered is in what the other gateway found.
+          // The new holder has every acknowledged flush.
           const last = flushed - 1;
           const block = after.toString('latin1', (last % 64) * 4096, (last % 64) * 4096 + 8);
           if (last % 64 !== 1) expect(Number(block)).toBeGreaterThanOrEqual(last);

@@ -1,4 +1,4 @@
-/** Clients that don't keep to the protocol: they get an error or are cut off, and nobody else notices. */
+/** Clients that violate the protocol get an error or are disconnected, without affecting others. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { seededRandom, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
@@ -25,7 +25,7 @@ describe('hostile NBD clients', () => {
     return client;
   };
 
-  /** The server has noticed that everybody left. */
+  /** Waits until the server has closed all connections. */
   const empty = () => until(() => expect(world.server.connections).toBe(0));
 
   beforeEach(async () => {
@@ -45,7 +45,7 @@ describe('hostile NBD clients', () => {
     ['an unknown export the old way', Buffer.concat([u32(3), option(1, Buffer.from('none'))])],
     ['endless options', Buffer.concat([u32(3), ...Array(300).fill(option(99, Buffer.alloc(0)))])],
     ['another protocol', Buffer.from(`GET / HTTP/1.1\r\nhost: a\r\n\r\n${'x'.repeat(500)}`)],
-  ])('cuts off %s', async (_name, bytes) => {
+  ])('disconnects %s', async (_name, bytes) => {
     const client = join().send(bytes);
     await client.gone();
     await expectServed(world);
@@ -54,7 +54,7 @@ describe('hostile NBD clients', () => {
   it.each([
     ['half a handshake', u32(3)],
     ['silence', Buffer.alloc(0)],
-  ])('cuts off %s at the timeout', async (_name, bytes) => {
+  ])('disconnects %s at the timeout', async (_name, bytes) => {
     const client = join().send(bytes);
     await client.until(greetingBytes);
     await clock.advance(handshakeTimeoutMs);
@@ -62,7 +62,7 @@ describe('hostile NBD clients', () => {
     await expectServed(world);
   });
 
-  it('refuses options that make no sense and stays', async () => {
+  it('rejects invalid options and keeps the connection', async () => {
     const lies = u32(4000);
     const client = join().send(
       u32(3),
@@ -79,7 +79,7 @@ describe('hostile NBD clients', () => {
     expect(client.closed).toBe(false);
   });
 
-  it('takes no more half-open connections than it is told', async () => {
+  it('limits the number of connections in the handshake', async () => {
     const many = Array.from({ length: 200 }, join);
     for (const client of many) await client.until(greetingBytes);
     expect(world.server.connections).toBe(20);
@@ -89,7 +89,7 @@ describe('hostile NBD clients', () => {
     await expectServed(world);
   });
 
-  it('answers impossible requests with errors, in any pieces', async () => {
+  it('answers invalid requests with errors, however they are fragmented', async () => {
     const client = join();
     const from = await client.enter();
     const wrong = [
@@ -127,7 +127,7 @@ describe('hostile NBD clients', () => {
   it.each([
     ['a write of 4 GiB', request({ type: 1, length: 0xffffffff })],
     ['no request magic', Buffer.alloc(28, 0x55)],
-  ])('hangs up on %s', async (_name, bytes) => {
+  ])('closes the connection on %s', async (_name, bytes) => {
     const client = join();
     await client.enter();
     client.send(bytes);
@@ -135,7 +135,7 @@ describe('hostile NBD clients', () => {
     await expectServed(world);
   });
 
-  it('holds a bounded amount for a client that reads no replies', async () => {
+  it('bounds its memory for a client that reads no replies', async () => {
     const data = Buffer.alloc(mib, 5);
     for (let at = 0; at < 16; at++) await world.volume.write(at * mib, data, 0, mib);
     const client = join();
@@ -149,7 +149,7 @@ describe('hostile NBD clients', () => {
     expect(readCount()).toBeLessThan(40);
   });
 
-  it('stays open for others while two thousand clients open connections and say nothing', async () => {
+  it('serves other clients while two thousand connections stay silent', async () => {
     for (let round = 0; round < 40; round++) {
       const silent = Array.from({ length: 50 }, join);
       for (const client of silent) await client.until(greetingBytes);
@@ -160,7 +160,7 @@ describe('hostile NBD clients', () => {
     await expectServed(world);
   });
 
-  it('survives noise, and others keep their data', async () => {
+  it("survives random input without damaging other clients' data", async () => {
     const random = seededRandom(9);
     const mine = random.bytes(64 * 1024);
     await world.volume.write(0, mine, 0, mine.length);
@@ -178,7 +178,7 @@ describe('hostile NBD clients', () => {
   });
 });
 
-it('a volume may take longer to open than a client for its handshake', async () => {
+it('opening a volume does not count against the handshake timeout', async () => {
   const clock = new VirtualClock();
   const opening = () => clock.advance(2 * handshakeTimeoutMs);
   const world = await startNbdWorld(16 * mib, { handshakeTimeoutMs }, { clock, opening });

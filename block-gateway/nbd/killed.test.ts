@@ -1,4 +1,4 @@
-/** The gateway's process and its storage, killed while a client writes and flushes through NBD; the real disk, cluster and devices. */
+/** Kills a gateway and its devices, on a real disk, while a client writes and flushes. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ describe('a gateway that is killed', () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  it('has every flushed block when it is back', async () => {
+  it('has every flushed block after its restart', async () => {
     const start = () => ChildGateway.start(folder, sizeBytes, { segmentBytes: mib });
     const flushed: Flushed = new Map();
     gateway = await start();

@@ -48,7 +48,7 @@ describe('a payload that arrives in pieces', () => {
     );
   }
 
-  it('goes straight into the segment, also at twice the length of a piece', async () => {
+  it('is received directly into the segment, even above the piece size', async () => {
     const copied = [vi.spyOn(world.volume, 'writeNow'), vi.spyOn(world.volume, 'write')];
     const whole = random.bytes(11 * mib);
     client.send(header(0, mib), whole.subarray(0, mib));

@@ -1,4 +1,4 @@
-/** Words of the protocol that ordinary clients seldom say. */
+/** Parts of the NBD protocol that ordinary clients seldom use. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type NbdWorld, startNbdWorld } from '../testing/nbd-world.ts';
@@ -35,7 +35,7 @@ describe('the NBD protocol', () => {
     await world.close();
   });
 
-  it('answers a read of nothing without a chunk of data', async () => {
+  it('answers an empty read without a data chunk', async () => {
     client.send(u32(3), structured, go());
     const from = entered + acknowledged;
     await client.until(from);
@@ -54,7 +54,7 @@ describe('the NBD protocol', () => {
     expect(bytes.readUInt16BE(from + 30) & 128).toBe(flag);
   });
 
-  it('forgets the contexts that were chosen when another choice fails', async () => {
+  it('clears the selected meta contexts when another selection fails', async () => {
     client.send(u32(3), structured, chooseContext(volumeId), chooseContext('nobody'), go());
     const from = entered + 3 * acknowledged + 20 + 4 + 'base:allocation'.length;
     await client.until(from);
@@ -64,7 +64,7 @@ describe('the NBD protocol', () => {
     expect([bytes.readUInt16BE(from + 6), bytes.readUInt32BE(from + 20)]).toEqual([0x8001, 22]);
   });
 
-  it('finishes what is in flight when the server closes, and begins nothing more', async () => {
+  it('completes requests in flight at shutdown, and starts no new ones', async () => {
     const { promise: stored, resolve: store } = Promise.withResolvers<void>();
     const storing = Promise.withResolvers<void>();
     world.store.hook = async (operation) => {
@@ -74,7 +74,7 @@ describe('the NBD protocol', () => {
     };
     const from = await client.enter();
     const length = 256 * kib;
-    // More than there is memory for: it waits for the store.
+    // Larger than the segment buffers, so it waits for uploads.
     client.send(request({ type: 1, length, cookie: 1 }), Buffer.alloc(length, 7));
     await storing.promise;
     expect(client.bytes.length).toBe(from);

@@ -3,7 +3,7 @@ import { missingVolume } from '../volume/head/head-row.ts';
 import type { NbdDevice } from './exports.ts';
 import { sharedExports } from './shared-exports.ts';
 
-test('the clients of one export leave connections to another', async () => {
+test('the clients of one export cannot use up all connections', async () => {
   const exports = sharedExports(
     {
       find: async () => undefined,

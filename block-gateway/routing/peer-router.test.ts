@@ -1,4 +1,4 @@
-/** Two gateways over one store, on virtual time. `test/sim/gateways/` adds relays and random faults. */
+/** Two gateways on virtual time. `test/sim/gateways/` adds relays and random faults. */
 import { describe, expect, it } from 'vitest';
 import { createMetrics, Failure } from '#common';
 import { Gateways } from '../testing/gateways.ts';
@@ -113,7 +113,7 @@ describe('a volume whose holder is unreachable', () => {
     expect(cuts).toEqual(['root']);
   });
 
-  it('is taken with the unflushed writes from before a second client came', async () => {
+  it('keeps the unflushed writes from before a second client connected', async () => {
     const { link, connect, read } = await start();
     await connect('second');
     link.isUp = false;
@@ -129,7 +129,7 @@ describe('a volume whose holder is unreachable', () => {
     await expect(other.get(id)).rejects.toMatchObject({ kind: 'missing' });
   });
 
-  it('loses a client whose detach the holder has missed', async () => {
+  it('disconnects a client whose detach the holder has missed', async () => {
     const { world, other, id, link, cuts } = await start();
     link.isUp = false;
     await other.detach(id, 'root');

@@ -1,4 +1,4 @@
-/** A FLUSH whose data found no space in the log, nor then in the store, has failed; and so have those that are asked for after it. */
+/** If neither the write log nor the cluster has space, a FLUSH and all later ones must fail. */
 import { expect, it } from 'vitest';
 import { Failure } from '#common';
 import { volumeId, World } from '../testing/world.ts';
@@ -7,7 +7,7 @@ import { changeHead } from './head/head-row.ts';
 const full = new Failure('busy', 'device-full', 'The device has no room for more');
 
 it.each(['local', 'replicated'] as const)(
-  'no FLUSH is answered before the data is safe (%s log)',
+  'no FLUSH succeeds before the data is durable (%s log)',
   async (durability) => {
     const world = new World();
     await world.addVolume(2 ** 20);

@@ -1,7 +1,7 @@
 /**
- * The promise of the engine, tried at every disk and store operation of random histories: after the power fails there, the next opening
- * finds the content of some prefix of the writes, with everything in it that a FLUSH had answered for; after the process is killed there, with
- * everything that was acknowledged.
+ * Crashes the engine at every disk and cluster operation of random histories. Recovery must yield a
+ * prefix of the writes, with all flushed ones after a power loss, and all acknowledged ones after a
+ * kill.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -13,15 +13,15 @@ import type { Volume } from './volume.ts';
 
 const sizeBytes = 160 * 1024;
 
-/** Writes of any sectors anywhere, flushed often; or whole blocks written again and again, and memory for more than all of them. */
+/** Random sectors with frequent flushes, or repeated overwrites with ample memory. */
 type Habit = 'scattered' | 'repeated';
 
-/** How the first life ends; later ones end in either way. */
+/** The kind of the first crash. Later ones are of either kind. */
 type End = 'power' | 'kill';
 
 const roomy = { ...smallSettings, segmentBuffersMax: 16, volumeSegmentsMax: 12 };
 
-/** What was written to the volume, and up to which write it was flushed and acknowledged. */
+/** The volume's writes, and how many of them were flushed and acknowledged. */
 class History {
   readonly latest = Buffer.alloc(sizeBytes);
   flushed = 0;
@@ -37,9 +37,9 @@ class History {
     this.changes.push(change);
   }
 
-  /** The length of the prefix that is there, the longest if several look the same; -1 when it is none. */
+  /** The length of the longest prefix that matches the content, or -1. */
   find(content: Buffer): number {
-    // Made again, because a copy after each write would cost more than all the rest.
+    // Replayed each time, because a copy after each write would dominate the run time.
     const state = Buffer.alloc(sizeBytes);
     let found = state.equals(content) ? 0 : -1;
     for (const [at, change] of this.changes.entries()) {
@@ -49,7 +49,7 @@ class History {
     return found;
   }
 
-  /** Only this prefix was ever written; the volume looks like it. */
+  /** Truncates the history to the recovered prefix. */
   cut(length: number, content: Buffer): void {
     this.changes.length = length;
     content.copy(this.latest);
@@ -103,7 +103,7 @@ async function doSomething(
     if (done) history.flushed = goal;
     return done;
   }
-  // The longer rest lets reclaim fill a segment by itself, which is compressed then.
+  // The longer pause lets garbage collection fill a whole segment, which is then compressed.
   if (kind === 1) return settle(world, world.clock.advance(random.below(2) === 0 ? 700 : 5000));
   if (kind <= 3) {
     history.apply((state) => state.fill(0, offset, offset + sectors * 512));
@@ -115,7 +115,7 @@ async function doSomething(
     if (done) expect(seen.equals(history.latest.subarray(offset, offset + seen.length))).toBe(true);
     return done;
   }
-  // Such as compresses well, once reclaim has moved it.
+  // Compressible data, for when garbage collection moves it.
   const data = Buffer.alloc(sectors * 512, random.bytes(24));
   // A write that is received into the segment, and perhaps never completes.
   const reservation = kind % 3 === 0 ? volume.reserve(offset, data.length, () => {}) : undefined;
@@ -166,7 +166,7 @@ async function contentOf(volume: Volume): Promise<Buffer> {
   return content;
 }
 
-/** One life that ends at `crashAt`, then lives that end during recovery and shortly after, then a whole one. */
+/** Crashes at `crashAt`, then during and just after recovery, and finally runs to the end. */
 async function lives(seed: number, crashAt: number, habit: Habit, end: End): Promise<World> {
   const settings = habit === 'repeated' ? roomy : smallSettings;
   const random = seededRandom(seed);
@@ -197,7 +197,7 @@ async function lives(seed: number, crashAt: number, habit: Habit, end: End): Pro
     const which = `${habit} ${end} seed ${seed} at ${crashAt} life ${life}`;
     expect(prefix, which).toBeGreaterThanOrEqual(history.acknowledged);
     history.cut(prefix, content.now);
-    // A recovered prefix is as good as flushed: nobody may see less of it later.
+    // A recovered prefix counts as flushed: no later recovery may return less.
     history.flushed = prefix;
     history.acknowledged = prefix;
     await live2(world, opened.volume, history, chance, habit);
@@ -217,15 +217,15 @@ async function live2(
   if (await settle(world, volume.close())) history.flushed = goal;
 }
 
-describe.each<End>(['power', 'kill'])('after a sudden end (%s)', (end) => {
+describe.each<End>(['power', 'kill'])('after a crash (%s)', (end) => {
   it.each<Habit>(['scattered', 'repeated'])(
-    'a volume is a prefix of its writes with all that was promised, wherever it happened: %s',
+    'a volume holds a prefix of its writes with all guaranteed ones, at any crash point: %s',
     async (habit) => {
       for (let seed = 1; seed <= 3; seed++) {
         const { events, compressed } = await lives(seed, Number.POSITIVE_INFINITY, habit, end);
         if (habit === 'scattered') expect(compressed).toBeGreaterThan(0);
         expect(events).toBeGreaterThan(habit === 'repeated' ? 50 : 200);
-        // Together the seeds try each kind of operation hundreds of times; a stride keeps the test short.
+        // The seeds hit each kind of operation hundreds of times, so a stride is enough.
         const stride =
           habit === 'repeated' ? casesOf({ usual: 47, all: 2 }) : casesOf({ usual: 97, all: 4 });
         for (let at = 1 + (seed % stride); at <= events; at += stride)

@@ -4,7 +4,7 @@ import { Failure, VirtualClock } from '#common';
 import { smallSettings } from '../testing/world.ts';
 import { withinDeadline } from './deadline.ts';
 
-/** The levels at which the log tells of work that fails after its deadline. */
+/** The log levels at which a failure after the deadline is reported. */
 async function levelsAfter(failure: (givenUp: AbortSignal) => unknown): Promise<string[]> {
   const levels: string[] = [];
   const write = (line: string) => levels.push(pino.levels.labels[JSON.parse(line).level] ?? '');

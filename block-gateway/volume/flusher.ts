@@ -5,7 +5,7 @@
  *   3. The requests that were waiting when the round started are completed.
  * If the log cannot be written, the round seals the open segment and waits for its upload.
  */
-import { Failure, isFailure } from '#common';
+import { assert, Failure, isFailure } from '#common';
 import type { EngineContext } from './context.ts';
 import type { HeadKeeper } from './head/head-keeper.ts';
 import type { LineCipher } from './line-cipher.ts';
@@ -152,6 +152,10 @@ export class Flusher implements SegmentListener {
         pending.logFile ??= await context.logFiles.acquire(isPatient);
         if (pending.logFile === undefined) return false;
       }
+      // Invariant: a write group is frozen before any of its segments is logged.
+      assert(!pending.segment.absorbs, 'logged data is never overwritten in place');
+      // Invariant: nothing is logged until the head names this epoch's run (`log/backlog.ts`).
+      assert(!pending.isRecovered, 'a recovered segment is never logged again');
       const { entries, previous, together } = pending;
       const from = pending.loggedEntries;
       const until = entries.count;

@@ -1,4 +1,4 @@
-/** Closing gives up when the store takes too long. When the store answers after all, the attempt that gave up writes nothing. */
+/** A close that timed out must write nothing when the cluster finally responds. */
 import { expect, it } from 'vitest';
 import { Failure } from '#common';
 import { smallSettings, volumeId, World } from '../testing/world.ts';
@@ -8,7 +8,7 @@ import type { Volume } from './volume.ts';
 const sizeBytes = 2 ** 22;
 const blockBytes = 4096;
 
-/** The store holds back its answers to one kind of operation; returns how to let them go. */
+/** Delays the replies to one kind of operation. Returns a function that releases them. */
 function holdBack(world: World, held: string): () => void {
   const { promise, resolve } = Promise.withResolvers<void>();
   world.store.hook = (operation) => (operation === held ? promise : Promise.resolve());
@@ -19,7 +19,7 @@ function fill(volume: Volume, block: number, byte: number): Promise<void> {
   return volume.write(block * blockBytes, Buffer.alloc(blockBytes, byte), 0, blockBytes);
 }
 
-/** The first byte of each block, as a gateway reads it that has only the store. */
+/** The first byte of each block, read by a gateway without the write log. */
 async function storedBlocks(world: World, blocks: number): Promise<number[]> {
   const engine = await new World({ store: world.store.survivors() }).engine();
   const volume = await engine.open(volumeId);

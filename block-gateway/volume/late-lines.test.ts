@@ -1,4 +1,4 @@
-/** Lines that were asked for arrive when their volume is closed already, and another one is open. */
+/** Fetches that complete after their volume was closed and another was opened. */
 import { describe, expect, it } from 'vitest';
 import { volumeId, World } from '../testing/world.ts';
 import type { Engine } from './engine.ts';
@@ -12,9 +12,9 @@ async function write(engine: Engine, id: string, byte: number): Promise<void> {
   await volume.close();
 }
 
-describe('lines that arrive late', () => {
+describe('cache blocks that arrive late', () => {
   it.each(['before', 'after'])(
-    'are not taken for those of a volume that was opened meanwhile and is read %s',
+    'are not mistaken for those of a newly opened volume that is read %s',
     async (when) => {
       const world = new World();
       for (const id of [volumeId, other]) await world.addVolume(sizeBytes, id);

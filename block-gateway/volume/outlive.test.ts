@@ -1,4 +1,4 @@
-/** A guest that lives on while its gateway is killed: QEMU's own client, with the options that guests are started with. */
+/** A QEMU client, with the options of real guests, keeps running while its gateway is killed. */
 // @needs images
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,7 +21,7 @@ class Guest {
     this.qemu = spawn('qemu-io', ['-t', 'writeback', '--image-opts', disk]);
   }
 
-  /** What it says until it is ready for the next command; it takes one at a time. */
+  /** Sends one command, and returns the output up to the next prompt. */
   async ask(command: string): Promise<string> {
     this.qemu.stdin.write(`${command}\n`);
     return await this.ready();
@@ -61,7 +61,7 @@ describe('a guest whose gateway is killed', () => {
     return { gateway, volume: pathname.slice(1) };
   }
 
-  it('finds all that it was told is written, though it had flushed nothing', async () => {
+  it('reads all acknowledged writes, although it never flushed', async () => {
     const first = await start();
     const guest = new Guest(socket, first.volume);
     await guest.ready();
@@ -70,7 +70,7 @@ describe('a guest whose gateway is killed', () => {
     expect(await guest.ask('write -P 0x66 1M 64k')).toContain('wrote');
     await first.gateway.kill();
     const second = await start();
-    // Nobody told the guest. Its next flush succeeds, so everything before it is safe.
+    // The guest saw no error, so its next flush must cover all earlier writes.
     expect(await guest.ask('flush')).toBe(prompt);
     for (const range of ['0x55 0 1M', '0x66 1M 64k', '0x55 1088k 4032k']) {
       const said = await guest.ask(`read -P ${range}`);

@@ -1,4 +1,4 @@
-/** A guest that writes faster than the store takes, in virtual time. */
+/** Write throttling for a guest that is faster than the cluster, on virtual time. */
 import { expect, test } from 'vitest';
 import { smallSettings, volumeId, World } from '../testing/world.ts';
 
@@ -12,7 +12,7 @@ const settings = {
   reclaimDeadShare: 0.95,
 };
 
-/** Everything on its way shares what the store can do, so segments that begin together arrive together. */
+/** Concurrent uploads share the bandwidth, so those that start together end together. */
 function shareStore(world: World, msAlone: number): { readonly isIdle: () => boolean } {
   let running = 0;
   world.store.hook = async (operation) => {
@@ -24,7 +24,7 @@ function shareStore(world: World, msAlone: number): { readonly isIdle: () => boo
   return { isIdle: () => running === 0 };
 }
 
-test('writes beyond what memory holds wait evenly, at the rate of the store', async () => {
+test('writes beyond the buffer memory are throttled evenly to the upload rate', async () => {
   const world = new World({ settings });
   const sizeBytes = 16 * 1024 * kib;
   await world.addVolume(sizeBytes);
@@ -57,7 +57,7 @@ test('writes beyond what memory holds wait evenly, at the rate of the store', as
   await engine.close();
 });
 
-test('the uploader does not rest while a volume has all the memory that it may have', async () => {
+test('the uploader does not pause while a volume is at its memory limit', async () => {
   const world = new World({
     settings: { ...settings, volumeSegmentsMax: 8, checkpointSegments: 1000 },
   });

@@ -4,7 +4,7 @@ import { QosLimits, type VolumeQos } from './qos.ts';
 
 const sizeBytes = 10 * 2 ** 30;
 
-/** What guests with `depth` requests at a time get in so many seconds, by time. */
+/** The throughput over time of guests with `depth` requests in flight. */
 async function spend(qos: VolumeQos, { seconds = 20, depth = 16, restS = 0 }) {
   const clock = new VirtualClock();
   const limits = new QosLimits(clock, qos, sizeBytes);
@@ -29,28 +29,28 @@ async function spend(qos: VolumeQos, { seconds = 20, depth = 16, restS = 0 }) {
   };
 }
 
-describe('limits of a volume', () => {
-  it('are what guests get, within two in a hundred', async () => {
+describe('QoS limits', () => {
+  it('are met within 2 %', async () => {
     const { operations } = await spend({ iops: 500, burstS: 0.1 }, {});
     expect(operations(20_000) / (500 * 20)).toBeCloseTo(1, 1.7);
     const { bytes } = await spend({ bytesPerS: 20e6, burstS: 0.1 }, {});
     expect(bytes(20_000) / (20e6 * 20)).toBeCloseTo(1, 1.7);
   });
 
-  it('grow with the volume', async () => {
+  it("scale with the volume's size", async () => {
     const { operations } = await spend({ iops: 100, iopsPerGib: 30, burstS: 0.1 }, {});
     expect(operations(20_000) / (400 * 20)).toBeCloseTo(1, 1.7);
   });
 
-  it('hold all at once: the narrower one decides', async () => {
+  it('all apply, so the strictest one decides', async () => {
     const { operations, bytes } = await spend({ iops: 5000, bytesPerS: 10e6, burstS: 0.1 }, {});
     expect(bytes(20_000) / (10e6 * 20)).toBeCloseTo(1, 1.7);
     expect(operations(20_000)).toBeLessThan(5000 * 20);
   });
 
-  it('let a guest that rested spend its burst at once, and no more', async () => {
+  it('allow an idle guest one burst, and no more', async () => {
     const { operations } = await spend({ iops: 200, burstS: 5 }, { restS: 60, depth: 64 });
-    // 64 requests a millisecond take the thousand in less than a tenth of a second.
+    // At 64 requests per millisecond, the burst of 1,000 takes under 0.1 s.
     expect(operations(100) / 1000).toBeCloseTo(1, 1);
     expect((operations(20_000) - operations(100)) / (200 * 19.9)).toBeCloseTo(1, 1.7);
   });

@@ -21,7 +21,7 @@ async function readAll(volume: {
 }
 
 describe('a volume', () => {
-  it('reads zeros, then what was written, before and after it reached the store', async () => {
+  it('reads zeros, then its writes, before and after their upload', async () => {
     const world = new World();
     await world.addVolume(mib);
     const engine = await world.engine();
@@ -46,14 +46,14 @@ describe('a volume', () => {
     await engine.close();
   });
 
-  it('goes on writing, in other memory, when replicas were out of reach in the middle of uploads', async () => {
+  it('uses new buffers when replicas became unreachable during uploads', async () => {
     const world = new World();
     world.store.release = 'unknown';
     await world.addVolume(8 * mib);
     const engine = await world.engine();
     const volume = await engine.open(volumeId);
     const expected = Buffer.alloc(8 * mib);
-    // Many times what the pool of buffers holds.
+    // Many times the size of the buffer pool.
     for (let round = 0; round < 12; round++) {
       const data = pattern(round, mib);
       const offset = (round % 8) * mib;
@@ -66,7 +66,7 @@ describe('a volume', () => {
     await engine.close();
   });
 
-  it('refuses ranges that are not sectors of it', async () => {
+  it('rejects unaligned and out-of-bounds ranges', async () => {
     const world = new World();
     await world.addVolume(mib);
     const volume = await (await world.engine()).open(volumeId);
@@ -76,7 +76,7 @@ describe('a volume', () => {
     await expect(volume.read(mib - 512, 1024, buffer, 0)).rejects.toThrow('sector-aligned');
   });
 
-  it('makes a FLUSH survive the loss of power, without the store', async () => {
+  it('keeps flushed writes across a power loss, without any upload', async () => {
     const world = new World();
     await world.addVolume(mib);
     const volume = await (await world.engine()).open(volumeId);
@@ -92,7 +92,7 @@ describe('a volume', () => {
     expect(seen.equals(data)).toBe(true);
   });
 
-  it('waits for the store when the log has no space, and breaks nothing', async () => {
+  it('falls back to uploading when the write log is full', async () => {
     const world = new World();
     world.disk.faults.capacityBytes = 10_000;
     await world.addVolume(mib);
@@ -108,7 +108,7 @@ describe('a volume', () => {
     expect(seen.equals(data)).toBe(true);
   });
 
-  it('is taken away by whoever opens it next', async () => {
+  it('is taken over by the next open', async () => {
     const world = new World();
     await world.addVolume(mib);
     const first = await (await world.engine()).open(volumeId);
@@ -147,7 +147,7 @@ describe('a volume', () => {
     await first.close();
   });
 
-  it('brings what is written again before it left memory to the store once, and a snapshot keeps what it had', async () => {
+  it('uploads data that was overwritten in memory once, without changing snapshots', async () => {
     const settings = { ...smallSettings, segmentBuffersMax: 16, volumeSegmentsMax: 12 };
     const world = new World({ settings });
     await world.addVolume(mib);
@@ -184,7 +184,7 @@ describe('a volume', () => {
     await volume.close();
   });
 
-  it('gives memory back some time after it was needed', async () => {
+  it('frees its buffers after an idle period', async () => {
     const clock = new VirtualClock();
     const memory = { make: () => Buffer.alloc(4096), drop: () => undefined };
     const pool = new BufferPool({
@@ -208,7 +208,7 @@ describe('a volume', () => {
     pool.close();
   });
 
-  it('makes writes wait while the store refuses, and goes on when it is back', async () => {
+  it('blocks writes while uploads fail, and resumes afterwards', async () => {
     const world = new World();
     await world.addVolume(mib);
     const volume = await (await world.engine()).open(volumeId);
@@ -232,7 +232,7 @@ describe('a volume', () => {
     await volume.close();
   });
 
-  it('gives back what is dead', async () => {
+  it('frees dead segments', async () => {
     const world = new World();
     await world.addVolume(mib);
     const engine = await world.engine();

@@ -1,4 +1,4 @@
-/** What one guest of an image read while it booted is in the cache when the next one does. */
+/** Boot prefetch: the reads of one guest's boot are cached for the next guest of the image. */
 import { Buffer } from 'node:buffer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -9,7 +9,7 @@ import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 const lineBytes = 64 * 1024;
 const sizeBytes = 256 * lineBytes;
 const bootLearnMs = 10_000;
-/** Never zero, which would be no data. */
+/** Never zero, which would be stored as a hole. */
 const byteOf = (line: number) => 1 + (line % 255);
 
 describe('the boot set', () => {
@@ -17,7 +17,7 @@ describe('the boot set', () => {
   let clock: VirtualClock;
   let volumes: VolumesOfGateway;
   let image: string;
-  /** Two gateways do not make up the same ids. */
+  /** Distinct seeds keep the gateways from generating the same IDs. */
   let seed = 0;
   const gateway = () =>
     createVolumes({
@@ -62,7 +62,7 @@ describe('the boot set', () => {
   });
   afterEach(() => volumes.close());
 
-  /** Opens a new clone, reads these lines, and says how many of them were there at once. */
+  /** Reads these blocks of a new clone, and returns how many were cached. */
   async function boot(lines: readonly number[], waitMs = 0): Promise<number> {
     const clone = await volumes.create({ name: 'c', project: 'p', from: { volume: image } });
     const { volume, release } = await volumes.open(clone.id);
@@ -79,7 +79,7 @@ describe('the boot set', () => {
     return atOnce;
   }
 
-  /** With nothing in its memory. */
+  /** Restarts the gateway with an empty cache. */
   async function anew(): Promise<void> {
     await volumes.close();
     volumes = await gateway();
@@ -88,13 +88,13 @@ describe('the boot set', () => {
   const booted = [...Array.from({ length: 20 }, (_none, at) => at), 200, 100, 101, 150];
   const other = Array.from({ length: 30 }, (_none, at) => 60 + at);
 
-  it('is learned from the first clone and brought in for the next', async () => {
+  it('is recorded from the first clone and prefetched for the next', async () => {
     expect(await boot(booted)).toBe(0);
     await anew();
     expect(await boot(booted, 1)).toBe(booted.length);
   });
 
-  it('is learned again when it is not what is wanted any more, and not by a short look', async () => {
+  it('is recorded again when the reads change, but not after only a few reads', async () => {
     await boot(booted);
     await anew();
     await boot([200, 201, 202]);
@@ -106,7 +106,7 @@ describe('the boot set', () => {
     expect(await boot(other, 1)).toBe(other.length);
   });
 
-  it('goes with its volume, and what is stored there is never more than a hint', async () => {
+  it('is deleted with its volume, and is only a hint', async () => {
     await boot(booted);
     const row = { table: 'volume-boot', partition: image, sort: '' };
     const kept = await store.tables.get(row);

@@ -1,4 +1,4 @@
-/** The retention or durability of a volume changes while it is in use: the head promises nothing that the volume does not keep. */
+/** The retention and durability in the head must match those of the open volume. */
 import { expect, it } from 'vitest';
 import { type FreezingGateway, Gateways } from '../testing/gateways.ts';
 import { smallSettings } from '../testing/world.ts';
@@ -17,7 +17,7 @@ async function sceneOf(terms: ChangeVolume = {}) {
     gateways,
     gateway,
     volumes,
-    /** Returns an instant at which the volume held that. */
+    /** Returns a time at which the volume had this content. */
     write: async (byte: number): Promise<number> => {
       const { volume, release } = await volumes.open(id);
       await volume.write(0, Buffer.alloc(sizeBytes, byte), 0, sizeBytes);
@@ -38,7 +38,7 @@ async function sceneOf(terms: ChangeVolume = {}) {
 }
 
 it.each([0, 3600])(
-  'an instant at which nothing was kept is refused (kept at first: %i s)',
+  'a time without retention is rejected (initial retention: %i s)',
   async (retentionS) => {
     const { volumes, write, read } = await sceneOf({ retentionS });
     await write(1);
@@ -54,7 +54,7 @@ it.each([0, 3600])(
   },
 );
 
-it('an instant after a revert is not taken for one before it', async () => {
+it('a time after a revert is not confused with one before it', async () => {
   const { gateways, volumes, write, read } = await sceneOf({ retentionS: 3600 });
   const revert = (snapshot: string) => gateways.ended(volumes.revert(id, { snapshot }));
   const reopen = async () => {
@@ -81,7 +81,7 @@ type Scene = Awaited<ReturnType<typeof sceneOf>>;
 
 const steps = (count: number) => Array.from({ length: count }, (_, at) => at + 1);
 
-/** Asks for a retention and the higher durability, again if the head shows neither, and reads what the store alone has. */
+/** Enables retention and replication, retrying if needed, and reads without the write log. */
 async function keptAfterChange(scene: Scene, beside?: Promise<unknown>) {
   const { gateways, gateway, volumes, write, read } = scene;
   const terms = { retentionS: 3600, durability: 'replicated' } as const;
@@ -98,7 +98,7 @@ async function keptAfterChange(scene: Scene, beside?: Promise<unknown>) {
 }
 
 it.each([false, true])(
-  'a change that fails at any step is in force when the head shows it (beside another: %s)',
+  'a change that fails at any step is in effect if the head shows it (concurrent change: %s)',
   async (isBeside) => {
     for (const step of steps(24)) {
       const scene = await sceneOf();
@@ -111,7 +111,7 @@ it.each([false, true])(
   },
 );
 
-it.each(steps(6))('so is one that an opening overtakes at its step %i', async (overtaken) => {
+it.each(steps(6))('a change is in effect when an open overtakes it at step %i', async (overtaken) => {
   for (const step of steps(16)) {
     const scene = await sceneOf();
     scene.gateway.waitIn(overtaken, async () => {

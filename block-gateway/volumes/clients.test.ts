@@ -1,4 +1,4 @@
-/** Real NBD clients and what the volumes service promises them: credentials, TLS, snapshots, changed blocks, sizes, limits. */
+/** Real NBD clients against the volume service: credentials, TLS, snapshots, resizing and QoS. */
 // @needs images libnbd-bin python3-libnbd
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -34,7 +34,7 @@ describe('clients of volumes', () => {
     return out.trim();
   }
 
-  it('get in over TCP with the secret of an attachment only, until it ends', async () => {
+  it('connect over TCP only with the secret of an existing attachment', async () => {
     const mine = await make('mine');
     const other = await make('other');
     const { exportName } = await world.volumes.attach({ volume: mine.id, id: 'a1' });
@@ -72,7 +72,7 @@ except nbd.Error: print("cut")`,
     expect((await size(exportName)).code).not.toBe(0);
   });
 
-  it('an attachment is handed over: both get in, then the next alone, and who was in is cut', async () => {
+  it('a handover admits both credentials, then only the new ones, and disconnects the old client', async () => {
     const { id } = await make('moved');
     const { exportName } = await world.volumes.attach({ volume: id, id: 'm' });
     const next = (await world.volumes.offerAttachment(id, 'm')).exportName;
@@ -100,13 +100,13 @@ print(len(n.pread(512, 0)))`,
     expect(await waiting).toBe('in\ncut\n512');
     expect(await code(exportName)).not.toBe(0);
     expect((await world.volumes.credentials(id, 'm')).exportName).toBe(next);
-    // A handing over that is given up leaves things as they were.
+    // A cancelled handover changes nothing.
     const third = (await world.volumes.offerAttachment(id, 'm')).exportName;
     await world.volumes.settleAttachment(id, 'm', 'present');
     expect([await code(next), await code(third)]).toEqual([0, 1]);
   });
 
-  it('an attachment for reading only cannot write', async () => {
+  it('a read-only attachment cannot write', async () => {
     const { id } = await make('readonly');
     const { exportName } = await world.volumes.attach({ volume: id, id: 'r', mode: 'ro' });
     const script = `
@@ -120,7 +120,7 @@ print("ok")`;
     expect(await libnbd(script, world.tcp(exportName))).toBe('ok');
   });
 
-  it('speak TLS with pre-shared keys and with certificates', async () => {
+  it('use TLS with pre-shared keys and with certificates', async () => {
     const { id } = await make('tls');
     const other = await make('tls-other');
     const a = await world.volumes.attach({ volume: id, id: 'psk' });
@@ -202,14 +202,14 @@ print("ok")`;
     expect((await world.run('nbdinfo', '--size', point)).code).not.toBe(0);
   });
 
-  it('read a volume as it was, within its retention', async () => {
+  it('read a point in time within the retention period', async () => {
     const wanted = { name: 'remembered', project: 'p', sizeBytes: 16 * mib, retentionS: 3600 };
     const { id } = await world.volumes.create(wanted);
     const write = `
 h = nbd.NBD(); h.connect_uri(sys.argv[1])
 h.pwrite(sys.argv[2].encode() * 65536, 0); h.flush(); h.shutdown()`;
     await libnbd(write, world.unix(id), '1');
-    // Times are noted once in a while: this one is behind the first write and before the second.
+    // Timestamps are coarse, so leave time between the two writes.
     await clock.advance(1500);
     const between = new Date(clock.nowUs() / 1000).toISOString();
     await clock.advance(1500);
@@ -224,7 +224,7 @@ print(h.is_read_only(), h.get_size(), h.pread(65536, 0) == sys.argv[2].encode() 
       expect((await world.run('nbdinfo', world.unix(`${id}@${wrong}`))).code).not.toBe(0);
   });
 
-  it('find the new size when they connect again, and may use it at once', async () => {
+  it('see the new size after reconnecting, and can use it immediately', async () => {
     const { id } = await make('growing');
     const script = `
 h = nbd.NBD(); h.set_strict_mode(0); h.connect_uri(sys.argv[1])
@@ -251,12 +251,12 @@ print("ok")`;
     expect(printed.trim()).toBe('ready\nok');
   });
 
-  it('are held to the limits of a volume, from one request to the next', async () => {
+  it('are subject to a new QoS limit from the next request on', async () => {
     const { id } = await make('limited');
     const script = `
 h = nbd.NBD(); h.connect_uri(sys.argv[1])
 for at in range(100): h.pread(4096, at * 4096)`;
-    // The clock stands still, so no read waits.
+    // The clock is stopped, so a throttled read would never complete.
     await libnbd(script, world.unix(id));
     await world.volumes.change(id, { qos: { readIops: 100, burstS: 0.1 } });
     let heldMs = 0;
@@ -268,7 +268,7 @@ for at in range(100): h.pread(4096, at * 4096)`;
     expect(heldMs).toBeGreaterThan(800);
   });
 
-  it('leave nothing readable in the store of an encrypted volume', async () => {
+  it('store no plaintext for an encrypted volume', async () => {
     const { id } = await world.volumes.create({
       name: 'sealed',
       project: 'p',
@@ -292,7 +292,7 @@ h = nbd.NBD(); h.connect_uri(sys.argv[1]); assert h.pread(1048576, 0) == b"plain
 h.pwrite(b"mine" * 128, 0); h.flush(); assert h.pread(512, 0) == b"mine" * 128; print("ok")`;
     expect(await libnbd(read, world.unix(clone.id))).toBe('ok');
 
-    // Another key opens what the old one sealed; the store knows which was asked for.
+    // The data stays readable after rekeying, also to the same key.
     for (const keyId of ['other', 'other'])
       expect((await world.volumes.rekey(id, keyId)).encryption?.keyId).toBe('other');
     const look = `

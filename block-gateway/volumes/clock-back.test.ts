@@ -1,4 +1,4 @@
-/** Somebody sets the clock back while a volume is written to whose past is kept. */
+/** The clock is set back while a volume with retention is being written. */
 import { expect, test } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
@@ -16,7 +16,7 @@ class SetClock extends VirtualClock {
   }
 }
 
-test('an instant that the clock passed twice is the second one', async () => {
+test('a time that the clock passed twice resolves to its second occurrence', async () => {
   const clock = new SetClock(originUs);
   const { tables, blobs } = new MemoryStore();
   const volumes = await createVolumes({

@@ -1,6 +1,6 @@
 /**
- * A family of volumes whose gateway loses its power at random operations of disk and store, again and again, while snapshots, clones and reverts are
- * made: what was answered is there, snapshots are what they were, and no volume is anything but a prefix of its writes.
+ * Repeated power losses at random operations, during snapshots, clones and reverts. Acknowledged
+ * operations persist, snapshots do not change, and each volume holds a prefix of its writes.
  */
 import { describe, expect, it } from 'vitest';
 import { createMetrics, type Random, seededRandom, silentLogger } from '#common';
@@ -9,13 +9,13 @@ import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const sizeBytes = 96 * 1024;
 
-/** A volume as its user knows it: contents in order, and up to which one it is safe. */
+/** A volume's successive contents, and the last one that is durable. */
 interface Known {
   readonly id: string;
   states: Buffer[];
   safe: number;
   readonly snapshots: Map<string, Buffer>;
-  /** Under way when the power failed: it may have happened or not. */
+  /** In flight at the power loss, so it may or may not have taken effect. */
   doubtful: Buffer | undefined;
 }
 
@@ -148,7 +148,7 @@ class Family {
     return true;
   }
 
-  /** Compares everything with what it may be, and takes what is there for what was. False when the power failed. */
+  /** Verifies all volumes, and adopts their content as the model. False if the power failed. */
   async check(world: World, volumes: VolumesOfGateway, where: string): Promise<boolean> {
     for (const known of this.members) {
       const opened = await settle(world, volumes.open(known.id));
@@ -200,7 +200,7 @@ async function lives(seed: number, durability: 'local' | 'replicated'): Promise<
     world.delays = seededRandom(seed + life);
     world.crashOn(world.events + 20 + random.below(life % 4 === 0 ? 60 : 500), random);
     for (let at = 0; at < 120; at++) if (!(await family.step(world, volumes))) break;
-    // Power that did not fail meanwhile fails now.
+    // If the power has not failed yet, it fails here.
     const after = world.after ?? { disk: world.disk.crash(random), store: world.store.survivors() };
     for (;;) {
       world = new World(after);
@@ -209,7 +209,7 @@ async function lives(seed: number, durability: 'local' | 'replicated'): Promise<
       volumes = opened;
       break;
     }
-    // Half of the lives lose their power again during recovery.
+    // Half of the runs lose power again during recovery.
     if (random.below(2) === 0) {
       world.crashOn(1 + random.below(80), random);
       if (!(await family.check(world, volumes, `seed ${seed} life ${life} recovery`))) {
@@ -224,8 +224,8 @@ async function lives(seed: number, durability: 'local' | 'replicated'): Promise<
   }
 }
 
-describe('a family of volumes after losses of power', () => {
-  it.each([6, 16, 26, 115])('is what was answered (seed %i)', async (seed) => {
+describe('volumes and their clones after power losses', () => {
+  it.each([6, 16, 26, 115])('keep every acknowledged operation (seed %i)', async (seed) => {
     await lives(seed, seed % 4 < 2 ? 'local' : 'replicated');
   });
 });

@@ -1,4 +1,4 @@
-/** Two gateways over one store, each with a write log on a disk of its own. */
+/** Two gateways over one cluster, each with its own write log. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
   createMetrics,
@@ -67,7 +67,7 @@ describe('a volume that another gateway has open', () => {
     return seen;
   }
 
-  it('has what was not flushed there too, though its durability is `replicated`', async () => {
+  it("keeps the holder's unflushed writes, also with durability `replicated`", async () => {
     await first.change(id, { durability: 'replicated' });
     const { volume, release } = await first.open(id);
     await volume.write(0, Buffer.alloc(bytes, 7), 0, bytes);
@@ -75,7 +75,7 @@ describe('a volume that another gateway has open', () => {
     expect((await content(second)).equals(Buffer.alloc(bytes, 7))).toBe(true);
   });
 
-  it('is opened when that one has closed it, with all that was flushed there', async () => {
+  it('opens with all flushed writes after the holder has closed it', async () => {
     const { volume, release } = await first.open(id);
     await volume.write(0, Buffer.alloc(bytes, 0x11), 0, bytes);
     await during(volume.flush());
@@ -83,7 +83,7 @@ describe('a volume that another gateway has open', () => {
     expect((await content(second)).equals(Buffer.alloc(bytes, 0x11))).toBe(true);
   });
 
-  it('is opened when that one was killed, and has closed what it left', async () => {
+  it('opens after the holder was killed and its restart has closed it', async () => {
     const { volume } = await first.open(id);
     await volume.write(0, Buffer.alloc(bytes, 0x11), 0, bytes);
     await during(volume.flush());
@@ -92,14 +92,14 @@ describe('a volume that another gateway has open', () => {
     expect((await content(second)).equals(Buffer.alloc(bytes, 0x11))).toBe(true);
   });
 
-  it('is opened at the next try when a segment that was found goes out of reach', async () => {
+  it('opens at the next try if a recovered segment becomes unreachable', async () => {
     const { volume } = await first.open(id);
     await volume.write(0, Buffer.alloc(bytes, 0x11), 0, bytes);
     await during(volume.flush());
     const logged = disk.survivors();
     await during(volume.settle());
     const again = await begin('one', logged);
-    // As if one device alone had taken the segments, and went off once their headers are read.
+    // As if the only device with the segments failed after their headers were read.
     const { read } = store.blobs;
     store.blobs.read = (blob, offset, length) => {
       if (offset > 0) store.contents.clear();
@@ -110,14 +110,14 @@ describe('a volume that another gateway has open', () => {
     expect((await content(again)).equals(Buffer.alloc(bytes, 0x11))).toBe(true);
   });
 
-  it('is opened when the machine of that one lost its power, though nothing was written', async () => {
+  it('opens after the holder lost power, even if nothing was written', async () => {
     await first.open(id);
     const again = await begin('one', disk.crash(seededRandom(1)));
     await during(again.closeLeft());
     expect((await content(second)).equals(Buffer.alloc(bytes))).toBe(true);
   });
 
-  it('is refused while it is used there, for changes too, but taken by force', async () => {
+  it('cannot be opened or changed while in use, except by force', async () => {
     const { volume, release } = await first.open(id);
     await volume.write(0, Buffer.alloc(bytes, 0x11), 0, bytes);
     const refusal = { kind: 'conflict', code: 'volume-open-elsewhere' };
@@ -132,7 +132,7 @@ describe('a volume that another gateway has open', () => {
     release();
   });
 
-  it('is opened though the store was out of reach when that one closed it', async () => {
+  it('opens although the cluster was unreachable when the holder closed it', async () => {
     const { volume, release } = await first.open(id);
     await volume.write(0, Buffer.alloc(bytes, 0x11), 0, bytes);
     store.hook = async () => {
@@ -146,10 +146,10 @@ describe('a volume that another gateway has open', () => {
     expect((await content(second)).equals(Buffer.alloc(bytes, 0x11))).toBe(true);
   });
 
-  it('is opened though the store went out of reach while that one opened it', async () => {
+  it('opens although the cluster became unreachable while the holder opened it', async () => {
     let updates = 0;
     store.hook = async (operation) => {
-      // The second time is after the head's row has changed.
+      // The hook's second call follows the update of the head row.
       if (operation === 'update') updates += 1;
       if (updates > 1) throw new Failure('unreachable', 'store-away', 'Not now');
     };

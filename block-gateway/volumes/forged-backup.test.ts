@@ -1,4 +1,4 @@
-/** Backups are where their owner may change them: what is found there is believed no further than it may be. */
+/** A backup's owner can edit it, so a restore must validate it. */
 import { Buffer } from 'node:buffer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -12,7 +12,7 @@ import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const sizeBytes = 1024 * 1024;
 
-/** Keys that wrap by saying whose they are: what another key has wrapped does not open. */
+/** A fake key store that unwraps a key only with the ID that wrapped it. */
 const keys = {
   wrap: async (keyId: string, dataKey: Buffer) => `${keyId}:${dataKey.toString('hex')}`,
   unwrap: async (keyId: string, wrapped: string) => {
@@ -67,7 +67,7 @@ describe('a forged backup', () => {
       ...(keyId === undefined ? {} : { keyId }),
     });
 
-  it('does not open what another project’s key has sealed', async () => {
+  it('cannot use another project’s encryption key', async () => {
     const sealed = await backUp('key-of-p');
     for (const mine of ['key-of-q', null])
       await expect(restore(sealed, mine)).rejects.toThrow('encrypted with another key');
@@ -76,11 +76,11 @@ describe('a forged backup', () => {
     expect((await restore(sealed)).sizeBytes).toBe(sizeBytes);
   });
 
-  it('does not turn an encrypted volume into one that is not', async () => {
+  it('cannot turn an encrypted volume into an unencrypted one', async () => {
     await expect(restore(await backUp(), 'key-of-q')).rejects.toThrow('encrypted with another key');
   });
 
-  it('is refused when it names ranges that its volume lacks, or things that are no content', async () => {
+  it('is rejected if it has ranges beyond its volume, or invalid entries', async () => {
     const record = await backUp();
     const sectors = sizeBytes / 512;
     const forged = [

@@ -1,4 +1,4 @@
-/** A cluster whose devices are all full, and a client that goes on writing. */
+/** A client keeps writing while all devices are full. */
 import { expect, it } from 'vitest';
 import { type Blobs, clusterSettings, createCluster, fixedPlacement } from '#cluster';
 import {
@@ -30,7 +30,7 @@ async function start() {
     settings: defaultsOf(clusterSettings),
   });
   const disk = new MemoryDisk();
-  // Rows have space where blobs have none.
+  // Only blobs are rejected; rows still have space.
   const room = { forBlobs: true };
   const blobs: Blobs = Object.assign(Object.create(cluster.blobs), {
     put: async (...[chunks, options]: Parameters<Blobs['put']>) => {
@@ -49,7 +49,7 @@ async function start() {
     gateway: 'gateway-1',
     compress: compressInTurn,
   });
-  /** Lets time pass until it has ended. */
+  /** Advances the clock until `work` settles. */
   const until = async <T>(work: Promise<T>): Promise<T> => {
     let ended = false;
     const end = () => {
@@ -87,7 +87,7 @@ async function start() {
   };
 }
 
-it('tells who writes when there is no space, in place of keeping them waiting, and goes on when there is some', async () => {
+it('fails writes on a full cluster instead of blocking them, and resumes when there is space', async () => {
   const { clock, devices, volumes, until, id, volume, release, write, end } = await start();
 
   for (const device of devices.values()) device.setState('full');
@@ -98,7 +98,7 @@ it('tells who writes when there is no space, in place of keeping them waiting, a
     for (; written < blocks; written++) await write(written);
   };
   await expect(fill()).rejects.toMatchObject(full);
-  // What there is memory for is taken as ever.
+  // Writes that fit in memory still succeed.
   expect(written).toBeGreaterThan(2);
   expect(clock.monotonicMs() - begunMs).toBeLessThan(30_000);
   await expect(until(volumes.snapshot(id, { id: 's' }))).rejects.toMatchObject(full);
@@ -114,7 +114,7 @@ it('tells who writes when there is no space, in place of keeping them waiting, a
   await end();
 });
 
-it('keeps a volume open that nobody uses, as long as neither store nor log takes what was written', async () => {
+it('keeps an idle volume open while neither the cluster nor the log accepts its writes', async () => {
   const { clock, disk, room, volumes, until, id, release, write, end } = await start();
   room.forBlobs = false;
   disk.faults.capacityBytes = 0;
@@ -126,13 +126,13 @@ it('keeps a volume open that nobody uses, as long as neither store nor log takes
   await until(again.volume.read(0, blockBytes, seen, 0));
   expect(seen[0]).toBe(1);
   again.release();
-  // Whoever makes room by deleting it need not store it first.
+  // Deleting the volume does not require storing its writes first.
   await until(volumes.delete(id));
   await expect(volumes.get(id)).rejects.toMatchObject({ kind: 'missing' });
   await end();
 });
 
-it('deletes snapshots and volumes while every device is full, which makes room', async () => {
+it('deletes snapshots and volumes on a full cluster, which frees space', async () => {
   const { clock, devices, volumes, until, id, release, write, end } = await start();
   await write(0);
   for (const snapshot of ['one', 'two']) await until(volumes.snapshot(id, { id: snapshot }));
@@ -145,7 +145,7 @@ it('deletes snapshots and volumes while every device is full, which makes room',
   expect(await blobs()).not.toEqual([]);
 
   for (const device of devices.values()) device.setState('full');
-  // It is still open, and holds what cannot be stored.
+  // The volume is still open, with writes that cannot be stored.
   await write(1);
   release();
   await until(volumes.deleteSnapshot(id, 'one'));

@@ -1,4 +1,4 @@
-/** Opening, reading and trimming on a store that has a capacity and has reached it. */
+/** Opening, reading and trimming volumes on a full cluster. */
 import { describe, expect, it } from 'vitest';
 import type { Blobs } from '#cluster';
 import {
@@ -31,7 +31,7 @@ const storeFull = { kind: 'busy', code: 'store-full' };
 /** Headers, checksums and checkpoints. */
 const overheadBytes = 2 * blockBytes;
 
-/** One gateway after another over the same store, and what their guests expect to read. */
+/** Successive gateways over one cluster, and the content that their guests expect. */
 class Cloud {
   readonly clock = new VirtualClock();
   readonly store = new MemoryStore();
@@ -124,7 +124,7 @@ class Cloud {
     return id;
   }
 
-  /** Opens the volume for one visit of a client. */
+  /** Opens the volume for the duration of `work`. */
   async visit(id: string, work: (disk: Guest) => Promise<unknown> = async () => {}): Promise<void> {
     const { volume, release } = await this.until(this.volumes.open(id));
     const expected = this.expected.get(id) ?? Buffer.alloc(0);
@@ -151,7 +151,7 @@ class Cloud {
     }
   }
 
-  /** A closed volume with so many blocks in the store. */
+  /** Creates a closed volume with `count` stored blocks. */
   async stored(count: number, more: Partial<CreateVolume> = {}): Promise<string> {
     const id = await this.create(more);
     await this.visit(id, (disk) => disk.write(0, count));
@@ -177,8 +177,8 @@ const kinds: Record<string, (cloud: Cloud) => Promise<string>> = {
   cloned: async (cloud) => cloud.stored(64, { from: { volume: await cloud.stored(80) } }),
 };
 
-describe.each(Object.entries(kinds))('a %s volume on a full store', (kind, make) => {
-  it('gives back trimmed space, closes and opens', async () => {
+describe.each(Object.entries(kinds))('a %s volume on a full cluster', (kind, make) => {
+  it('frees trimmed space, closes and opens', async () => {
     const cloud = await new Cloud().start();
     const id = await make(cloud);
     cloud.fill();
@@ -193,7 +193,7 @@ describe.each(Object.entries(kinds))('a %s volume on a full store', (kind, make)
     await cloud.visit(id);
   });
 
-  it('gives back scattered trims, though its client leaves at once', async () => {
+  it('frees scattered trims, although its client disconnects immediately', async () => {
     const cloud = await new Cloud().start();
     const id = await make(cloud);
     cloud.fill();
@@ -207,7 +207,7 @@ describe.each(Object.entries(kinds))('a %s volume on a full store', (kind, make)
     await cloud.visit(id);
   });
 
-  // Without room, a FLUSH of a replicated volume fails, and a power loss takes what was not flushed.
+  // On a full cluster, FLUSH fails for a replicated volume, so a power loss would lose data.
   const ends = kind === 'replicated' ? (['kill'] as const) : (['stop', 'kill', 'power'] as const);
   it.each(ends)('is read with its unstored writes after a %s, and then trimmed', async (how) => {
     const cloud = await new Cloud().start();
@@ -233,7 +233,7 @@ describe.each(Object.entries(kinds))('a %s volume on a full store', (kind, make)
   });
 });
 
-it('opens a volume that was attached when the store filled, and was killed or closed', async () => {
+it('opens a volume that was attached when the cluster filled, after a kill or a close', async () => {
   for (const how of ['kill', 'stop'] as const) {
     const cloud = await new Cloud().start();
     const id = await cloud.create();
@@ -247,7 +247,7 @@ it('opens a volume that was attached when the store filled, and was killed or cl
   }
 });
 
-it('stores recovered writes by itself when there is space again', async () => {
+it('uploads recovered writes automatically when there is space again', async () => {
   const cloud = await new Cloud().start();
   const id = await cloud.stored(8);
   cloud.fill();
@@ -263,7 +263,7 @@ it('stores recovered writes by itself when there is space again', async () => {
   await cloud.visit(id);
 });
 
-it('lends nothing to writes, however often their client comes back or trims a little', async () => {
+it('never lets writes use the reserve, despite reconnects and small trims', async () => {
   const cloud = await new Cloud().start();
   const id = await cloud.stored(8);
   cloud.fill();
@@ -281,7 +281,7 @@ it('lends nothing to writes, however often their client comes back or trims a li
 it('trims while unstored writes occupy all memory, and never stores those that were trimmed', async () => {
   const cloud = await new Cloud().start();
   const [writer, other] = [await cloud.stored(16), await cloud.stored(32)];
-  // So much is missing that the space freed below lets no write through.
+  // The deficit is so large that the space freed below admits no write.
   cloud.fill(-(2 ** 20));
   cloud.reserveBytes = 2 ** 20 + 3 * settings.segmentBytes;
   const usedBytes = cloud.usedBytes;
@@ -300,7 +300,7 @@ it('trims while unstored writes occupy all memory, and never stores those that w
   for (const id of [writer, other]) await cloud.visit(id);
 });
 
-it('deletes nothing, in the store or in the log, before the head names the checkpoint', async () => {
+it('deletes no segment or log before the head names the checkpoint', async () => {
   const cloud = await new Cloud().start();
   const id = await cloud.stored(16);
   cloud.fill();
@@ -337,7 +337,7 @@ it('keeps trimmed data for a snapshot, which can be read, and frees it with the 
   expect(cloud.freeBytes).toBeGreaterThan(32 * blockBytes - overheadBytes);
 });
 
-it('frees what a revert left behind when its snapshot is deleted', async () => {
+it('frees the data that a revert abandoned when its snapshot is deleted', async () => {
   const cloud = await new Cloud().start();
   const id = await cloud.stored(8);
   const { volumes } = cloud;
@@ -351,7 +351,7 @@ it('frees what a revert left behind when its snapshot is deleted', async () => {
   expect(cloud.freeBytes).toBeGreaterThan(32 * blockBytes - overheadBytes);
 });
 
-it('frees trimmed space of an attached volume before the store is full', async () => {
+it('frees trimmed space of an attached volume before the cluster is full', async () => {
   const cloud = await new Cloud().start();
   await cloud.visit(await cloud.stored(32), async (disk) => {
     await disk.trim(0, 32);

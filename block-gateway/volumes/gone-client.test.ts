@@ -1,4 +1,4 @@
-/** A client that lost its connection comes again and goes on: what it had asked for before, and waited, must not land on what it writes now. */
+/** Queued requests of a closed connection must not overwrite the client's later writes. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   createMetrics,
@@ -20,7 +20,7 @@ const local: NbdClient = { local: true, tls: false };
 const old = Buffer.alloc(mib / 2, 0xaa);
 const fresh = Buffer.alloc(blockBytes, 0xbb);
 
-describe('what waits for a client that is gone', () => {
+describe('a queued request of a disconnected client', () => {
   let store: MemoryStore;
   let clock: VirtualClock;
   let volumes: VolumesOfGateway;
@@ -57,7 +57,7 @@ describe('what waits for a client that is gone', () => {
     return block[0];
   }
 
-  it.each(['write', 'zero'] as const)('for a limit is never done (%s)', async (kind) => {
+  it.each(['write', 'zero'] as const)('is dropped if it waits for QoS (%s)', async (kind) => {
     const qos = { writeIops: 1, burstS: 1 };
     const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: mib, qos });
     const before = await attach(id);
@@ -80,7 +80,7 @@ describe('what waits for a client that is gone', () => {
     after.release();
   });
 
-  it('for memory is never done', async () => {
+  it('is dropped if it waits for memory', async () => {
     const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: mib });
     const before = await attach(id);
     store.hook = async (operation) => {
@@ -104,8 +104,8 @@ describe('what waits for a client that is gone', () => {
   });
 });
 
-describe('a hypervisor that connects again', () => {
-  it('ends its connection before, and nobody else', async () => {
+describe('a hypervisor that reconnects', () => {
+  it('closes its previous connection and no other', async () => {
     const store = new MemoryStore();
     const volumes = await createVolumes({
       tables: store.tables,
@@ -134,7 +134,7 @@ describe('a hypervisor that connects again', () => {
     };
     const open = [
       await join('first', mine.exportName, 'h1'),
-      // Where a guest moves to, another disk, and a tool of several connections.
+      // A migration target, another disk, and a client with several connections.
       await join('next holder', next.exportName, 'h2'),
       await join('other', other.exportName, 'h1'),
       await join('tool', other.exportName),

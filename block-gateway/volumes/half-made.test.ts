@@ -1,4 +1,4 @@
-/** Volumes whose making failed half-way, or seemed to: the next attempt, and whoever made another under the same id, lose nothing. */
+/** Failed or uncertain volume creations must not harm retries, or volumes that reuse the ID. */
 import { describe, expect, it } from 'vitest';
 import type { RowRef, Tables } from '#cluster';
 import {
@@ -43,7 +43,7 @@ async function firstByte(volumes: VolumesOfGateway, offset: number): Promise<num
   return block[0];
 }
 
-/** Answers `no-quorum` to writes of that volume's head after they took effect, as often as it is told. */
+/** Fails the first `failures` head writes with `no-quorum` after they took effect. */
 function doubtful(tables: Tables, failures: number): Tables {
   let left = failures;
   const doubt = async <T>({ table, partition }: RowRef, work: Promise<T>): Promise<T> => {
@@ -58,7 +58,7 @@ function doubtful(tables: Tables, failures: number): Tables {
   };
 }
 
-it('deletes a volume at the next attempt when it could not be taken off the list', async () => {
+it('deletes a volume at the next attempt if its index row could not be removed', async () => {
   const store = new MemoryStore();
   let isDown = false;
   const tables: Tables = {
@@ -127,8 +127,8 @@ it('deletes a volume that another attempt begins to delete meanwhile', async () 
   await volumes.close();
 });
 
-describe('a clone whose row was written although that failed', () => {
-  it.each([1, 2, 3])('keeps what it shares (%i failures)', async (failures) => {
+describe('a clone whose head write took effect but reported a failure', () => {
+  it.each([1, 2, 3])('keeps its shared data (%i failures)', async (failures) => {
     const store = new MemoryStore();
     const clock = new VirtualClock();
     const volumes = await gateway(store, clock, 'g', doubtful(store.tables, failures));
@@ -140,7 +140,7 @@ describe('a clone whose row was written although that failed', () => {
     const make = () =>
       volumes.create({ id, name: 'clone', project: 'p', from: { volume: source.id } });
     await expect(make()).rejects.toThrow('Too few devices');
-    // Whoever asked asks again until somebody answers.
+    // The caller retries until it gets a reply.
     let made: string | undefined;
     for (let tries = 0; made !== 'ready' && tries < failures; tries++)
       made = await make().then(({ state }) => state, messageOf);
@@ -158,14 +158,14 @@ describe('a clone whose row was written although that failed', () => {
   });
 });
 
-describe('a volume that another controller has made under the same id', () => {
+describe('a volume that another controller has created under the same ID', () => {
   async function* halves(between: Promise<void>) {
     yield Buffer.alloc(blockBytes, 0x11);
     await between;
     yield Buffer.alloc(blockBytes, 0x11);
   }
 
-  it('stays when the first, which was stalled, gives up', async () => {
+  it('survives when the stalled first attempt rolls back', async () => {
     const store = new MemoryStore();
     const clock = new VirtualClock();
     const one = await gateway(store, clock, 'one');
@@ -189,7 +189,7 @@ describe('a volume that another controller has made under the same id', () => {
     await two.close();
   });
 
-  it('is neither taken nor filled by the first, which was stalled before it opened its own', async () => {
+  it('is neither opened nor filled by a first attempt that stalled before its open', async () => {
     const store = new MemoryStore();
     const clock = new VirtualClock();
     const { promise: stalled, resolve: goOn } = Promise.withResolvers<void>();
@@ -218,7 +218,7 @@ describe('a volume that another controller has made under the same id', () => {
     await volume.write(0, Buffer.alloc(blockBytes, 0x99), 0, blockBytes);
     goOn();
     expect(await first).toContain('Volume not found');
-    // Whoever lost a volume finds out within its lease.
+    // A gateway notices a takeover within its lease.
     for (let at = 0; at < 50; at++) await clock.advance(1000);
     await volume.write(blockBytes, Buffer.alloc(blockBytes, 0x99), 0, blockBytes);
     await volume.settle();
@@ -228,7 +228,7 @@ describe('a volume that another controller has made under the same id', () => {
     await two.close();
   });
 
-  it('stays when both began in the same millisecond at one gateway', async () => {
+  it('survives when both attempts began in the same millisecond at one gateway', async () => {
     const volumes = await gateway(new MemoryStore(), new VirtualClock());
     const create = () =>
       volumes.create({

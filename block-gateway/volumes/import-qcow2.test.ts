@@ -21,7 +21,7 @@ const create = (name: string) => {
   return world.volumes.create({ name, project: 'p', sizeBytes: 8 * mib, from });
 };
 
-it('a volume becomes what a compressed qcow2 file holds', async () => {
+it('imports a compressed qcow2 file', async () => {
   const expected = Buffer.alloc(8 * mib);
   seededRandom(1).bytes(300_000).copy(expected, 100_000);
   seededRandom(2)
@@ -35,7 +35,7 @@ it('a volume becomes what a compressed qcow2 file holds', async () => {
   expect(content.equals(expected)).toBe(true);
 });
 
-it('images that refer to other files, and other formats, are refused and leave nothing', async () => {
+it('images that refer to other files, and other formats, are rejected without leftovers', async () => {
   writeFileSync(join(world.folder, 'base.raw'), Buffer.alloc(mib, 7));
   qemuImg('create', '-q', '-f', 'qcow2', '-b', 'base.raw', '-F', 'raw', 'backed.qcow2');
   const dataFile = `data_file=${join(world.folder, 'data')}`;

@@ -4,7 +4,7 @@ import type { Tables } from '#cluster';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { settleIndex } from './index-rows.ts';
 
-it('gives up when another writes the row before every try', async () => {
+it('gives up if the index row changes before every try', async () => {
   const { tables } = new MemoryStore();
   const other = { meta: Buffer.from('{}'), bytes: 0, body: Buffer.alloc(0) };
   let tries = 0;

@@ -1,4 +1,4 @@
-/** Incremental backups when an instant is involved: it is in the middle of a segment, and reclaim moves what was written there before and after it. */
+/** Incremental backups of a point in time inside a segment that garbage collection rewrites. */
 import { expect, it } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import { MemoryBackups } from '../testing/memory-backups.ts';
@@ -12,7 +12,7 @@ const blockBytes = 4096;
 it.each([
   ['the parent is a backup of an instant', false],
   ['the volume was reverted to an instant after the parent', true],
-])('an incremental backup has what changed when %s', async (_name, reverts) => {
+])('an incremental backup has all changes when %s', async (_name, reverts) => {
   const clock = new VirtualClock();
   const gateway = (store = new MemoryStore()) =>
     createVolumes({
@@ -57,7 +57,7 @@ it.each([
   const parent = await volumes.backup({ ...backup, id: 'b1', snapshot: 's1', prefix: 'v/1' });
   if (reverts) await volumes.revert(id, { atMs });
 
-  // Its neighbours are written again and again, and reclaim empties the segment.
+  // Overwriting its neighbors makes garbage collection empty the segment.
   const { volume, release } = await volumes.open(id);
   for (let turn = 0; turn < 60; turn++) {
     for (let block = 1; block <= 12; block++) await write(block, turn + 1);

@@ -1,6 +1,6 @@
 /**
- * The row of a snapshot arrives after somebody else has opened the volume: that opening did not see it, and has deleted what it refers to. Nobody is
- * told of such a snapshot, and a repeated request makes it again.
+ * A snapshot's row arrives after another gateway opened the volume and deleted the row's data. No
+ * client may see such a snapshot, and a retry must create it again.
  */
 import { describe, expect, it } from 'vitest';
 import type { RowRef, Tables } from '#cluster';
@@ -27,11 +27,11 @@ type Meddle = <T>(write: () => Promise<T>) => Promise<T>;
 class Scene {
   readonly store = new MemoryStore();
   readonly clock = new VirtualClock();
-  /** Gets every write to the row of a pin, of whichever gateway. */
+  /** Intercepts every gateway's writes to pin rows. */
   meddleWithEach: Meddle | undefined;
   private gateways = 0;
 
-  /** `meddle` gets this gateway's first write to the row of a pin. */
+  /** `meddle` intercepts this gateway's first write to a pin row. */
   gateway(meddle?: Meddle): Promise<VolumesOfGateway> {
     const { store, clock } = this;
     let first = meddle;
@@ -96,7 +96,7 @@ async function bytesOfSnapshot(volumes: VolumesOfGateway): Promise<number[]> {
   return [...new Set(content)];
 }
 
-/** The first try fails; its row comes to light when this says so. */
+/** Fails the first try, and returns a function that delivers its row late. */
 async function failedTry(scene: Scene): Promise<() => Promise<unknown>> {
   const writes: (() => Promise<unknown>)[] = [];
   const first = await scene.create((write) => {
@@ -116,9 +116,9 @@ const requests = {
   together: (volumes: VolumesOfGateway) => volumes.snapshotTogether(new Map([[id, 's']])),
 };
 
-describe.each(['alone', 'together'] as const)('a snapshot that is asked for again %s', (how) => {
+describe.each(['alone', 'together'] as const)('a snapshot that is requested again %s', (how) => {
   it.each(['at rest', 'open', 'opened afterwards'])(
-    'is whole when the row of the first try came late to a volume that is %s',
+    "is intact when the first try's row arrives late at a volume that is %s",
     async (state) => {
       const scene = new Scene();
       const arrive = await failedTry(scene);
@@ -136,7 +136,7 @@ describe.each(['alone', 'together'] as const)('a snapshot that is asked for agai
   );
 });
 
-it('a row that came late is no snapshot, and stops neither reclaim nor deletion', async () => {
+it('a late row is not a snapshot, and blocks neither garbage collection nor deletion', async () => {
   const scene = new Scene();
   await (await failedTry(scene))();
   const volumes = await scene.gateway();
@@ -151,7 +151,7 @@ it('a row that came late is no snapshot, and stops neither reclaim nor deletion'
 });
 
 it.each(['none', 'its own'])(
-  'a gateway that stood still while the volume was taken tells of no snapshot, and leaves the next one %s',
+  'a gateway that stalled during a takeover reports no snapshot, and leaves the next one %s',
   async (made) => {
     const scene = new Scene();
     const reached = Promise.withResolvers<void>();
@@ -178,7 +178,7 @@ it.each(['none', 'its own'])(
 );
 
 it.each(['opening', 'snapshot'])(
-  'the next %s gives back the room of an old draft',
+  'the next %s frees the space of an old draft',
   async (next) => {
     const scene = new Scene();
     const { store, clock } = scene;
@@ -208,7 +208,7 @@ it.each(['opening', 'snapshot'])(
   },
 );
 
-it('a snapshot whose confirmation had no answer outlives the drafts', async () => {
+it('a snapshot whose confirmation got no reply survives the removal of drafts', async () => {
   const scene = new Scene();
   const volumes = await scene.create();
   const { tables } = scene.store;
@@ -229,7 +229,7 @@ it('a snapshot whose confirmation had no answer outlives the drafts', async () =
   expect(await bytesOfSnapshot(await scene.gateway())).toEqual([2]);
 });
 
-it('a snapshot whose draft is taken back each time is refused', async () => {
+it('a snapshot fails if its draft is withdrawn at every try', async () => {
   const scene = new Scene();
   const volumes = await scene.create();
   scene.meddleWithEach = async (write) => {
@@ -244,7 +244,7 @@ it('a snapshot whose draft is taken back each time is refused', async () => {
 });
 
 it.each(['deletes', 'repeats'])(
-  'a gateway that has lost the volume %s a snapshot, and leaves what a revert to it has brought back',
+  'a gateway that has lost the volume %s a snapshot without deleting data that a revert restored',
   async (does) => {
     const scene = new Scene();
     const reached = Promise.withResolvers<void>();

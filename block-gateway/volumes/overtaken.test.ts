@@ -1,4 +1,4 @@
-/** A request stands still at any of its calls for rows, while its repeat succeeds and users go on. When it wakes, it undoes nothing that they were told. */
+/** A request stalls at any row call while its retry succeeds. It must undo nothing afterwards. */
 // @slow
 import { expect, it } from 'vitest';
 import {
@@ -17,7 +17,7 @@ import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 const [a, b] = ['00000000-0000-4000-8000-00000000000a', '00000000-0000-4000-8000-00000000000b'];
 const [c, d] = ['00000000-0000-4000-8000-00000000000c', '00000000-0000-4000-8000-00000000000d'];
 const sectorBytes = 512;
-/** A call has a step before and one after its effect, and the latter is nearly the next call's first. */
+/** The step after one call nearly equals the step before the next, so skip every second. */
 const stride = casesOf({ usual: 2, all: 1 });
 
 type Request = (volumes: VolumesOfGateway) => Promise<unknown>;
@@ -27,7 +27,7 @@ class Scene {
   private readonly clock = new VirtualClock();
   private gateways = 0;
 
-  /** Each piece of work has a gateway of its own, which closes afterwards. */
+  /** Runs `work` at a new gateway, which is closed afterwards. */
   async at<T>(work: (volumes: VolumesOfGateway) => Promise<T>, store = this.store): Promise<T> {
     const volumes = await createVolumes({
       tables: store.tables,
@@ -78,7 +78,7 @@ class Scene {
     });
   }
 
-  /** Runs the request up to its `step`; undefined when it has fewer. Otherwise returns how to let it run to its end. */
+  /** Stalls the request at `step`, and returns how to resume it. Undefined if it ends earlier. */
   async stall(request: Request, step: number): Promise<(() => Promise<void>) | undefined> {
     const reached = Promise.withResolvers<true>();
     const woken = Promise.withResolvers<void>();
@@ -93,13 +93,13 @@ class Scene {
         await woken.promise;
       };
       await request(volumes).catch((error: unknown) => {
-        // Nobody waits for its answer any more.
+        // The stalled request's own result is irrelevant.
         if (!isFailure(error) || error.kind === 'bug') throw error;
       });
       view.hook = () => Promise.resolve();
     }, view);
     if ((await Promise.race([reached.promise, ended])) !== true) return undefined;
-    // What the request does side by side goes on as far as it can.
+    // Lets the request's concurrent calls proceed as far as they can.
     await this.clock.advance(1);
     return () => {
       woken.resolve();
@@ -107,7 +107,7 @@ class Scene {
     };
   }
 
-  /** What an operator does about a gateway that stands still. */
+  /** Takes the volume from the stalled gateway by force. */
   async takeAway(): Promise<void> {
     for (const id of [a, b])
       await untilEnded(
@@ -118,7 +118,7 @@ class Scene {
 }
 
 it.each([0, 1, 15])(
-  'a revert does not take back what was written after its repeat and %i more',
+  'a stalled revert keeps the writes made after its retry and %i more reverts',
   async (more) => {
     const revert: Request = (volumes) => volumes.revert(a, { snapshot: 's' }, 'operation-1');
     let step = 1;
@@ -141,13 +141,13 @@ it.each([0, 1, 15])(
   },
 );
 
-it('a revert does not take back another one that came after it', async () => {
+it('a stalled revert does not undo a later revert', async () => {
   const scene = new Scene();
   await scene.create();
   await scene.at((volumes) => volumes.snapshot(a, { id: 's' }));
   await scene.write(a, 2);
   await scene.at((volumes) => volumes.snapshot(a, { id: 't' }));
-  // After it has read the content row and the head.
+  // Stalls after it has read the content row and the head.
   const wake = await scene.stall((volumes) => volumes.revert(a, { snapshot: 's' }), 5);
   await scene.at((volumes) => volumes.revert(a, { snapshot: 't' }));
   expect(wake).toBeDefined();
@@ -155,7 +155,7 @@ it('a revert does not take back another one that came after it', async () => {
   expect(await scene.read(a)).toBe(2);
 });
 
-/** What the volume service does for a reimage: `a` gets the content of `b`. */
+/** A reimage as the volume API performs it: `a` gets the content of `b`. */
 const replacementOf =
   (id: string, keep: 'new' | 'old'): Request =>
   async (volumes) => {
@@ -199,7 +199,7 @@ it.each([
 );
 
 it.each(['nothing', 'one of them'])(
-  'snapshots of several volumes stay as the repeat made them, when an earlier try had left %s',
+  'a retried group snapshot survives its stalled first try, when an earlier try had left %s',
   async (left) => {
     const wanted = new Map([a, b].map((id) => [id, 's']));
     const together: Request = (volumes) => volumes.snapshotTogether(wanted);

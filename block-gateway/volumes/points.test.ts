@@ -1,4 +1,4 @@
-/** Snapshots, clones, instants and reverts against arrays of bytes: random histories over a small family of volumes. */
+/** Random histories of snapshots, clones, points in time and reverts, checked against a model. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,11 +24,11 @@ interface Known {
   content: Buffer;
   readonly retentionS: number;
   readonly snapshots: Map<string, Buffer>;
-  /** Contents at instants, oldest first. */
+  /** The content at earlier times, oldest first. */
   readonly past: { readonly atMs: number; readonly content: Buffer }[];
 }
 
-describe('points of volumes', () => {
+describe('snapshots, clones and points in time', () => {
   let folder: string;
   let store: MemoryStore;
   let volumes: VolumesOfGateway;
@@ -175,7 +175,7 @@ describe('points of volumes', () => {
   }
 
   it.each(seedsOf({ usual: 2, all: 4 }))(
-    'are what they were, and leave nothing behind (seed %i)',
+    'keep their content and leak no data (seed %i)',
     async (seed) => {
       const random = seededRandom(seed);
       const family = [await make('first', 3600), await make('second', 0), await make('third', 20)];
@@ -188,7 +188,7 @@ describe('points of volumes', () => {
         }
       }
       for (const known of family) await check(known);
-      // In an order of its own: sources may go before their clones.
+      // Sorted by random ID, so sources may be deleted before their clones.
       for (const known of family.sort((a, b) => (a.id < b.id ? -1 : 1))) {
         for (const snapshot of known.snapshots.keys())
           await volumes.deleteSnapshot(known.id, snapshot);

@@ -1,4 +1,4 @@
-/** The last clones of an image go while others are made: none is refused, and what they share stays for as long as one of them is there. */
+/** An image's last clones are deleted while new ones are created, which all share one pin. */
 import { Buffer } from 'node:buffer';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
@@ -21,7 +21,7 @@ let store: MemoryStore;
 beforeEach(async () => {
   random = seededRandom(5);
   store = new MemoryStore();
-  // Every operation of the store takes its own time, so that they meet in ever other ways.
+  // Random delays vary the interleaving of cluster operations.
   store.hook = async () => {
     await turns(20);
   };
@@ -40,12 +40,12 @@ beforeEach(async () => {
 });
 afterEach(() => volumes.close());
 
-/** Lets others go on for a while. */
+/** Yields for a random number of turns. */
 async function turns(most: number): Promise<void> {
   for (let turn = random.below(most); turn > 0; turn--) await null;
 }
 
-it('clones come and go at once', async () => {
+it('concurrent creations and deletions of clones all succeed', async () => {
   const stream = (async function* () {
     yield Buffer.alloc(sizeBytes, 7);
   })();

@@ -1,6 +1,6 @@
 /**
- * What volumes' rows lead to is all that is needed of the store: random histories of volumes, snapshots, clones, instants, reverts and backups,
- * after which everything else is deleted, under a running gateway and after a crash, and every content is still there.
+ * Random histories in which every unreferenced blob is deleted, under a running gateway and after a
+ * crash. All volumes, snapshots and backups must stay intact.
  */
 import { describe, expect, it } from 'vitest';
 import {
@@ -196,7 +196,7 @@ class Story {
     }
   }
 
-  /** The power goes, and everything that no row leads to with it. */
+  /** Cuts the power, and deletes all unreferenced blobs. */
   async crashed(): Promise<void> {
     await this.flushAll();
     const store = this.store.survivors();
@@ -210,12 +210,12 @@ class Story {
   }
 }
 
-describe('what volumes refer to', () => {
-  it.each(seedsOf({ usual: 4, all: 40 }))('is all they need (seed %i)', async (seed) => {
+describe('the blob references of volumes', () => {
+  it.each(seedsOf({ usual: 4, all: 40 }))('cover all data that they need (seed %i)', async (seed) => {
     const story = new Story(seed);
     story.volumes = await story.gateway(story.store, story.disk);
     for (let step = 1; step <= steps; step++) {
-      // A pass reads its rows while everything goes on.
+      // A scan runs concurrently with the operations.
       const pass = step % 3 === 0 ? reclaim(story.store) : undefined;
       await story.step();
       await pass;
@@ -230,7 +230,7 @@ describe('what volumes refer to', () => {
     await story.open.close();
   });
 
-  it('leaves alone what a backup is at, and lets go of everything in the end', async () => {
+  it("protect a running backup's data, and release everything in the end", async () => {
     const story = new Story(99);
     story.volumes = await story.gateway(story.store, story.disk);
     for (let step = 0; step < 20; step++) await story.step();
@@ -254,7 +254,7 @@ describe('what volumes refer to', () => {
     await story.open.close();
   });
 
-  it('says nothing, and so stops all freeing, when a checkpoint cannot be read', async () => {
+  it('fail, which stops garbage collection, if a checkpoint is unreadable', async () => {
     const story = new Story(7);
     story.volumes = await story.gateway(story.store, story.disk);
     for (let step = 0; step < 30; step++) await story.step();

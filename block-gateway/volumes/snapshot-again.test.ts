@@ -1,4 +1,4 @@
-/** Snapshots that are asked for again, as controllers do, or while the volume is being opened. */
+/** Snapshots that are retried, or that race with an open of the volume. */
 import { describe, expect, test } from 'vitest';
 import {
   createMetrics,
@@ -35,11 +35,11 @@ async function start() {
 
 const notNow = () => new Failure('unreachable', 'no-quorum', 'Not now');
 
-/** The moments before and after each conditional write of a snapshot: four writes of an open volume, three of one at rest. */
+/** The steps before and after each conditional write: four writes if open, three if closed. */
 const stepsOf = (writes: number) => Array.from({ length: 2 * writes }, (_, step) => step + 1);
 
 test.each(stepsOf(4))(
-  'a snapshot whose first try fails at step %i is there after its second',
+  'a snapshot whose first try fails at step %i exists after the retry',
   async (step) => {
     const { store, volumes, id, snapshot } = await start();
     const { release } = await volumes.open(id);
@@ -54,7 +54,7 @@ test.each(stepsOf(4))(
   },
 );
 
-describe.each(stepsOf(3))('a snapshot of a volume that is opened at step %i is there', (step) => {
+describe.each(stepsOf(3))('a snapshot succeeds when the volume is opened at step %i', (step) => {
   test.each(['at once', 'when it is asked for again'])('%s', async (when) => {
     const { store, volumes, id, snapshot } = await start();
     let opened: OpenVolume | undefined;

@@ -1,4 +1,4 @@
-/** Volumes over bytes that are stored in the cluster already: nothing of them is copied, nothing of them is lost, and what was held is released with the last user. */
+/** Volumes over existing blobs copy no data, and release their hold with the last user. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ import type { StoredBytes } from './stored-bytes.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const mib = 1024 * 1024;
-/** The first of these is larger than a segment can be; the last ends inside a sector. */
+/** The first exceeds a segment's maximum size, and the last ends inside a sector. */
 const lengths = [40 * mib, 3 * mib, 2 * mib + 100];
 const random = seededRandom(5);
 const bytes = seededRandom(7).bytes(lengths.reduce((sum, length) => sum + length, 0));
@@ -26,7 +26,7 @@ let folder: string;
 let store: MemoryStore;
 let volumes: VolumesOfGateway;
 let starts = 10;
-/** Name → the ids that are kept for it. */
+/** The held blob IDs, by the name of the hold. */
 let held: Map<string, readonly string[]>;
 
 async function start(on: MemoryStore): Promise<VolumesOfGateway> {
@@ -61,7 +61,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** As an object would be: every hold has the blobs by reference (here by a copy under other ids, so that a read after the release would fail). */
+/** Mimics an object. Each hold copies the blobs, so that a read after its release fails. */
 function stored(parts: readonly number[] = lengths): StoredBytes {
   const whole = bytes.subarray(
     0,
@@ -105,7 +105,7 @@ async function write(id: string, offset: number, data: Buffer): Promise<void> {
   release();
 }
 
-it('has the bytes, and none of its own', async () => {
+it("reads the blobs' data without storing any", async () => {
   const sizeBytes = 64 * mib;
   const made = await volumes.create({
     name: 'a',
@@ -122,11 +122,11 @@ it('has the bytes, and none of its own', async () => {
   expect(after.subarray(bytes.length).equals(Buffer.alloc(412))).toBe(true);
 });
 
-it('is written over, cloned, snapshotted and reopened like any other', async () => {
+it('can be overwritten, cloned, snapshotted and reopened like any volume', async () => {
   const made = await volumes.create({ name: 'a', project: 'p', from: { bytes: stored() } });
   const change = seededRandom(8).bytes(mib);
   const snapshot = await volumes.snapshot(made.id, { name: 's' });
-  // Over the place where the first blob's two segments meet, and over the end of the blob.
+  // Across the boundary of the first blob's two segments, and across the end of the blob.
   for (const at of [32 * mib - 65_536, 40 * mib - 4096]) await write(made.id, at, change);
   const expected = Buffer.from(bytes);
   for (const at of [32 * mib - 65_536, 40 * mib - 4096]) change.copy(expected, at);
@@ -145,7 +145,7 @@ it('is written over, cloned, snapshotted and reopened like any other', async () 
   expect(store.contents.size).toBe(0);
 });
 
-it('copies what no map can point to, and what has to be sealed', async () => {
+it('copies unaligned blobs, and data that must be encrypted', async () => {
   const odd = [mib + 100, mib];
   const made = await volumes.create({ name: 'a', project: 'p', from: { bytes: stored(odd) } });
   expect(made.shares).toBeUndefined();
@@ -161,13 +161,13 @@ it('copies what no map can point to, and what has to be sealed', async () => {
   ).rejects.toThrow('larger than the volume');
 });
 
-it('cut off anywhere, is made by the next attempt, and leaves nothing of the one before', async () => {
+it('is created by a retry after an interruption at any step, without leftovers', async () => {
   const id = '11111111-2222-4333-8444-555555555555';
   const wanted = { id, name: 'a', project: 'p', from: { bytes: stored([mib, mib]) } };
   for (let cut = 1; ; cut++) {
     let calls = 0;
     store.hook = async () => {
-      // From here on nothing works: so would it be if the process had ended.
+      // All further calls fail, as if the process had died.
       if (++calls >= cut) throw new Error('cut');
     };
     const finished = await volumes.create(wanted).then(

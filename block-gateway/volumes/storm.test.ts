@@ -1,4 +1,4 @@
-/** A thousand random calls, sixteen at a time, over volumes that come and go: the failures are those that were promised, and nothing stays behind. */
+/** A thousand random calls, sixteen at a time, must fail only as documented and leak nothing. */
 import { describe, expect, it } from 'vitest';
 import {
   createMetrics,
@@ -20,7 +20,7 @@ const callsMax = 1000;
 const atOnce = 16;
 const sizeBytes = 1024 * 1024;
 
-/** What a caller who lost a race may hear. */
+/** The failures that are allowed for a caller that lost a race. */
 const expected = [
   'volume-missing',
   'volume-not-ready',
@@ -102,8 +102,8 @@ async function deleteAll(volumes: VolumesOfGateway): Promise<void> {
   }
 }
 
-describe('a storm of calls', () => {
-  it.each(seedsOf({ usual: 3, all: 40 }))('leaves nothing behind (seed %i)', async (seed) => {
+describe('random concurrent calls', () => {
+  it.each(seedsOf({ usual: 3, all: 40 }))('leak no rows or blobs (seed %i)', async (seed) => {
     const store = new MemoryStore();
     const random = seededRandom(seed);
     const clock = new VirtualClock();

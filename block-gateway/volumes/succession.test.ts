@@ -1,6 +1,7 @@
 /**
- * One gateway after the other takes a few volumes by force, does random things with them, and freezes at a random call to the store; earlier ones wake
- * meanwhile and go on, and some calls fail. After each, a gateway that has only the store reads every volume and snapshot.
+ * Successive gateways take volumes by force, run random operations, and freeze at a random cluster
+ * call. Earlier ones resume meanwhile, and some calls fail. After each, a new gateway verifies
+ * every volume and snapshot.
  */
 import { expect, it } from 'vitest';
 import { isFailure, type Random, randomUuid, seededRandom } from '#common';
@@ -17,7 +18,7 @@ const blockBytes = 4096;
 const blocks = 3;
 const sizeBytes = blocks * blockBytes;
 const lives = 12;
-/** Opening a volume that was taken by force takes about a hundred. */
+/** Opening a volume after a forced takeover takes about a hundred steps. */
 const stepsMax = [150, 600];
 const volumesMax = 3;
 const snapshotsMax = 3;
@@ -30,9 +31,9 @@ type Content = string;
 interface Request {
   readonly what: string;
   readonly run: (gateway: FreezingGateway) => Promise<unknown>;
-  /** What is different afterwards; undefined for what has gone. */
+  /** The request's effect. Undefined stands for a deletion. */
   readonly changes: ReadonlyMap<Name, Content | undefined>;
-  /** One that was never answered may rightly take effect at any time. */
+  /** Without a reply it could legally take effect at any time, so it is never resumed. */
   readonly mustNotWake?: boolean;
 }
 
@@ -69,7 +70,7 @@ class Succession {
   private readonly random: Random;
   private readonly gateways: Gateways;
   private readonly known = new Map<Name, Content>();
-  /** Every name that was asked for, with what else than `known` a request without an answer may make of it; `any` for a snapshot that is taken late. */
+  /** For each name, the contents that unanswered requests may produce. `any`: a late snapshot. */
   private readonly maybe = new Map<Name, Set<Content | 'any' | undefined>>();
   private readonly instants: { id: string; atMs: number; content: Content }[] = [];
   private readonly sleepers: (() => Promise<void>)[] = [];
@@ -106,7 +107,7 @@ class Succession {
     for (const [name, content] of request.changes) {
       const maybe = this.maybe.get(name) ?? new Set();
       this.maybe.set(name, maybe);
-      // A deletion of the volume that was not answered may still take a new snapshot along.
+      // An unanswered deletion of the volume may still delete a new snapshot.
       if (this.maybe.get(name.split('@')[0] ?? '')?.has(undefined) === true) maybe.add(undefined);
       if (outcome !== 'done')
         maybe.add(this.known.has(name) || content === undefined ? content : 'any');
@@ -119,7 +120,7 @@ class Succession {
     this.sleepers.push(async () => {
       gateway.wake();
       this.story.push(`  wakes: ${request.what}: ${await gateways.ended(running)}`);
-      // It may not know yet that its volumes were taken.
+      // It may not have noticed yet that its volumes were taken over.
       const awake = { ...gateway, frozen: new Promise<never>(() => {}), hasFrozen: () => false };
       for (let more = this.random.below(4); more > 0; more--) await this.ask(awake, this.request());
       await gateways.ended(gateway.volumes.close().catch(refusal));
@@ -134,7 +135,7 @@ class Succession {
     await clock.advance(10);
   }
 
-  /** A write or revert without an answer is decided by now; a snapshot, clone or deletion may still happen. */
+  /** Unanswered writes and reverts are decided by now, but other requests may still complete. */
   private async check(): Promise<void> {
     const copy = await this.gateways.copy();
     const { volumes } = await copy.start();
@@ -184,7 +185,7 @@ class Succession {
       then && hasRoom && (() => this.create(then, { volume: id, snapshot })),
       hasRoom && (() => this.create(now, { volume: id })),
       !hasRoom && (() => this.delete(id)),
-      // Mostly what is left of a creation or deletion that was cut off.
+      // Usually the remains of an interrupted creation or deletion.
       left && (() => this.delete(left)),
       () => this.other(id),
       () => this.other(id),
@@ -208,7 +209,7 @@ class Succession {
     };
   }
 
-  /** Of what changed since an earlier one, where there is one whose snapshot is still there. */
+  /** Incremental if an earlier backup's snapshot still exists. */
   private backup(volume: string, snapshot: string, content: Content): Request {
     const id = `b${this.turn++}`;
     const earlier = this.backups.filter(
@@ -236,7 +237,7 @@ class Succession {
     };
   }
 
-  /** What changes no content. */
+  /** A request that changes no content. */
   private other(id: string): Request {
     const retentionS = this.random.below(3) * 30;
     const durability = this.random.below(2) === 0 ? 'replicated' : 'local';
@@ -311,7 +312,7 @@ class Succession {
 }
 
 it.each(seedsOf({ usual: 5, all: 100 }))(
-  'volumes and snapshots are what was answered (seed %i)',
+  'volumes and snapshots match the acknowledged requests (seed %i)',
   async (seed) => {
     const succession = new Succession(seed);
     try {

@@ -1,4 +1,4 @@
-/** A gateway freezes at any of its calls to the store, and another takes its volume by force and goes on. What the first does when it wakes hurts nothing. */
+/** A gateway freezes at any cluster call and loses its volume. Resuming must do no harm. */
 // @slow
 import { expect, it } from 'vitest';
 import type { Failure } from '#common';
@@ -30,7 +30,7 @@ function snapshot(name: string): Request {
   return (volumes) => volumes.snapshot(id, { id: name });
 }
 
-/** This and the next two are refused where the first gateway had deleted the snapshot, or not yet made it. */
+/** This and the next two fail if the first gateway has deleted or not created the snapshot. */
 function forget(name: string): Request {
   return (volumes) => attempt(() => volumes.deleteSnapshot(id, name));
 }
@@ -45,13 +45,13 @@ const create: Request = (volumes) => volumes.create({ id, name: 'now', project: 
 const takeAway: Request = (volumes) => volumes.detach(id, 'none', { force: true });
 const close: Request = (volumes) => volumes.close();
 
-/** At a new gateway, one after the other. */
+/** Runs the requests in order at a new gateway. */
 async function run(gateways: Gateways, ...requests: Request[]): Promise<void> {
   const { volumes } = await gateways.start();
   for (const request of requests) await gateways.ended(request(volumes));
 }
 
-/** Each different byte of the volume, its clone and its snapshots, as a gateway finds them that takes the volume now. */
+/** The distinct bytes of the volume, its clone and its snapshots, read after a takeover. */
 async function contents(gateways: Gateways): Promise<Record<string, number[]>> {
   const found: Record<string, number[]> = {};
   await run(await gateways.copy(), takeAway, async (volumes) => {
@@ -70,7 +70,7 @@ async function contents(gateways: Gateways): Promise<Record<string, number[]>> {
   return found;
 }
 
-/** The first gateway's work up to its `step`; undefined when it has fewer. Otherwise returns how to let it end the request that it is at, and close. */
+/** Freezes the first gateway at `step`, and returns how to resume and close it, if it froze. */
 async function freeze(gateways: Gateways, step: number) {
   const { volumes, freezeIn, frozen, hasFrozen, wake } = await gateways.start();
   freezeIn(step);
@@ -90,7 +90,7 @@ async function freeze(gateways: Gateways, step: number) {
   };
 }
 
-/** A call has a step before and one after its effect, and the latter is nearly the next call's first. */
+/** The step after one call nearly equals the step before the next, so skip every second. */
 const stride = casesOf({ usual: 2, all: 1 });
 
 it.each<[string, Request[]]>([
@@ -109,7 +109,7 @@ it.each<[string, Request[]]>([
     const wake = await freeze(gateways, step);
     if (wake === undefined) break;
     await run(gateways, takeAway, ...next);
-    // The first gateway may still delete these two, and make the second.
+    // The first gateway may still delete these two, and create the second.
     const { s: _s, u: _u, ...before } = await contents(gateways);
 
     await wake();
@@ -120,7 +120,7 @@ it.each<[string, Request[]]>([
   expect(step).toBeGreaterThan(50);
 });
 
-it('a deletion of a clone that was cut off does not stop reclaim when its parent goes on', async () => {
+it('an interrupted deletion of a clone does not block garbage collection after its parent changes', async () => {
   const made = new Gateways(smallSettings);
   await run(made, create, fill(1), close);
   await run(made, snapshot('s'), clone, fill(2), forget('s'), close);
@@ -166,7 +166,7 @@ it('a gateway that froze while it opened the volume acknowledges no write after 
   expect(refused).toBeGreaterThan(0);
 });
 
-it('a deletion that another has overtaken reports no damage', async () => {
+it('a deletion that another has overtaken reports no corruption', async () => {
   const made = new Gateways(smallSettings);
   await run(made, create, fill(1), close);
   let step = 1;

@@ -1,4 +1,4 @@
-/** Snapshots of several volumes at one instant, while somebody writes to one after the other. */
+/** Group snapshots, while a client writes to the volumes in turn. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -66,13 +66,13 @@ it('cuts all volumes between the same two writes', async () => {
       sector.writeUInt32LE(count, 0);
       for (const { volume } of [first, second]) {
         await volume.write(0, sector, 0, 512);
-        // As a client would: the next request comes after the last answer.
+        // Like a real client, send the next request in a later event loop iteration.
         await new Promise((resolve) => setImmediate(resolve));
       }
     }
   })();
   for (let turn = 0; turn < 20; turn++) {
-    // One of them has something to finish first, and the other would not wait.
+    // Delays one volume, so that the barrier has to hold back the other.
     const busy = volumes.snapshot(ids[turn % 2] ?? a, { id: `before${turn}` });
     await volumes.snapshotTogether(named(`s${turn}`));
     await busy;
@@ -87,7 +87,7 @@ it('cuts all volumes between the same two writes', async () => {
   second.release();
 });
 
-it('makes all or none, and all again when some were left', async () => {
+it('creates all snapshots or none, and recreates all if only some exist', async () => {
   await expect(
     volumes.snapshotTogether(new Map([...named('s'), ['no-volume', 's']])),
   ).rejects.toMatchObject({ kind: 'missing' });
@@ -101,13 +101,13 @@ it('makes all or none, and all again when some were left', async () => {
   expect(await volumes.snapshotTogether(named('s'))).toEqual(made);
 });
 
-it('makes them when an attempt was cut off while it took back what it had made', async () => {
+it('creates the snapshots after an attempt was interrupted during its rollback', async () => {
   await volumes.snapshot(a, { id: 's' });
   await changePin(store.tables, a, 's', (pin) => ({ ...pin, state: 'hidden' }));
   expect(await volumes.snapshotTogether(named('s'))).toHaveLength(2);
 });
 
-it('leaves those alone that another attempt has found, when one fails late', async () => {
+it('does not roll back snapshots that another attempt has returned', async () => {
   const answer = Promise.withResolvers<void>();
   let isHeld = false;
   const confirmed = () =>
@@ -115,7 +115,7 @@ it('leaves those alone that another attempt has found, when one fails late', asy
       ({ ref, row }) => ref.table === 'volume-pin' && decodePin(row.meta).isDraft !== true,
     );
   store.hook = async () => {
-    // The answer to the write that confirms the second row.
+    // Holds back the reply to the write that confirms the second row.
     if (isHeld || confirmed().length < 2) return;
     isHeld = true;
     await answer.promise;
@@ -131,7 +131,7 @@ it('leaves those alone that another attempt has found, when one fails late', asy
   expect(await snapshots()).toEqual(told);
 });
 
-it('does not wait for ever where two sets share volumes', async () => {
+it('does not deadlock when two groups share volumes', async () => {
   const turned = new Map([...named('t')].reverse());
   const made = await Promise.all([
     volumes.snapshotTogether(named('s')),

@@ -1,6 +1,7 @@
 /**
- * Two controllers make one volume, and each stands still at any of its writes of rows; the first may hear that this write failed, although it took effect.
- * From the moment that either says "done", the volume is in use and stays. The same when one makes a clone while the other deletes what it is made of.
+ * Two controllers create one volume, and each stalls at any row write. The first may see a write
+ * fail although it took effect. Once either reports success, the volume must persist. The same
+ * holds when one creates a clone while the other deletes its source.
  */
 // @slow
 import { expect, it } from 'vitest';
@@ -90,7 +91,7 @@ class Race {
     this.kind = kind;
   }
 
-  /** Each goes as far as its stall, and then each to its end. Work says whether the volume is there now. */
+  /** Runs each up to its stall, then both to the end. Each returns whether the volume exists. */
   private async interleave(
     stalls: readonly Stall[],
     works: readonly ((volumes: VolumesOfGateway) => Promise<boolean>)[],
@@ -145,7 +146,7 @@ class Race {
     for (const { volumes } of makers) await volumes.close();
   }
 
-  /** The volume has a clone, so its deletion leaves a head. One deletion stands still, while another controller deletes the volume too and makes it again. */
+  /** Stalls the deletion of a cloned volume, while another controller deletes and recreates it. */
   async afterStalledDeletion(stall: Stall): Promise<void> {
     const wanted = { name: 'v', project: 'p', sizeBytes };
     await this.at(async (volumes) => {
@@ -191,9 +192,9 @@ class Race {
     });
   }
 
-  /** At a gateway that lives for just that. */
+  /** Runs `work` at a temporary gateway. */
   private async at<T>(work: (volumes: VolumesOfGateway) => Promise<T>): Promise<T> {
-    // The makers close what they had opened for themselves.
+    // Lets the controllers close their idle volumes.
     await this.clock.advance(3 * smallSettings.idleCloseMs);
     const volumes = await this.gateway();
     let isOver = false;
@@ -255,7 +256,7 @@ async function isDone(work: Promise<unknown>): Promise<boolean> {
   }
 }
 
-/** The first stalls at each of its steps. The second's steps are spread, and shift with the first's and with `shift`. */
+/** The first stalls at every step, and the second at a sample that varies with `shift`. */
 async function atAllSteps(
   { fails, shift }: { fails: boolean; shift: number },
   race: (stalls: readonly Stall[]) => Promise<void>,
@@ -278,7 +279,7 @@ async function atAllSteps(
 const kinds = Object.keys(sources) as Kind[];
 
 it.each(kinds.flatMap((kind) => [false, true].map((fails) => ({ kind, fails }))))(
-  'a volume of a $kind stays once it is made (a write fails: $fails)',
+  'a volume from a $kind persists once it is created (a write fails: $fails)',
   ({ kind, fails }) =>
     atAllSteps({ fails, shift: 2 * kinds.indexOf(kind) + Number(fails) }, (stalls) =>
       new Race(kind).twice(stalls),
@@ -286,14 +287,14 @@ it.each(kinds.flatMap((kind) => [false, true].map((fails) => ({ kind, fails })))
 );
 
 it.each(kinds.slice(1).flatMap((kind) => [false, true].map((isFirst) => ({ kind, isFirst }))))(
-  'a clone of a $kind that is deleted meanwhile is whole or refused (it begins first: $isFirst)',
+  'a clone of a $kind that is being deleted is intact or rejected (clone first: $isFirst)',
   ({ kind, isFirst }) =>
     atAllSteps({ fails: false, shift: kinds.indexOf(kind) }, (stalls) =>
       new Race(kind).besideDeletion(stalls, isFirst),
     ),
 );
 
-it('a deletion that stood still leaves alone the next volume of its id', async () => {
+it('a stalled deletion does not affect a new volume with the same ID', async () => {
   let step = 0;
   for (let isReached = true; isReached; step++) {
     const stall = new Stall(step);

@@ -18,7 +18,7 @@ import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const mib = 1024 * 1024;
 
-describe('the volumes service', () => {
+describe('the volume service', () => {
   let folder: string;
   let store: MemoryStore;
   let volumes: VolumesOfGateway;
@@ -53,7 +53,7 @@ describe('the volumes service', () => {
     return all;
   }
 
-  it('makes, finds, lists and deletes, and leaves nothing behind', async () => {
+  it('creates, finds, lists and deletes volumes without leftovers', async () => {
     const made = await volumes.create({ name: 'one', project: 'p', sizeBytes: mib });
     await volumes.create({ name: 'two', project: 'p', sizeBytes: 1000 });
     await volumes.create({ name: 'two', project: 'q', sizeBytes: mib });
@@ -78,13 +78,13 @@ describe('the volumes service', () => {
     await expect(volumes.get(made.id)).rejects.toThrow('Volume not found');
   });
 
-  it('makes snapshots, clones and reverts by a few small writes, however much there is', async () => {
+  it('snapshots, clones and reverts with a few small writes, whatever the data size', async () => {
     const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 2 * mib });
     const { volume, release } = await volumes.open(id);
     for (let at = 0; at < 2 * mib; at += 65_536)
       await volume.write(at, Buffer.alloc(65_536, at / 65_536 + 1), 0, 65_536);
     release();
-    // What is in memory only goes to the store now.
+    // The first snapshot uploads the data that is still in memory.
     await volumes.snapshot(id, { id: 'first' });
     const writes: string[] = [];
     store.hook = async (operation) => {
@@ -95,7 +95,7 @@ describe('the volumes service', () => {
       const before = stored();
       writes.length = 0;
       await work();
-      // The hook is asked before and after each.
+      // The hook runs before and after each write.
       return { writes: writes.length / 2, bytes: stored() - before };
     };
     const from = { volume: id };
@@ -111,7 +111,7 @@ describe('the volumes service', () => {
     }
   });
 
-  it('may be recreated under the id of one that was written and deleted', async () => {
+  it('recreates a volume under the ID of one that was written and deleted', async () => {
     const id = '11111111-2222-4333-8444-555555555555';
     for (let round = 0; round < 3; round++) {
       await volumes.create({ id, name: 'one', project: 'p', sizeBytes: mib });
@@ -128,7 +128,7 @@ describe('the volumes service', () => {
     await volumes.delete(id);
   });
 
-  it('may be recreated though the deleted one has clones, and gives back what that one shared', async () => {
+  it('recreates a deleted volume that has clones, and later frees their shared data', async () => {
     const write = async (id: string, seed: number) => {
       const { volume, release } = await volumes.open(id);
       await volume.write(0, seededRandom(seed).bytes(4096), 0, 4096);
@@ -149,7 +149,7 @@ describe('the volumes service', () => {
     expect(store.contents.size).toBe(0);
   });
 
-  it('finishes a deletion that was cut off anywhere', async () => {
+  it('completes a deletion that was interrupted at any step', async () => {
     for (let cut = 1; cut < 60; cut += 4) {
       const made = await volumes.create({ name: `v${cut}`, project: 'p', sizeBytes: mib });
       const { volume, release } = await volumes.open(made.id);
@@ -170,7 +170,7 @@ describe('the volumes service', () => {
     }
   });
 
-  it('becomes what a raw file holds, and stores no zeros', async () => {
+  it('imports a raw file without storing its zeros', async () => {
     const image = Buffer.alloc(3 * mib + 700);
     seededRandom(1).bytes(300_000).copy(image, 100_000);
     seededRandom(2)
@@ -188,7 +188,7 @@ describe('the volumes service', () => {
     release();
   });
 
-  it('refuses an image that is too large or breaks off, and undoes what it began', async () => {
+  it('rejects an oversized or truncated image, and rolls back', async () => {
     const base = join(folder, 'base.raw');
     writeFileSync(base, Buffer.alloc(mib, 7));
     const small = { name: 'x', project: 'p', sizeBytes: 512, from: { file: base } };
@@ -204,7 +204,7 @@ describe('the volumes service', () => {
     expect(store.contents.size).toBe(0);
   });
 
-  it('a handing over that was settled without anybody hearing of it cuts who was in, when asked again', async () => {
+  it('retrying a handover whose reply was lost disconnects the old client', async () => {
     const { id } = await volumes.create({ name: 'moved', project: 'p', sizeBytes: mib });
     await volumes.attach({ volume: id, id: 'm' });
     const { exportName } = await volumes.offerAttachment(id, 'm');
@@ -212,7 +212,7 @@ describe('the volumes service', () => {
     volumes.onDetach((_volume, ended) => cut.push(ended));
     let updates = 0;
     store.hook = async (operation) => {
-      // The second time is after it was done.
+      // The hook's second call follows the update.
       if (operation === 'update' && ++updates === 2)
         throw new Failure('unreachable', 'no-quorum', 'Nobody says whether it is written');
     };
@@ -224,7 +224,7 @@ describe('the volumes service', () => {
     expect(cut).toEqual([{ attachment: 'm', butNonce }]);
   });
 
-  it('an export name in other letters is one that nobody was given', async () => {
+  it('an export name with different letter case is rejected', async () => {
     const { id } = await volumes.create({ name: 'named', project: 'p', sizeBytes: mib });
     const { exportName } = await volumes.attach({ volume: id, id: 'm' });
     expect(await volumes.attachments.authenticate(exportName)).toBeDefined();

@@ -1,3 +1,4 @@
+/** The volume service of one gateway. `service.ts` documents its methods. */
 import { Failure, type Metrics, type Net, type Random, randomUuid } from '#common';
 import { createEngine, type Engine, type EngineOptions } from '../volume/engine.ts';
 import { needsReplication } from '../volume/head/durability.ts';

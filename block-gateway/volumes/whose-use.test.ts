@@ -1,4 +1,4 @@
-/** Work of the gateway's own, such as letting go of a snapshot, is nobody's use of a volume: it neither forbids a revert nor suffers from one. */
+/** The gateway's own work, such as releasing a snapshot, does not count as use of a volume. */
 import { expect, test } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
@@ -6,7 +6,7 @@ import { compressInTurn, smallSettings } from '../testing/world.ts';
 import { sectorBytes } from '../volume/units.ts';
 import { createVolumes } from './volumes.ts';
 
-test('a volume is reverted while the gateway lets go of a snapshot, and not while a client has it', async () => {
+test('a revert succeeds while the gateway releases a snapshot, but not while a client is attached', async () => {
   const { tables, blobs } = new MemoryStore();
   const volumes = await createVolumes({
     tables,

@@ -1,4 +1,4 @@
-/** The volume API and a client that it has no attachment for, over the real gateway. */
+/** The volume API and NBD clients without an attachment, over the real gateway. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { volumeExports } from '../../block-gateway/volumes/nbd-exports.ts';
 import { VolumeScene } from './volume-scene.ts';
@@ -11,7 +11,7 @@ beforeEach(async () => {
 });
 afterEach(() => scene.end());
 
-/** As `pileus volume export` and an NBD client do it. */
+/** Connects as an NBD client does after `pileus volume export`. */
 async function connect(mode: 'rw' | 'ro' = 'rw', more: { readonly host?: string } = {}) {
   const { exportName } = await scene.volumes.attach({ volume: scene.volumeId, mode });
   const exports = volumeExports(scene.volumes, { trustsLocalGuests: () => true });

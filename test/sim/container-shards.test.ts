@@ -1,6 +1,6 @@
 /**
- * A container's rows are spread again again and again, by movers that die at any call, while several processes write, delete, put conditionally, read and list.
- * Nothing may fail, and every listing must agree with what was acknowledged.
+ * Reshards a container repeatedly, with movers that die at any call, under concurrent clients. No
+ * request may fail, and every listing must match the acknowledged writes.
  */
 import { expect, test } from 'vitest';
 import type { Tables } from '#cluster';
@@ -20,7 +20,7 @@ const settings = {
 };
 const place = { account: 'AUTH_s', name: 'box' };
 
-/** Dies at the nth call, and stays dead. */
+/** Fails from the nth call on. */
 function mortal(tables: Tables, calls: number): Tables {
   let left = calls;
   return new Proxy(tables, {
@@ -62,7 +62,7 @@ class Play {
     });
   }
 
-  /** Writes names that nobody else does, so it is known what each is. */
+  /** Each writer has its own keys, so their state is always known. */
   async writer(front: ObjectService, mine: readonly string[]): Promise<void> {
     const { random, clock } = this.world;
     for (let step = 0; !this.isOver; step++) {
@@ -140,7 +140,7 @@ class Play {
     reading.check(seen, request.delimiter);
   }
 
-  /** Spreads the container to so many shards, whoever dies over it. */
+  /** Reshards to `count` shards, replacing movers that die. */
   async spread(count: number): Promise<void> {
     const { random, clock } = this.world;
     const [first] = this.fronts;
@@ -190,7 +190,7 @@ async function play(seed: number): Promise<void> {
   await world.run(first.containers.delete(place.account, place.name));
 }
 
-test('a container is spread and drawn together under its users, and nobody notices', async () => {
+test("a container's shards grow and shrink without affecting its clients", async () => {
   for (const seed of seedsOf({ usual: 1, all: 10 }))
     try {
       await play(seed);

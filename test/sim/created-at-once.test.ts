@@ -1,4 +1,4 @@
-/** Several processes create one container at the same time, over the real cluster client and devices that answer out of order. */
+/** Several processes create one container concurrently, with devices that reply out of order. */
 import { expect, test } from 'vitest';
 import { defaultsOf, isFailure, seededRandom, silentLogger } from '#common';
 import { createObjectService, objectSettings } from '#objects';
@@ -6,7 +6,7 @@ import { World } from '../../cluster/testing/world.ts';
 
 const rounds = 200;
 
-/** What the three creators were told, in all the ways that the rounds ended. */
+/** The distinct outcomes of the three creators, over all rounds. */
 async function race(exclusive: boolean) {
   const world = new World();
   for (const { faults } of world.devices) faults.delayMsMax = 3;
@@ -39,10 +39,10 @@ async function race(exclusive: boolean) {
   return [...told];
 }
 
-test('one of them creates it, and the others find it', async () => {
+test('one process creates the container, and the others find it', async () => {
   expect(await race(false)).toEqual(['created found found']);
 });
 
-test('one of them creates it, and those who want it new are refused', async () => {
+test('with exclusive creation, one process succeeds and the others are rejected', async () => {
   expect(await race(true)).toEqual(['container-exists container-exists created']);
 });

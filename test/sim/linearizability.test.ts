@@ -16,25 +16,25 @@ const read = (startMs: number, endMs: number, value: Value): Operation => ({
   apply: (state) => (state === value ? { next: state } : 'impossible'),
 });
 
-test('what overlaps may be in either order', () => {
+test('overlapping operations may be in either order', () => {
   expect(
     findViolation([write(0, 5, 'a'), read(1, 2, undefined), read(3, 4, 'a')], undefined),
   ).toBeUndefined();
 });
 
-test('what ended cannot be undone, and time does not go back', () => {
+test('completed operations keep their effect and their real-time order', () => {
   expect(findViolation([write(0, 1, 'a'), read(2, 3, undefined)], undefined)).toBeDefined();
   const back = [write(0, 9, 'a'), read(1, 2, 'a'), read(3, 4, undefined)];
   expect(findViolation(back, undefined)).toBeDefined();
 });
 
-test('what was never answered may have happened, late, or not at all', () => {
+test('an unanswered operation may take effect late or never', () => {
   const lost = { ...write(0, Number.POSITIVE_INFINITY, 'a'), mayVanish: true };
   expect(findViolation([lost, read(1, 2, undefined), read(3, 4, 'a')], undefined)).toBeUndefined();
   expect(findViolation([lost, read(1, 2, undefined)], undefined)).toBeUndefined();
 });
 
-test('twenty changes of which nobody was told are no hindrance', () => {
+test('twenty operations with unknown outcomes do not exhaust the search', () => {
   const lost = Array.from({ length: 20 }, (_, at) => ({
     ...write(at, Number.POSITIVE_INFINITY, `${at}`),
     mayVanish: true,
@@ -46,7 +46,7 @@ test('twenty changes of which nobody was told are no hindrance', () => {
   expect(findViolation([...lost, ...reads, wrong], undefined, bounds)).toContain('read 19');
 });
 
-test('a search that was given up says so', () => {
+test('a search that reaches its step limit reports `undecided`', () => {
   const writes = ['a', 'b', 'c'].map((value) => write(0, 9, value));
   expect(findViolation([...writes, read(10, 11, 'd')], undefined, { stepsMax: 2 })).toBe(
     'undecided',

@@ -1,7 +1,7 @@
 /**
- * The power of one device, of two, or of all goes in the middle of concurrent writes, life after life. What was
- * acknowledged is read back, by name and in the listing; what was not may be there whole; nothing else is.
- * A failure names its seed; `./pileus test --kind sim --seed N` replays it.
+ * One, two or all devices repeatedly lose power during concurrent writes. Acknowledged writes must
+ * be readable and listed, and others complete or absent. `./pileus test --kind sim --seed N`
+ * replays a seed.
  */
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
@@ -32,7 +32,7 @@ class Story {
     return { table: 'object', partition: 'container', sort: name };
   }
 
-  /** One write of one name: a row with its body inside, a row that names a blob, or a tombstone. */
+  /** Writes an inline row, a row with a blob, or a tombstone. */
   private async write(name: string): Promise<void> {
     const { tables, blobs } = this.world.cluster;
     const known = this.known.get(name) ?? { settled: absent, possible: [] };
@@ -58,7 +58,7 @@ class Story {
     known.possible = [];
   }
 
-  /** Every name is written by one writer at a time; the power goes somewhere in the middle. */
+  /** Each key has one writer at a time. The power fails at a random point. */
   async live(off: readonly number[]): Promise<void> {
     const writers = Array.from({ length: names }, async (_, at) => {
       for (let turn = 0; turn < 4; turn++) await this.write(`name-${at}`);
@@ -103,7 +103,7 @@ class Story {
   }
 }
 
-test.each(seeds)('seed %i', async (seed) => {
+test.each(seeds)('acknowledged writes survive, seed %i', async (seed) => {
   const world = new World(seed);
   const story = new Story(world);
   for (let life = 0; life < lives; life++) {

@@ -1,7 +1,7 @@
 /**
- * Writes with the power of devices going, a disk replaced by an empty one, and the replicator between lives. After healing the owners
- * hold the same, each of them has everything that was acknowledged, and nothing is left on the handoff.
- * A failure names its seed; `./pileus test --kind sim --seed N` replays it.
+ * Writes under power losses and a disk replacement, with repair in between. Afterwards the
+ * primaries are identical and have every acknowledged write, and the handoff is empty. `./pileus
+ * test --kind sim --seed N` replays a seed.
  */
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
@@ -14,7 +14,7 @@ const seeds = fixed === undefined ? seedsOf({ usual: 8, all: 20 }) : [Number(fix
 
 class Story {
   readonly world: World;
-  /** What was acknowledged last, and what may have taken effect since. */
+  /** The last acknowledged value, and those that may have taken effect since. */
   readonly rows = new Map<string, { settled: string; possible: string[] }>();
   readonly blobs: string[] = [];
   private written = 0;
@@ -45,7 +45,7 @@ class Story {
     known.possible = [];
   }
 
-  /** Each name has one writer; the devices in `off` lose their power somewhere in the middle. */
+  /** Each key has one writer. The devices in `off` lose power at a random point. */
   async live(off: readonly number[]): Promise<void> {
     const writers = Array.from({ length: names }, async (_, at) => {
       for (let turn = 0; turn < 4; turn++) await this.write(`name-${at}`);
@@ -57,7 +57,7 @@ class Story {
     await this.world.settle(ended);
   }
 
-  /** What `device` alone has is what every reader may be told. */
+  /** `device` alone must have a value that a reader may see. */
   async check(device: number): Promise<string[]> {
     const wrong: string[] = [];
     const service = this.world.deviceAt(device);
@@ -79,7 +79,7 @@ class Story {
   }
 }
 
-test.each(seeds)('owners converge, and each has what was acknowledged, seed %i', async (seed) => {
+test.each(seeds)('primaries converge, and each has all acknowledged writes, seed %i', async (seed) => {
   const world = new World(seed);
   await world.powerOn();
   const story = new Story(world);
@@ -87,7 +87,7 @@ test.each(seeds)('owners converge, and each has what was acknowledged, seed %i',
   for (let life = 0; life < lives; life++) {
     const off = world.random.below(4);
     await story.live([off]);
-    // A pass while one is away must neither spread nor take away what the one that is away has to do with.
+    // A pass while a device is down must not spread or delete data that depends on that device.
     if (world.random.below(2) === 0) await world.settle(replicator.runOnce());
     if (life % 2 === 1) world.replaceDisk(off);
     await world.powerOn();

@@ -1,4 +1,4 @@
-/** What a change of the ring is to have moved before it says that it is done: whoever reads that pulls the disks. */
+/** A ring change must move all data before it reports `done`, since operators then pull disks. */
 import { expect, test } from 'vitest';
 import { type Clock, silentLogger, systemClock, Undo } from '#common';
 import { Membership } from '#membership/membership';
@@ -15,7 +15,7 @@ const quickClock: Clock = {
 
 const code = { k: 4, m: 2 };
 
-/** Nine devices in nine zones, the ring over them changed as wished while bodies are written and read in fragments; then the devices that it names are gone. */
+/** Changes a ring of nine zones under erasure-coded traffic, then drops the named devices. */
 async function changed(world: World, wish: RingChangeRequest): Promise<void> {
   let file: ChangeFile | undefined;
   const devices = Array.from({ length: 9 }, (_, id) => ({
@@ -69,11 +69,11 @@ async function changed(world: World, wish: RingChangeRequest): Promise<void> {
     if (world.random.below(4) === 0) ids.push(await put());
     await replicator.repairOnce();
     await replicator.rebuildOnce();
-    // Devices in memory answer without ever letting a timer have its turn.
+    // In-memory devices reply without yielding to timers.
     await systemClock.sleep(1);
   }
   await opened.run();
-  // It began before, and goes to devices that have left.
+  // This write began before the change, and goes to devices that have left.
   await slow.append([data.subarray(20_000)]);
   ids.push((await slow.commit()).id);
   for (const name of [...wish.remove, ...Object.keys(wish.weights)])
@@ -90,6 +90,6 @@ test('fragments have left the devices that are drained', async () => {
   await changed(new World({ devices: 9 }), { weights: { d1: 0, d4: 0, d5: 0 }, remove: [] });
 });
 
-test('fragments are read while other weights give them to other devices', async () => {
+test('fragments stay readable while new weights move them to other devices', async () => {
   await changed(new World({ devices: 9 }), { weights: { d1: 3, d2: 2, d9: 5 }, remove: [] });
 });

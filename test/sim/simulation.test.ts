@@ -1,7 +1,4 @@
-/**
- * Simulated clusters under every kind of fault, a few seeds of them; `./pileus sim` runs as many as one likes. A failure names its seed, and
- * `./pileus sim --seed N --events` shows what happened.
- */
+/** Fixed seeds of the cluster simulation. Replay one with `./pileus sim --seed N --events`. */
 import { expect, test } from 'vitest';
 import { casesOf, seedsOf } from '#common/testing/cases';
 import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
@@ -10,7 +7,7 @@ const fixed = process.env.PILEUS_TEST_SEED;
 const seeds = fixed === undefined ? seedsOf({ usual: 2, all: 5 }) : [Number(fixed)];
 const days = 0.2;
 
-test.each(seeds)('keeps every promise, seed %i', async (seed) => {
+test.each(seeds)('the cluster meets every guarantee under faults, seed %i', async (seed) => {
   const report = await simulate({ seed, days });
   expect(report.violations).toEqual([]);
   expect(report.operations).toBeGreaterThan(50);
@@ -27,7 +24,7 @@ test.each(seeds.slice(0, casesOf({ usual: 1, all: 2 })))(
 );
 
 test.each([4, 1].slice(0, casesOf({ usual: 1, all: 2 })))(
-  'the same seed gives the same trace, another one another, %i workers',
+  'the trace depends only on the seed, %i workers',
   async (workers) => {
     const short = { days: 0.05, workers };
     const [one, again, other] = [

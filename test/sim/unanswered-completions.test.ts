@@ -1,4 +1,4 @@
-/** Completions of an upload whose object's row reached one device of three: that row must not come to light once its bytes are gone. */
+/** A completed upload's row reaches one device of three. It must not outlive its data. */
 import { Buffer } from 'node:buffer';
 import { beforeEach, expect, test } from 'vitest';
 import { defaultsOf, type Failure, seededRandom, silentLogger } from '#common';
@@ -7,7 +7,7 @@ import { World } from '../../cluster/testing/world.ts';
 import { readAll } from '../../objects/object-service.contract.ts';
 
 const usual = { ...defaultsOf(objectSettings), partBytesMin: 1 };
-/** The device that alone takes what is not answered. */
+/** The only device that receives the unacknowledged write. */
 const lone = 2;
 
 let settings = usual;
@@ -60,7 +60,7 @@ async function completeAtOneDevice(numbers: number[], before = async () => {}): 
   expect(await world.run(complete(...numbers))).toBe('no-quorum');
 }
 
-/** What a reader who asks the lone device finds, after the garbage was collected without that device. */
+/** What a read via the lone device returns after a garbage collection without that device. */
 async function foundLater(): Promise<string> {
   await world.run(world.clock.sleep(3 * usual.blobDeleteDelayMs));
   away(0);
@@ -82,7 +82,7 @@ beforeEach(async () => {
     etags.push((await world.run(uploads.putPart(part))).etag);
   }
   await completeAtOneDevice([1]);
-  // Its claim runs out.
+  // Lets its claim expire.
   await world.run(world.clock.sleep(31_000));
 });
 
@@ -92,12 +92,12 @@ async function findEarlier(): Promise<void> {
   expect(await complete(1)).toBe('fine');
 }
 
-test('an upload that was called off does not become an object, whatever the clocks say', async () => {
+test('an aborted upload does not become an object, whatever the clock skew', async () => {
   expect(await world.run(codeOf(front(-3_600_000_000).uploads.abort(at)))).toBe('fine');
   expect(await foundLater()).toBe('object-missing');
 });
 
-test('a second attempt does not bring back the object that was deleted meanwhile', async () => {
+test('a retry does not restore an object that was deleted meanwhile', async () => {
   await completeAtOneDevice([1], async () => {
     await findEarlier();
     await front().objects.delete(at);
@@ -106,15 +106,15 @@ test('a second attempt does not bring back the object that was deleted meanwhile
   expect(await foundLater()).toBe('object-missing');
 });
 
-test('a second attempt with other parts does not replace the object once those are gone', async () => {
+test('a retry with other parts does not replace the object once those parts are deleted', async () => {
   await completeAtOneDevice([1, 2], findEarlier);
   expect(await foundLater()).toBe('one');
 });
 
-test('a second attempt that is under way when the bytes are due keeps them', async () => {
+test('a retry that is running when its data is due for deletion keeps the data', async () => {
   const { blobDeleteDelayMs } = settings;
   const deleteObject = async () => void (await front().objects.delete(at));
-  // The deletion finds the first attempt's object, and its bytes begin to wait.
+  // The deletion finds the first attempt's object, and queues its data for deletion.
   away(0);
   await world.run(front().objects.get(at).then(readAll).then(deleteObject));
   const dueMs = world.clock.monotonicMs() + blobDeleteDelayMs;
@@ -130,7 +130,7 @@ test('a second attempt that is under way when the bytes are due keeps them', asy
   expect(await foundLater()).toBe('one');
 });
 
-test('a second attempt keeps its bytes however short the delay of deletions is', async () => {
+test('a retry keeps its data however short the deletion delay is', async () => {
   settings = { ...usual, blobDeleteDelayMs: 1000 };
   beforeWrite = async () => {
     await findEarlier();

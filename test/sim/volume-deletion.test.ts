@@ -1,13 +1,13 @@
-/** Deletions of volumes and backups over the real gateway: each is conditional on what justified it, and each ends. */
+/** Deletions of volumes and backups over the real gateway recheck their conditions, and finish. */
 import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemClock, systemRandom } from '#common';
 import { projects } from '../../cloud/volume/testing/cloud.ts';
 import { bytes, VolumeScene } from './volume-scene.ts';
 
-it('a volume that is restored just as its time is up stays', async () => {
+it('a volume that is restored just as its restore period ends is not deleted', async () => {
   const scene = await VolumeScene.start();
   const { volumeId, gateway, volumes } = scene;
-  // The last thing that its operation does before the point of no return.
+  // This is the operation's last call before it becomes irreversible.
   gateway.listSnapshots = async (id) => {
     gateway.listSnapshots = (other) => volumes.listSnapshots(other);
     await scene.begin('POST', `/volumes/${volumeId}/action`, { restore: null });
@@ -28,7 +28,7 @@ it('a snapshot from the command line fails a deletion without cascade', async ()
   await scene.end();
 });
 
-it('a volume whose checkpoint is damaged can be restored over', async () => {
+it('a backup can be restored into a volume whose checkpoint is corrupt', async () => {
   const scene = await VolumeScene.start();
   const { volumeId, backupId, store } = scene;
   await scene.volumes.change(volumeId, { sealed: true });
@@ -75,7 +75,7 @@ describe('delete_on_termination', () => {
   });
 });
 
-it('the deletion of a backup ends when its target is down, and nothing builds on that backup', async () => {
+it("a backup's deletion ends when its target is down, and no later backup uses it as a parent", async () => {
   const scene = await VolumeScene.start();
   const path = `/backups/${scene.backupId}`;
   const away = new Failure('unreachable', 'backup-target-away', 'The target is out of reach');

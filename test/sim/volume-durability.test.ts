@@ -5,7 +5,7 @@ import { changeHead } from '../../block-gateway/volume/head/head-row.ts';
 import { newRemains, startVolumeCloud } from '../../cloud/volume/testing/cloud.ts';
 import { gatewayOver } from './gateway-cloud.ts';
 
-test("an older release's volume gets the record that its type chose durability local", async () => {
+test("an older release's volume is marked as explicitly `local` if its type specifies that", async () => {
   const store = new MemoryStore();
   const { volumes, gateway } = await gatewayOver(store);
   const life = { gateway, remains: newRemains() };

@@ -1,4 +1,4 @@
-/** Restore, reimage and retype over the real gateway: a volume has its old content or its new one, whatever fails and wherever the controller dies. */
+/** Restore, reimage and retype leave a volume with its old or its new content, after any crash. */
 // @slow
 import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemRandom } from '#common';
@@ -49,7 +49,7 @@ const deleteObjects = (scene: VolumeScene, ending: string) => {
   for (const name of objects.keys()) if (name.endsWith(ending)) objects.delete(name);
 };
 
-/** The next time that the engine has swapped, `then` happens before the step goes on. */
+/** Runs `then` right after the next content swap. */
 function afterSwap(scene: VolumeScene, then: () => Promise<void>): void {
   const { gateway, volumes } = scene;
   const andThen = async <T>(made: Promise<T>) => {
@@ -63,7 +63,7 @@ function afterSwap(scene: VolumeScene, then: () => Promise<void>): void {
 
 type Reached = (point: string) => void;
 
-/** Shows the exam every third point at which a controller can die, or in a thorough run all. */
+/** Tests every third crash point of the controller, or all of them in a thorough run. */
 function spreadPoints(shift: number): (reached: Reached) => Reached {
   const stride = casesOf({ usual: 3, all: 1 });
   const points: string[] = [];
@@ -72,7 +72,7 @@ function spreadPoints(shift: number): (reached: Reached) => Reached {
     return (point) => {
       if (!points.includes(point)) points.push(point);
       if (!isDead && (points.indexOf(point) + shift) % stride !== 0) return;
-      // It throws when the controller dies here, and then at every later point.
+      // Throws if the controller dies here, and then at every later point.
       isDead = true;
       reached(point);
       isDead = false;
@@ -116,7 +116,7 @@ describe.each(kinds)('a %s', (kind) => {
     await scene.end();
   });
 
-  it('is completed wherever its controller dies', async () => {
+  it('completes after a controller crash at any point', async () => {
     const spread = spreadPoints(kinds.indexOf(kind));
     await examineWorkflow(async () => {
       const scene = await VolumeScene.start();
@@ -137,7 +137,7 @@ describe.each(kinds)('a %s', (kind) => {
     });
   });
 
-  it('that fails after the swap brings the old content back', async () => {
+  it('that fails after the swap restores the old content', async () => {
     const scene = await VolumeScene.start();
     const before = await scene.show();
     afterSwap(scene, () => Promise.reject(new Failure('unreachable', 'no-quorum', 'No quorum')));
@@ -149,7 +149,7 @@ describe.each(kinds)('a %s', (kind) => {
     await scene.end();
   });
 
-  it('spares a snapshot that was made on the command line', async () => {
+  it('keeps a snapshot that was created on the command line', async () => {
     const scene = await VolumeScene.start();
     await scene.volumes.snapshot(scene.volumeId, { id: 'by-operator' });
     await replace(scene, kind);
@@ -259,7 +259,7 @@ it.each(faults)('a $kind ends and leaves the volume as it was when $when', async
   await scene.end();
 });
 
-it('the undo of a retype whose swap is final keeps the key that the volume needs', async () => {
+it('rolling back a retype whose swap is final keeps the key that the volume needs', async () => {
   const scene = await VolumeScene.start();
   const { volumeId, volumes, gateway } = scene;
   gateway.create = async (wanted) => {
@@ -289,7 +289,7 @@ it('a reimage gives content to a volume whose creation failed', async () => {
 });
 
 describe('an operation of a release that deleted the old content first', () => {
-  /** Stores the operation as that release left it, and lets this one go on with it. */
+  /** Stores the operation as that release left it, and resumes it. */
   async function resume(scene: VolumeScene, kind: Kind, left: Partial<OperationRow>) {
     await scene.cloud.close();
     const dead = Promise.withResolvers<void>();
@@ -326,7 +326,7 @@ describe('an operation of a release that deleted the old content first', () => {
     await scene.end();
   });
 
-  it('ends in an error when its backup is gone as well', async () => {
+  it('ends in an error when its backup is deleted as well', async () => {
     const scene = await VolumeScene.start();
     await emptied(scene);
     deleteObjects(scene, '/manifest');

@@ -1,7 +1,7 @@
 /**
- * Hundreds of random calls of the volume API at once, over the real gateway: volumes are made, cloned, written, snapshotted, attached, detached, grown and
- * deleted in each other's way. Afterwards nothing is in between, every blob belongs to something, and when all volumes are deleted none is left.
- * `PILEUS_TEST_SEED` and `PILEUS_TEST_CALLS` make another storm of it.
+ * Hundreds of concurrent random calls of the volume API, over the real gateway. Afterwards no
+ * resource is in a transitional state, and no blob is leaked. `PILEUS_TEST_SEED` and
+ * `PILEUS_TEST_CALLS` vary the run.
  */
 // @slow
 import { expect, it } from 'vitest';
@@ -20,7 +20,7 @@ const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
 const calls = Number(process.env.PILEUS_TEST_CALLS ?? casesOf({ usual: 250, all: 1000 }));
 const statusOf = { missing: 404, conflict: 409, denied: 409, closed: 409 } as const;
 
-/** As a guest would, who may lose its disk at any time. */
+/** Writes like a guest, whose disk may disappear at any time. */
 async function write(volumes: VolumesOfGateway, id: string, random: Random): Promise<number> {
   try {
     const { volume, release } = await volumes.open(id);
@@ -39,7 +39,7 @@ async function write(volumes: VolumesOfGateway, id: string, random: Random): Pro
   }
 }
 
-/** Returns what happened, as far as it shows in the end. */
+/** Returns a summary of the final state. */
 async function runStorm(scheduler: Scheduler, how: { seed: number; calls: number }) {
   const store = new MemoryStore();
   const { volumes, gateway } = await gatewayOver(store, undefined, scheduler);
@@ -69,7 +69,7 @@ async function runStorm(scheduler: Scheduler, how: { seed: number; calls: number
   return { statuses, rows, blobs, endMs: scheduler.clock.monotonicMs() };
 }
 
-it(`a storm of ${calls} calls leaves nothing in between and no blob behind (seed ${seed})`, () =>
+it(`${calls} concurrent calls leave no transitional state and leak no blob (seed ${seed})`, () =>
   Scheduler.run(seed, (scheduler) => runStorm(scheduler, { seed, calls })));
 
 it('a seed replays exactly', async () => {

@@ -5,7 +5,7 @@ import { LogFiles } from './log-files.ts';
 const openFiles = (disk: MemoryDisk) =>
   LogFiles.open({ disk, folder: '/log', fileBytes: 8192, filesMax: 1, log: silentLogger });
 
-test('a file that a killed process was making outlives a power loss once it is lent', async () => {
+test('a log file that a killed process was creating survives a power loss once it is in use', async () => {
   const disk = new MemoryDisk();
   let left: MemoryDisk | undefined;
   disk.faults.before = (operation) => {

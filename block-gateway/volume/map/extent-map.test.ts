@@ -22,7 +22,7 @@ function check(map: ExtentMap, plain: readonly (Plain | undefined)[], base: numb
   }
 }
 
-/** The same map out of the words that a checkpoint stores. */
+/** Rebuilds the map from its checkpoint representation. */
 function reloaded(map: ExtentMap, freed: Freed): ExtentMap {
   const again = new ExtentMap(freed);
   for (const [region, leaves] of map.snapshot().regions)
@@ -62,7 +62,7 @@ describe('the extent map', () => {
     }
   });
 
-  it('joins what was written one after another', () => {
+  it('merges sequential writes into one extent', () => {
     const map = new ExtentMap(() => {});
     for (let at = 0; at < 16_384; at += 8) map.put(1000 + at, 8, 3, at);
     expect(map.extents).toBe(1);
@@ -70,7 +70,7 @@ describe('the extent map', () => {
     expect(map.isHole(0, 1001)).toBe(false);
   });
 
-  it('keeps a snapshot as it was', () => {
+  it('leaves a snapshot unchanged by later writes', () => {
     const map = new ExtentMap(() => {});
     for (let at = 0; at < 4000; at++) map.put(at * 8, 4, at, 0);
     const before = map.snapshot();

@@ -1,6 +1,5 @@
 /** Builds the extent map of a manifest: loads its checkpoint, then replays its segments. */
 import { assert } from '#common';
-
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
 import type { CheckpointRef, Manifest, Run } from '../head/head.ts';

@@ -9,7 +9,7 @@ import { coldLines, packLines, unpackLine } from './packing.ts';
 const random = seededRandom(3).bytes(lineBytes);
 const text = Buffer.alloc(lineBytes, 'what stays, stays ');
 
-/** Lines as they are stored, and how many bytes the compressor was given for them. */
+/** The block in stored form, and the number of bytes passed to the compressor. */
 async function packed(line: Buffer) {
   let given = 0;
   const [stored = line] = await packLines([line], [true], async (bytes) => {
@@ -19,26 +19,26 @@ async function packed(line: Buffer) {
   return { stored, given };
 }
 
-describe('compression of what reclaim moved', () => {
-  it('makes lines shorter that can be, and gives them back', async () => {
+describe('compression of data that garbage collection moved', () => {
+  it('shrinks compressible blocks and restores them', async () => {
     const { stored } = await packed(text);
     expect(stored.length).toBeLessThan(lineBytes / 8);
     expect(unpackLine(stored, lineBytes).equals(text)).toBe(true);
     expect(() => unpackLine(stored, lineBytes - 512)).toThrow('is corrupt');
   });
 
-  it('finds out by a sixteenth that a line cannot be, and stores it as it is', async () => {
+  it('detects an incompressible block from a sample, and stores it unchanged', async () => {
     const { stored, given } = await packed(random);
     expect(stored).toBe(random);
     expect(given).toBe(lineBytes / 16);
   });
 
-  it('tries pieces from all over a line', async () => {
+  it('samples several offsets of a block', async () => {
     const half = Buffer.concat([random.subarray(0, lineBytes / 2), Buffer.alloc(lineBytes / 2)]);
     expect((await packed(half)).stored.length).toBeLessThan(lineBytes * 0.6);
   });
 
-  it('leaves lines alone that hold anything new', () => {
+  it('skips blocks that hold any guest write', () => {
     const entries = new EntryList();
     const sectors = lineBytes / 512;
     entries.add(0, sectors + 1, movedEntry(1));
@@ -48,7 +48,7 @@ describe('compression of what reclaim moved', () => {
     expect(coldLines(entries, lineBytes * 3)).toEqual([true, false, true]);
   });
 
-  it('saves room for a volume, in the store and not in what it reads', async () => {
+  it("reduces a volume's stored size without changing its content", async () => {
     const settings = {
       ...smallSettings,
       segmentBytes: 4 * lineBytes,
@@ -60,7 +60,7 @@ describe('compression of what reclaim moved', () => {
     const volume = await (await world.engine()).open(volumeId);
     const expected = Buffer.alloc(sizeBytes, text);
     await volume.write(0, expected, 0, sizeBytes);
-    // Three of four pages are overwritten, and what is left of the old segments has to move.
+    // Three pages in four are overwritten, so the rest of the old segments must be moved.
     for (let round = 0; round < 4; round++) {
       for (let at = 0; at < sizeBytes; at += 4096) {
         if (at % 16_384 === 0) continue;

@@ -1,4 +1,4 @@
-/** Many incremental backups of a changing volume, while reclaim moves its data about; restored elsewhere, from any of them. */
+/** A long chain of incremental backups during garbage collection, restored at any point. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   createMetrics,
@@ -56,7 +56,7 @@ describe('backups', () => {
     return all;
   }
 
-  /** Returns how many blocks have other content than before. */
+  /** Returns the number of blocks whose content changed. */
   async function changeSome(id: string, content: Buffer, random: Random): Promise<number> {
     const before = Buffer.from(content);
     const { volume, release } = await volumes.open(id);
@@ -80,7 +80,7 @@ describe('backups', () => {
     return changed;
   }
 
-  it('ship what changed and nothing else, and restore what was', async () => {
+  it('upload only the changes, and restore the original content', async () => {
     const random = seededRandom(3);
     const store = new MemoryBackups();
     const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes });

@@ -1,4 +1,4 @@
-/** `./pileus sim --only gateways --seed N --days 0.001 --events` shows what happened in a failing seed. */
+/** Replay a seed with `./pileus sim --only gateways --seed N --days 0.001 --events`. */
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
 import { simulateGateways } from './simulation.ts';

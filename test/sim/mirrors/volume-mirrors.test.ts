@@ -15,7 +15,7 @@ let paris: MirrorRegion;
 let oslo: MirrorRegion;
 let typeId: string;
 
-/** A test with two new regions, on virtual time. */
+/** Declares a test with two new regions, on virtual time. */
 function scenario(title: string, run: () => Promise<void>): void {
   test(title, () =>
     Scheduler.run(seed, async (scheduler) => {

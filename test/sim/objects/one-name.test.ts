@@ -1,6 +1,6 @@
 /**
- * Two processes change the versions of one name, and many changes fail before or after one of their calls for rows. Without devices and networks
- * this gets through far more such histories than the whole simulation.
+ * Two processes change the versions of one key while row calls fail. Without devices and a network,
+ * this covers far more such histories than the full simulation.
  */
 import { expect, test } from 'vitest';
 import type { Tables } from '#cluster';
@@ -26,14 +26,14 @@ import { completeUpload } from './upload-client.ts';
 import { deletes, deletesVersion, puts } from './versions-model.ts';
 
 const rounds = 8;
-/** Long enough for what was left to the background. */
+/** Long enough for background work to finish. */
 const restMs = 1_200_000;
 const noAnswer = new Failure('unreachable', 'no-quorum', 'Too few devices answered');
 
 interface Process {
   readonly service: ObjectService;
   readonly client: ObjectClient;
-  /** Steps are the moments before and after each call; it fails when this is 0. */
+  /** Counts down before and after each call, which fails at 0. */
   readonly steps: { left: number };
 }
 
@@ -46,7 +46,7 @@ class World {
   private readonly box = new Box({ name: 'box', mode: 'off', names: ['k'] });
   private readonly name = new ObjectName(this.box, 'k');
   private readonly contents = new Contents(this.time);
-  /** Many uploads, and pauses that are longer than a claim lasts, or the bytes of a deleted object. */
+  /** Many uploads, with pauses that outlast a claim or the deletion delay of blobs. */
   private readonly isSlow: boolean;
 
   constructor(seed: number) {
@@ -80,7 +80,7 @@ class World {
     const { time, random, cluster } = this;
     const steps = { left: -1 };
     const step = async () => {
-      // Now and then it stands still for as long as the other takes for a whole change.
+      // Sometimes pauses for as long as the other process needs for a whole change.
       await time.sleep(random.below(8) === 0 ? random.below(100) : random.below(4));
       if (this.isSlow && random.below(40) === 0) await time.sleep(random.below(120_000));
       if (steps.left-- === 0) throw noAnswer;
@@ -191,7 +191,7 @@ class World {
     this.name.noteMarker(outcome?.versionId, write);
   }
 
-  /** One of the last three: they decide what is current. */
+  /** Deletes one of the last three versions, which determine the current one. */
   private async removeVersion(process: Process): Promise<void> {
     const chosen = [...this.name.writes].at(-1 - this.random.below(3));
     if (chosen === undefined) return;
@@ -203,7 +203,7 @@ class World {
   }
 }
 
-test('changes that fail leave versions that some order of them explains', async () => {
+test('the versions after failed changes are linearizable', async () => {
   const wrong: string[] = [];
   for (const seed of seedsOf({ usual: 100, all: 1000 })) {
     const world = new World(seed);

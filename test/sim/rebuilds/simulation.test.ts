@@ -1,4 +1,4 @@
-/** The simulation of rebuilds in small. `./pileus sim --only rebuilds --seeds 1` runs it with 100 machines. */
+/** A small rebuild simulation. `./pileus sim --only rebuilds --seeds 1` uses 100 machines. */
 // @slow
 import { expect, test } from 'vitest';
 import { simulateRebuilds } from './simulation.ts';

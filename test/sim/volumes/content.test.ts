@@ -1,8 +1,8 @@
-/** The plain model of volumes says what may be read, and nothing else. */
+/** The volume model accepts exactly the reads that the guarantees allow. */
 import { expect, test } from 'vitest';
 import { Content } from './content.ts';
 
-/** Two sectors; writes 1 to 3 to the first, 4 to the second, each answered one moment after it was asked for, the last never. */
+/** Writes 1 to 3 go to sector 0, and 4 to sector 1. The last is never acknowledged. */
 function written(): Content {
   const content = new Content(2);
   content.write(0, 1, { stamp: 1, asked: 10, answered: 11 });
@@ -26,20 +26,20 @@ test.each([
   expect(wrong === undefined).toBe(isRight);
 });
 
-test('what was seen once stays', () => {
+test('content that was read once cannot change', () => {
   const content = written();
   expect(content.settle([2, 0], { from: 0, until: 60 })).toBeUndefined();
   expect(content.settle([2, 0], { from: 0, until: 60 })).toBeUndefined();
   expect(content.settle([3, 4], { from: 0, until: 60 })).toBeDefined();
 });
 
-test('what nobody knows is what is read of it first', () => {
+test('the first read defines unknown content', () => {
   const content = written().unknown();
   expect(content.settle([7, 8], { from: 50, until: 60 })).toBeUndefined();
   expect(content.settle([7, 4], { from: 50, until: 60 })).toBeDefined();
 });
 
-test('a read sees each sector as it was at some moment meanwhile', () => {
+test('a read sees each sector as it was at some time during the read', () => {
   const content = written();
   expect(content.misread(0, [1], { from: 20.5, until: 22 })).toBeUndefined();
   expect(content.misread(0, [1], { from: 22, until: 23 })).toBeDefined();

@@ -1,6 +1,5 @@
 /**
- * Volumes and their guests under every kind of fault, a few seeds of it; `./pileus sim --only volumes` runs as many as one likes. A failure names its seed, and
- * `./pileus sim --only volumes --seed N --events` shows what happened.
+ * Fixed seeds of the volume simulation. Replay: `./pileus sim --only volumes --seed N --events`.
  */
 import { expect, test } from 'vitest';
 import { casesOf } from '#common/testing/cases';
@@ -11,7 +10,7 @@ const fixed = process.env.PILEUS_TEST_SEED;
 const seeds =
   fixed === undefined ? [2, 1, 3].slice(0, casesOf({ usual: 1, all: 3 })) : [Number(fixed)];
 
-test.each(seeds)('keeps every promise about volumes, seed %i', async (seed) => {
+test.each(seeds)('volumes meet every guarantee under faults, seed %i', async (seed) => {
   const report = await simulateVolumes({ seed, days: 0.0005 });
   expect(report.violations).toEqual([]);
   expect(report.operations).toBeGreaterThan(50);
