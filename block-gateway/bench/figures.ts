@@ -34,7 +34,7 @@ export interface Wanted {
   readonly writtenBytes: number;
 }
 
-const parts: Readonly<Record<string, (wanted: Wanted) => AsyncIterable<Figure>>> = {
+const parts: Readonly<Record<string, (options: Wanted) => AsyncIterable<Figure>>> = {
   rates: measureRates,
   beyond: measureBeyond,
   reclaim: measureReclaim,
@@ -63,7 +63,7 @@ const wanted: Wanted = {
   writtenBytes: Number(values['written-gib']) * 2 ** 30,
 };
 
-function say(line: string): void {
+function print(line: string): void {
   stdout.write(`${line}\n`);
 }
 
@@ -77,7 +77,7 @@ function render({ name, value, unit, least, most, note = '' }: Figure): string {
 }
 
 const begun = performance.now();
-say(`load ${loadavg()[0]?.toFixed(1)}; a line that begins with ! misses its bound`);
+print(`load ${loadavg()[0]?.toFixed(1)}; a line that begins with ! misses its bound`);
 let missed = 0;
 for (const [name, measure] of Object.entries(parts)) {
   if (values.only !== '' && !values.only.split(/[ ,]+/).includes(name)) continue;
@@ -86,11 +86,11 @@ for (const [name, measure] of Object.entries(parts)) {
   for await (const figure of measure(wanted)) {
     const line = render(figure);
     if (line.startsWith('!')) missed++;
-    say(line);
+    print(line);
   }
 }
 await rm(folder, { recursive: true, force: true });
-say(
+print(
   `${missed} missed; ${((performance.now() - begun) / 1000).toFixed(0)} s, load ${loadavg()[0]?.toFixed(1)}`,
 );
 process.exitCode = missed > 0 ? 1 : 0;

@@ -51,7 +51,7 @@ const jobs: readonly Job[] = [
   },
 ];
 
-function say(line: string): void {
+function print(line: string): void {
   stdout.write(`${line}\n`);
 }
 
@@ -77,7 +77,7 @@ const settings = {
 };
 const gateway = await ChildGateway.start(folder, sizeMib * 2 ** 20, settings);
 const uri = values.tcp ? gateway.tcpUri : gateway.uri;
-say(
+print(
   `${sizeMib} MiB over ${values.tcp ? 'TCP' : 'a unix socket'}, load ${loadavg()[0]?.toFixed(1)}`,
 );
 await runTool(['dd', 'if=/dev/zero', `of=${folder}/kit.raw`, 'bs=1M', `count=${sizeMib}`], {
@@ -88,11 +88,11 @@ for (const job of jobs.filter(({ name }) => name.includes(values.only))) {
   const ours = await measured(job, uri);
   const kit = await fioWithNbdkit(job, at, { sizeMib, seconds });
   const ratio = (ours.iops / kit.iops).toFixed(2);
-  say(`${ours.text}   nbdkit ${kit.iops.toFixed(0)}/s   ratio ${ratio}`);
+  print(`${ours.text}   nbdkit ${kit.iops.toFixed(0)}/s   ratio ${ratio}`);
 }
 const end = await gateway.usage();
 const mib = (bytes: number) => `${(bytes / 2 ** 20).toFixed(0)} MiB`;
-say(
+print(
   `written ${mib(end.writtenBytes)}, to the store ${mib(end.uploadedBytes)},` +
     ` of it reclaim ${mib(end.rewrittenBytes)}, ${end.checkpoints} checkpoints`,
 );

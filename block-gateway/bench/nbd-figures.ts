@@ -126,7 +126,7 @@ export async function* measureLimits({ folder, seconds }: Wanted): AsyncIterable
   const iops = 2000;
   await gateway.limit({ iops, burstS });
   const operations = await fio(small, gateway.uri, span);
-  const error = (found: number, limit: number) => 100 * Math.abs(found / limit - 1);
+  const error = (measured: number, limit: number) => 100 * Math.abs(measured / limit - 1);
   const bound = { unit: '%', most: 5 };
   const got = `${operations.iops.toFixed(0)}/s`;
   yield {

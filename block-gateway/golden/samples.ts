@@ -99,7 +99,7 @@ export function entries(): EntryList {
   return list;
 }
 
-export function segment(sealedWith?: LineCipher): Buffer {
+export function segment(dataCipher?: LineCipher): Buffer {
   const header = encodeSegmentHeader({
     volumeId,
     number: 9,
@@ -111,12 +111,12 @@ export function segment(sealedWith?: LineCipher): Buffer {
   });
   return Buffer.concat([
     header,
-    ...encodeLines(linesOf(data), { number: 9, epoch: 3 }, sealedWith),
+    ...encodeLines(linesOf(data), { number: 9, epoch: 3 }, dataCipher),
   ]);
 }
 
 /** A segment of moved data, with one compressible and one incompressible cache block. */
-export function packedSegment(sealedWith?: LineCipher): Buffer {
+export function packedSegment(dataCipher?: LineCipher): Buffer {
   const list = new EntryList();
   list.add(8, packedData.length / 512, movedEntry(4));
   const plain = linesOf(packedData);
@@ -131,7 +131,7 @@ export function packedSegment(sealedWith?: LineCipher): Buffer {
     entries: list,
     lineEnds: lineEndsOf(lines),
   });
-  return Buffer.concat([header, ...encodeLines(lines, { number: 9, epoch: 3 }, sealedWith)]);
+  return Buffer.concat([header, ...encodeLines(lines, { number: 9, epoch: 3 }, dataCipher)]);
 }
 
 function batches(): [Batch, Batch] {

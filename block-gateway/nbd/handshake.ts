@@ -175,23 +175,23 @@ async function infoOrGo(
   data: Buffer,
 ): Promise<Negotiated | undefined> {
   const { send, exports } = options;
-  const wanted = parseInfoRequest(data);
-  if (wanted === undefined) {
+  const request = parseInfoRequest(data);
+  if (request === undefined) {
     send(reply(code, optionReply.invalid));
     return undefined;
   }
-  const { name } = wanted;
+  const { name } = request;
   const { structured } = session;
   if (code === option.info) {
-    const found = await exports.find(name, session.client);
-    if (found === undefined) send(reply(code, optionReply.unknown));
-    else sendInfo(send, code, { name, ...found, structured, requests: wanted.requests });
+    const exported = await exports.find(name, session.client);
+    if (exported === undefined) send(reply(code, optionReply.unknown));
+    else sendInfo(send, code, { name, ...exported, structured, requests: request.requests });
     return undefined;
   }
   try {
     const done = await attach(options, session, name);
     const { device, readOnly } = done.attachment;
-    const { requests } = wanted;
+    const { requests } = request;
     sendInfo(send, code, {
       name,
       sizeBytes: device.sizeBytes,
@@ -249,12 +249,12 @@ function parseInfoRequest(
 function sendInfo(
   send: (bytes: Buffer) => void,
   code: number,
-  told: ExportFacts & { readonly name: string; readonly requests: readonly number[] },
+  details: ExportDetails & { readonly name: string; readonly requests: readonly number[] },
 ): void {
-  const { name, requests } = told;
+  const { name, requests } = details;
   const exported = Buffer.alloc(12);
   exported.writeUInt16BE(info.export, 0);
-  writeExport(exported, 2, told);
+  writeExport(exported, 2, details);
   send(reply(code, optionReply.info, exported));
   if (requests.includes(info.name)) {
     const kind = Buffer.alloc(2);
@@ -300,22 +300,22 @@ async function metaContext(
   const setting = code === option.setMetaContext;
   // SET_META_CONTEXT clears the previous selection even if it fails.
   if (setting) session.contexts = undefined;
-  const wanted = session.structured ? parseMetaRequest(data) : undefined;
-  if (wanted === undefined) {
+  const request = session.structured ? parseMetaRequest(data) : undefined;
+  if (request === undefined) {
     send(reply(code, optionReply.invalid));
     return;
   }
-  const found = await exports.find(wanted.name, session.client);
-  if (found === undefined) {
+  const exported = await exports.find(request.name, session.client);
+  if (exported === undefined) {
     send(reply(code, optionReply.unknown));
     return;
   }
-  const known = [baseAllocation, ...found.contexts];
-  const everything = !setting && wanted.queries.length === 0;
+  const known = [baseAllocation, ...exported.contexts];
+  const everything = !setting && request.queries.length === 0;
   const chosen = known.map((name) =>
-    everything || wanted.queries.some((query) => matches(query, name, setting)) ? name : undefined,
+    everything || request.queries.some((query) => matches(query, name, setting)) ? name : undefined,
   );
-  if (setting) session.contexts = { name: wanted.name, chosen };
+  if (setting) session.contexts = { name: request.name, chosen };
   for (const [index, name] of chosen.entries()) {
     if (name === undefined) continue;
     const id = Buffer.alloc(4);
@@ -352,14 +352,14 @@ function parseMetaRequest(
   return at === data.length ? { name, queries } : undefined;
 }
 
-interface ExportFacts {
+interface ExportDetails {
   readonly sizeBytes: number;
   readonly readOnly: boolean;
   readonly structured: boolean;
 }
 
-function writeExport(target: Buffer, at: number, facts: ExportFacts): void {
-  const { sizeBytes, readOnly, structured } = facts;
+function writeExport(target: Buffer, at: number, details: ExportDetails): void {
+  const { sizeBytes, readOnly, structured } = details;
   const flags = readOnly ? readOnlyFlags : transmissionFlags;
   target.writeBigUInt64BE(BigInt(sizeBytes), at);
   target.writeUInt16BE(structured ? flags | structuredFlags : flags, at + 8);

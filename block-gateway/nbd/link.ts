@@ -39,7 +39,7 @@ export class Link {
     this.events = events;
     this.socket = accepted;
     this.listen(accepted);
-    accepted.on('data', this.hear);
+    accepted.on('data', this.receive);
     accepted.resume();
   }
 
@@ -75,7 +75,7 @@ export class Link {
   /** Upgrades the stream to TLS, and returns the client's authenticated identity. */
   async secure(tls: NbdTls): Promise<Pick<NbdClient, 'tls' | 'identity' | 'subject'>> {
     const { accepted } = this;
-    accepted.off('data', this.hear);
+    accepted.off('data', this.receive);
     let identity: string | undefined;
     const { pskOf } = tls;
     const psk =
@@ -104,7 +104,7 @@ export class Link {
         reject(new Failure('closed', 'nbd-gone', 'The NBD client disconnected')),
       );
     });
-    secured.on('data', this.hear);
+    secured.on('data', this.receive);
     const subject = secured.authorized ? subjectOf(secured) : undefined;
     return {
       tls: true,
@@ -119,26 +119,26 @@ export class Link {
     const { accepted } = this;
     if (!(accepted instanceof Socket) || accepted instanceof TLSSocket) return;
     if (!canReadNow(accepted)) return;
-    accepted.off('data', this.hear);
+    accepted.off('data', this.receive);
     accepted.setNoDelay(true);
     const buffer = Buffer.allocUnsafeSlow(receiveBytes);
     const short = buffer.subarray(0, bulkReceiveBytes);
     const read = (targets: readonly Buffer[]): number => readNow(accepted, targets);
     let target = buffer;
     readInto(accepted, {
-      received: this.hear,
+      received: this.receive,
       target: () => {
         target = this.events.isBulk() ? short : buffer;
         return target;
       },
       filled: (count) => {
         const isDrained = count < target.length;
-        if (this.hear(buffer.subarray(0, count)) && !isDrained) this.events.readable(read);
+        if (this.receive(buffer.subarray(0, count)) && !isDrained) this.events.readable(read);
       },
     });
   }
 
-  private readonly hear = (bytes: Buffer): boolean => {
+  private readonly receive = (bytes: Buffer): boolean => {
     const more = this.events.received(bytes);
     if (!more) this.socket.pause();
     return more;

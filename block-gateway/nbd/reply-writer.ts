@@ -79,56 +79,56 @@ export class ReplyWriter {
   }
 
   simple(cookie: Cookie, error: number): void {
-    const place = this.reserve(16);
-    if (place === undefined) return;
-    place.buffer.writeUInt32BE(simpleReplyMagic, place.at);
-    place.buffer.writeUInt32BE(error, place.at + 4);
-    writeCookie(place.buffer, place.at + 8, cookie);
+    const slot = this.reserve(16);
+    if (slot === undefined) return;
+    slot.buffer.writeUInt32BE(simpleReplyMagic, slot.at);
+    slot.buffer.writeUInt32BE(error, slot.at + 4);
+    writeCookie(slot.buffer, slot.at + 8, cookie);
     this.commit(16);
   }
 
   /** The error reply to READ or BLOCK_STATUS when structured replies were negotiated. */
   structuredError(cookie: Cookie, error: number): void {
-    const place = this.reserve(26);
-    if (place === undefined) return;
-    writeChunkHeader(place.buffer, place.at, chunk.error, cookie, 6);
-    place.buffer.writeUInt32BE(error, place.at + 20);
-    place.buffer.writeUInt16BE(0, place.at + 24);
+    const slot = this.reserve(26);
+    if (slot === undefined) return;
+    writeChunkHeader(slot.buffer, slot.at, chunk.error, cookie, 6);
+    slot.buffer.writeUInt32BE(error, slot.at + 20);
+    slot.buffer.writeUInt16BE(0, slot.at + 24);
     this.commit(26);
   }
 
   /** The reply to an empty read, since a data chunk needs at least one byte. */
   none(cookie: Cookie): void {
-    const place = this.reserve(20);
-    if (place === undefined) return;
-    writeChunkHeader(place.buffer, place.at, chunk.none, cookie, 0);
+    const slot = this.reserve(20);
+    if (slot === undefined) return;
+    writeChunkHeader(slot.buffer, slot.at, chunk.none, cookie, 0);
     this.commit(20);
   }
 
   hole(cookie: Cookie, offset: number, length: number): void {
-    const place = this.reserve(32);
-    if (place === undefined) return;
-    writeChunkHeader(place.buffer, place.at, chunk.offsetHole, cookie, 12);
-    writeOffset(place.buffer, place.at + 20, offset);
-    place.buffer.writeUInt32BE(length, place.at + 28);
+    const slot = this.reserve(32);
+    if (slot === undefined) return;
+    writeChunkHeader(slot.buffer, slot.at, chunk.offsetHole, cookie, 12);
+    writeOffset(slot.buffer, slot.at + 20, offset);
+    slot.buffer.writeUInt32BE(length, slot.at + 28);
     this.commit(32);
   }
 
   /** The reply for one context. `done` marks the last. */
   blockStatus(
     cookie: Cookie,
-    told: { readonly id: number; readonly runs: readonly StatusRun[]; readonly done: boolean },
+    status: { readonly id: number; readonly runs: readonly StatusRun[]; readonly done: boolean },
   ): void {
-    const { id, runs, done } = told;
+    const { id, runs, done } = status;
     const bytes = 24 + runs.length * 8;
-    const place = this.reserve(bytes);
-    if (place === undefined) return;
-    writeChunkHeader(place.buffer, place.at, chunk.blockStatus, cookie, bytes - 20);
-    if (!done) place.buffer.writeUInt16BE(0, place.at + 4);
-    place.buffer.writeUInt32BE(id, place.at + 20);
+    const slot = this.reserve(bytes);
+    if (slot === undefined) return;
+    writeChunkHeader(slot.buffer, slot.at, chunk.blockStatus, cookie, bytes - 20);
+    if (!done) slot.buffer.writeUInt16BE(0, slot.at + 4);
+    slot.buffer.writeUInt32BE(id, slot.at + 20);
     for (const [index, run] of runs.entries()) {
-      place.buffer.writeUInt32BE(run.bytes, place.at + 24 + index * 8);
-      place.buffer.writeUInt32BE(run.flags, place.at + 28 + index * 8);
+      slot.buffer.writeUInt32BE(run.bytes, slot.at + 24 + index * 8);
+      slot.buffer.writeUInt32BE(run.flags, slot.at + 28 + index * 8);
     }
     this.commit(bytes);
   }

@@ -56,12 +56,12 @@ export function createNbdTls(options: NbdTlsOptions): NbdTls {
       ...(pskOf === undefined ? {} : { maxVersion: 'TLSv1.2' }),
       dhparam: 'auto',
     });
-  let made = { context: create(), of: certificates?.certificate };
+  let cached = { context: create(), of: certificates?.certificate };
   return {
     get context() {
-      if (made.of !== certificates?.certificate)
-        made = { context: create(), of: certificates?.certificate };
-      return made.context;
+      if (cached.of !== certificates?.certificate)
+        cached = { context: create(), of: certificates?.certificate };
+      return cached.context;
     },
     certified: certificates !== undefined,
     ...(pskOf === undefined ? {} : { pskOf }),

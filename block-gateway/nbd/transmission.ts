@@ -61,7 +61,7 @@ export class Transmission {
   private bytesInFlight = 0;
   private held = false;
   private leaving = false;
-  private gone = false;
+  private isClosed = false;
   /** The last request was a long write, so the next one probably is too. */
   isBulk = false;
 
@@ -109,7 +109,7 @@ export class Transmission {
 
   /** Called when the client has disconnected. Later failures are not logged. */
   end(): void {
-    this.gone = true;
+    this.isClosed = true;
     if (this.incoming !== undefined && 'payload' in this.incoming) this.incoming.payload.discard();
     this.incoming = undefined;
   }
@@ -259,10 +259,10 @@ export class Transmission {
         this.replies.hole(request, offset, length);
         return;
       }
-      const place = this.replies.reserve(head + length);
-      if (place !== undefined) {
-        if (this.device.readNow(offset, length, place.buffer, place.at + head)) {
-          this.writeReadHead(request, place.buffer, place.at);
+      const slot = this.replies.reserve(head + length);
+      if (slot !== undefined) {
+        if (this.device.readNow(offset, length, slot.buffer, slot.at + head)) {
+          this.writeReadHead(request, slot.buffer, slot.at);
           this.replies.commit(head + length);
           return;
         }
@@ -314,11 +314,11 @@ export class Transmission {
       return;
     }
     // The receive buffer is reused before the device accepts the write, so copy the payload.
-    const kept = owned ? source : buffers.take(length);
-    if (!owned) source.copy(kept, 0, from, from + length);
+    const payload = owned ? source : buffers.take(length);
+    if (!owned) source.copy(payload, 0, from, from + length);
     this.later(request, length, async () => {
-      await this.device.write(offset, kept, 0, length);
-      buffers.giveBack(kept);
+      await this.device.write(offset, payload, 0, length);
+      buffers.giveBack(payload);
       if (this.mustFlush(flags)) await this.device.flush();
     });
   }
@@ -354,10 +354,10 @@ export class Transmission {
     const { contexts } = this.options;
     const last = contexts.findLastIndex((name) => name !== undefined);
     try {
-      const told = contexts.map((name, index) =>
+      const statuses = contexts.map((name, index) =>
         name === undefined ? undefined : this.runsOf(request, name, index),
       );
-      for (const [index, runs] of told.entries()) {
+      for (const [index, runs] of statuses.entries()) {
         if (runs === undefined) continue;
         const id = baseAllocationId + index;
         this.replies.blockStatus(request, { id, runs, done: index === last });
@@ -372,8 +372,8 @@ export class Transmission {
     const runsMax = (flags & commandFlag.requestOne) !== 0 ? 1 : statusRunsMax;
     if (index > 0) {
       const { start, bytes } = around(offset, length);
-      const told = this.options.attachment.status(context, start, bytes, runsMax);
-      return within(told, offset - start, length);
+      const statuses = this.options.attachment.status(context, start, bytes, runsMax);
+      return within(statuses, offset - start, length);
     }
     const runs = this.device.allocation(offset, length, runsMax);
     return runs.map(({ bytes, hole }) => ({ bytes, flags: hole ? holeStatus : 0 }));
@@ -436,7 +436,7 @@ export class Transmission {
   private numberOf(error: unknown): number {
     if (!isFailure(error) || error.kind === 'bug') throw error;
     if (error.kind === 'invalid') return errorNumber.invalid;
-    if (!this.gone) this.options.log.warn({ err: error }, 'an NBD request failed');
+    if (!this.isClosed) this.options.log.warn({ err: error }, 'an NBD request failed');
     if (error.code === 'store-full') return errorNumber.noSpace;
     if (error.kind === 'closed') return errorNumber.shutdown;
     return error.kind === 'denied' ? errorNumber.notPermitted : errorNumber.io;

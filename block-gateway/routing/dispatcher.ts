@@ -2,8 +2,10 @@
  * Finds the gateway for one request:
  *   1. Read the head row. If it names no other gateway, run here.
  *   2. Otherwise call the holder. If the volume has moved meanwhile, start again.
- *   3. If the holder stays unreachable for `takeoverMs` while the head row can be read, take the volume over, provided that this loses nothing.
- * Reachability affects only availability. A wrong guess is safe, because the epoch fences the old holder.
+ *   3. If the holder stays unreachable for `takeoverMs` while the head row can be read, take the
+ *      volume over, provided that this loses nothing.
+ * Reachability affects only availability. A wrong guess is safe, because the epoch fences the old
+ * holder.
  */
 import type { Duplex } from 'node:stream';
 import { Failure, isFailure } from '#common';

@@ -150,8 +150,8 @@ export class MemberWriters implements WriterPolicy {
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
       if (error.kind === 'closed') return;
-      const facts = { err: error, volumeId: volume.id };
-      this.parts.context.log.warn(facts, "could not review a volume's NBD clients; retrying");
+      const fields = { err: error, volumeId: volume.id };
+      this.parts.context.log.warn(fields, "could not review a volume's NBD clients; retrying");
     }
   }
 }

@@ -2,7 +2,8 @@
  * Cuts volumes on several gateways at one instant:
  *   1. Wait until every volume is open and ready to be pinned. Writes continue.
  *   2. Each gateway pauses the writes of its volumes, and reports that.
- *   3. When all are paused, each cuts and resumes. All snapshots have the state of the instant of the last pause.
+ *   3. When all are paused, each cuts and resumes. All snapshots have the state of the instant of
+ *      the last pause.
  */
 import type { Clock, Timer } from '#common';
 import { type GroupCut, Meeting, type Seat } from '../volume/points/meeting.ts';

@@ -101,29 +101,29 @@ export class PeerRouter implements Router {
   /** A gateway that misses the call notices at its next review (`member-writers.ts`). */
   async disconnect(volume: string, ended: Ended): Promise<void> {
     await this.parts.local.disconnect(volume, ended);
-    const tell = async (gateway: string) => {
+    const notify = async (gateway: string) => {
       try {
         await this.peers.callsOf(gateway).disconnect(volume, ended);
       } catch (error) {
         if (!isFailure(error, 'unreachable')) throw error;
       }
     };
-    await Promise.all(this.peers.others().map(tell));
+    await Promise.all(this.peers.others().map(notify));
   }
 
   async connected(volumes: readonly string[]): Promise<readonly string[]> {
-    const found = new Set(await this.parts.local.connected(volumes));
-    const ask = async (gateway: string) => {
+    const connected = new Set(await this.parts.local.connected(volumes));
+    const query = async (gateway: string) => {
       try {
-        for (const id of await this.peers.callsOf(gateway).connected(volumes)) found.add(id);
+        for (const id of await this.peers.callsOf(gateway).connected(volumes)) connected.add(id);
       } catch (error) {
         // It is down, stopping, or of an earlier release. The holder checks again when it deletes.
         if (!isFailure(error) || error.kind === 'bug') throw error;
       }
     };
-    const replies = Promise.all(this.peers.others().map(ask));
+    const replies = Promise.all(this.peers.others().map(query));
     await unlessLate(this.parts.context.clock, connectedMsMax, replies);
-    return [...found];
+    return [...connected];
   }
 
   groupCut(count: number): GroupCut {

@@ -54,8 +54,8 @@ export class Takeovers {
       return { ...head, gateway: nobody };
     });
     this.onTaken();
-    const facts = { volumeId: volumeIdOf(seen), gateway: seen.gateway };
-    this.context.log.warn(facts, 'took over a volume from an unreachable gateway');
+    const fields = { volumeId: volumeIdOf(seen), gateway: seen.gateway };
+    this.context.log.warn(fields, 'took over a volume from an unreachable gateway');
   }
 
   /** The old holder serves reads until its lease ends, which matters to a multi-attached volume. */

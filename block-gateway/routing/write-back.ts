@@ -31,12 +31,12 @@ export class WriteBack {
   /** Updates the head row to match `writers`. After a failure, all writers get write-through. */
   update(): Promise<void> {
     return this.updates.within(async () => {
-      const wanted = this.soleGuest();
-      if (wanted === undefined ? this.named.size === 0 : wanted === this.guest) return;
+      const guest = this.soleGuest();
+      if (guest === undefined ? this.named.size === 0 : guest === this.guest) return;
       this.guest = undefined;
-      if (wanted === undefined || this.excludes(wanted)) await this.volume.flush();
-      await this.name(wanted?.credential);
-      this.guest = wanted;
+      if (guest === undefined || this.excludes(guest)) await this.volume.flush();
+      await this.name(guest?.credential);
+      this.guest = guest;
     });
   }
 

@@ -19,7 +19,7 @@ interface Ready {
   readonly port: number;
 }
 
-type Place = Ready & { readonly socket: string };
+type Endpoint = Ready & { readonly socket: string };
 
 export class ChildGateway {
   readonly uri: string;
@@ -28,7 +28,7 @@ export class ChildGateway {
   private readonly child: ChildProcess;
   private readonly lines: Interface;
 
-  private constructor(child: ChildProcess, lines: Interface, at: Place) {
+  private constructor(child: ChildProcess, lines: Interface, at: Endpoint) {
     this.child = child;
     this.lines = lines;
     this.uri = `nbd+unix:///${at.ready}?socket=${at.socket}`;
@@ -55,11 +55,11 @@ export class ChildGateway {
   }
 
   usage(): Promise<Usage> {
-    return this.ask('usage');
+    return this.query('usage');
   }
 
   async limit(qos: VolumeQos): Promise<void> {
-    await this.ask(`limit ${JSON.stringify(qos)}`);
+    await this.query(`limit ${JSON.stringify(qos)}`);
   }
 
   /** For `SIGSTOP` and `SIGCONT`. */
@@ -69,21 +69,21 @@ export class ChildGateway {
 
   async kill(): Promise<void> {
     this.child.kill('SIGKILL');
-    await this.gone();
+    await this.exited();
   }
 
   async close(): Promise<void> {
     this.child.stdin?.write('close\n');
-    await this.gone();
+    await this.exited();
   }
 
-  private async ask(line: string): Promise<Usage> {
+  private async query(line: string): Promise<Usage> {
     const answer = next(this.child, this.lines);
     this.child.stdin?.write(`${line}\n`);
     return await answer;
   }
 
-  private async gone(): Promise<void> {
+  private async exited(): Promise<void> {
     if (this.child.exitCode === null && this.child.signalCode === null)
       await once(this.child, 'exit');
   }
@@ -92,18 +92,18 @@ export class ChildGateway {
 /** The next JSON reply, skipping log lines. */
 function next(child: ChildProcess, lines: Interface): Promise<Usage & Ready> {
   return new Promise((resolve, reject) => {
-    const hear = (line: string) => {
+    const onLine = (line: string) => {
       const parsed = JSON.parse(line);
       if ('level' in parsed) {
         console.error(line);
         return;
       }
       child.off('exit', end);
-      lines.off('line', hear);
+      lines.off('line', onLine);
       resolve(parsed);
     };
     const end = () => reject(new Error('the gateway process ended'));
     child.once('exit', end);
-    lines.on('line', hear);
+    lines.on('line', onLine);
   });
 }

@@ -97,9 +97,9 @@ const server = createNbdServer({
 await server.listen({ path: socketPath });
 const port = await server.listen({ host: '127.0.0.1', port: 0 });
 const { volume, release } = await volumes.open(head.id);
-say({ ready: head.id, port });
+print({ ready: head.id, port });
 
-function say(what: object): void {
+function print(what: object): void {
   stdout.write(`${JSON.stringify(what)}\n`);
 }
 
@@ -107,7 +107,7 @@ for await (const line of createInterface({ input: stdin })) {
   if (line === 'close') break;
   if (line.startsWith('limit ')) await volumes.change(head.id, { qos: JSON.parse(line.slice(6)) });
   const { user, system } = process.cpuUsage();
-  say({
+  print({
     cpuUs: user + system,
     systemUs: system,
     rss: process.memoryUsage().rss,

@@ -19,13 +19,13 @@ import { compareUtf8, Failure } from '#common';
 
 export type StoreHook = (operation: string) => Promise<void>;
 
-interface Kept {
+interface Entry {
   readonly ref: RowRef;
   readonly row: StoredRow;
 }
 
 export class MemoryStore {
-  rows = new Map<string, Kept>();
+  rows = new Map<string, Entry>();
   contents = new Map<string, Buffer>();
   fences = new Map<string, number>();
   hook: StoreHook = () => Promise.resolve();

@@ -43,9 +43,9 @@ export class Ciphers {
 export async function newEncryption(
   keys: KeyStore,
   random: Random,
-  wanted: { readonly volumeId: string; readonly keyId: string; readonly from?: HeadEncryption },
+  request: { readonly volumeId: string; readonly keyId: string; readonly from?: HeadEncryption },
 ): Promise<HeadEncryption> {
-  const { volumeId, keyId, from } = wanted;
+  const { volumeId, keyId, from } = request;
   const shared = from === undefined ? {} : await rewrap(keys, from, keyId);
   const own = await keys.wrap(keyId, random.bytes(dataKeyBytes));
   return { keyId, cipher: 'aes-256-xts', keys: { ...shared, [volumeId]: own } };

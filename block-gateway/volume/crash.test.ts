@@ -41,12 +41,12 @@ class History {
   find(content: Buffer): number {
     // Replayed each time, because a copy after each write would dominate the run time.
     const state = Buffer.alloc(sizeBytes);
-    let found = state.equals(content) ? 0 : -1;
+    let extent = state.equals(content) ? 0 : -1;
     for (const [at, change] of this.changes.entries()) {
       change(state);
-      if (state.equals(content)) found = at + 1;
+      if (state.equals(content)) extent = at + 1;
     }
-    return found;
+    return extent;
   }
 
   /** Truncates the history to the recovered prefix. */

@@ -7,7 +7,7 @@ import { withinDeadline } from './deadline.ts';
 /** The log levels at which a failure after the deadline is reported. */
 async function levelsAfter(failure: (givenUp: AbortSignal) => unknown): Promise<string[]> {
   const levels: string[] = [];
-  const write = (line: string) => levels.push(pino.levels.labels[JSON.parse(line).level] ?? '');
+  const write = (block: string) => levels.push(pino.levels.labels[JSON.parse(block).level] ?? '');
   const clock = new VirtualClock();
   const context = { clock, settings: smallSettings, log: pino({}, { write }) };
   const outcome = withinDeadline(context, 'v', async (givenUp) => {

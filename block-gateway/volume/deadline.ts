@@ -1,3 +1,4 @@
+/** The deadline for closing a volume. */
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from './context.ts';
 
@@ -5,7 +6,7 @@ import type { EngineContext } from './context.ts';
 export async function withinDeadline(
   { clock, settings, log }: Pick<EngineContext, 'clock' | 'settings' | 'log'>,
   volumeId: string,
-  work: (givenUp: AbortSignal) => Promise<void>,
+  work: (timedOut: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const late = new Failure(
     'unreachable',

@@ -22,32 +22,40 @@ export class LineCipher {
     this.key = key;
   }
 
-  encrypt(data: Buffer, place: LinePlace): Buffer {
-    return whole(createCipheriv('aes-256-xts', this.key, tweakOf(place)), data);
+  encrypt(data: Buffer, position: LinePlace): Buffer {
+    return whole(createCipheriv('aes-256-xts', this.key, tweakOf(position)), data);
   }
 
-  decrypt(data: Buffer, place: LinePlace): Buffer {
-    return whole(createDecipheriv('aes-256-xts', this.key, tweakOf(place)), data);
+  decrypt(data: Buffer, position: LinePlace): Buffer {
+    return whole(createDecipheriv('aes-256-xts', this.key, tweakOf(position)), data);
   }
 
   /** A batch of the write log, which begins `sector` sectors into the segment's data. */
-  encryptBatch(data: Buffer, place: Omit<LinePlace, 'line'>, sector: number): Buffer {
-    return this.units(data, (unit, line) => this.encrypt(unit, { ...place, line }), sector);
+  encryptBatch(data: Buffer, position: Omit<LinePlace, 'line'>, sector: number): Buffer {
+    return this.units(
+      data,
+      (unit, block) => this.encrypt(unit, { ...position, line: block }),
+      sector,
+    );
   }
 
-  decryptBatch(data: Buffer, place: Omit<LinePlace, 'line'>, sector: number): Buffer {
-    return this.units(data, (unit, line) => this.decrypt(unit, { ...place, line }), sector);
+  decryptBatch(data: Buffer, position: Omit<LinePlace, 'line'>, sector: number): Buffer {
+    return this.units(
+      data,
+      (unit, block) => this.decrypt(unit, { ...position, line: block }),
+      sector,
+    );
   }
 
   private units(
     data: Buffer,
-    change: (unit: Buffer, line: number) => Buffer,
+    change: (unit: Buffer, block: number) => Buffer,
     sector: number,
   ): Buffer {
     const done: Buffer[] = [];
     for (let at = 0; at < data.length; at += lineBytes) {
-      const line = logMark + sector + at / 512;
-      done.push(change(data.subarray(at, at + lineBytes), line));
+      const block = logMark + sector + at / 512;
+      done.push(change(data.subarray(at, at + lineBytes), block));
     }
     return Buffer.concat(done);
   }
@@ -60,11 +68,11 @@ function whole(cipher: Cipheriv | Decipheriv, data: Buffer): Buffer {
   return changed;
 }
 
-function tweakOf(place: LinePlace): Buffer {
+function tweakOf(position: LinePlace): Buffer {
   const tweak = Buffer.alloc(16);
-  tweak.writeUInt32LE(place.number % 2 ** 32, 0);
-  tweak.writeUInt32LE(Math.floor(place.number / 2 ** 32), 4);
-  tweak.writeUInt32LE(place.epoch % 2 ** 32, 8);
-  tweak.writeUInt32LE(place.line, 12);
+  tweak.writeUInt32LE(position.number % 2 ** 32, 0);
+  tweak.writeUInt32LE(Math.floor(position.number / 2 ** 32), 4);
+  tweak.writeUInt32LE(position.epoch % 2 ** 32, 8);
+  tweak.writeUInt32LE(position.line, 12);
   return tweak;
 }

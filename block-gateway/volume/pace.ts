@@ -1,4 +1,7 @@
-/** A write throttle like that of ZFS. As buffers fill, each write is delayed a little, which avoids long stalls. At 80 % full, writes run at the upload rate. */
+/**
+ * A write throttle like that of ZFS. As buffers fill, each write is delayed a little, which avoids
+ * long stalls. At 80 % full, writes run at the upload rate.
+ */
 import type { Clock } from '#common';
 import type { BufferPool } from './segments/buffers.ts';
 

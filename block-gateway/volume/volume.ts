@@ -126,7 +126,7 @@ export class Volume {
     const { checkpointer } = this;
     this.pinning = new Pinning({ ...shared, ciphers, checkpointer, queue, lease: this.lease });
     this.movers = [
-      this.newMover(() => this.room().then(() => !context.storeSpace.isRefusing)),
+      this.newMover(() => this.waitForBuffer().then(() => !context.storeSpace.isRefusing)),
       this.newMover(async () => false),
     ];
     this.reclaimer = new Reclaimer({ ...shared, checkpointer, mover: this.movers[0] });
@@ -208,20 +208,23 @@ export class Volume {
     return !this.backlog.isPending && this.lease.holds();
   }
 
-  /** `source` must not change until this resolves. Nothing is written after `gone` aborts. */
+  /** `source` must not change until this resolves. Nothing is written after `signal` aborts. */
   async write(
     offset: number,
     source: Buffer,
     from: number,
     length: number,
-    gone?: AbortSignal,
+    signal?: AbortSignal,
   ): Promise<void> {
     this.check(offset, length);
     if (this.backlog.isPending) await this.backlog.stored();
     for (let done = 0; done < length; done += this.pieceBytes) {
       const piece = Math.min(this.pieceBytes, length - done);
       await this.pace.turn(piece);
-      await this.taken(() => this.writer.writeNow(offset + done, source, from + done, piece), gone);
+      await this.whenBufferFree(
+        () => this.writer.writeNow(offset + done, source, from + done, piece),
+        signal,
+      );
     }
   }
 
@@ -231,7 +234,7 @@ export class Volume {
     source: Buffer,
     from: number,
     length: number,
-    gone?: AbortSignal,
+    signal?: AbortSignal,
   ): Promise<void> {
     const start = offset - (offset % sectorBytes);
     this.check(start, sectorBytes);
@@ -240,13 +243,13 @@ export class Volume {
     await this.pace.turn(sectorBytes);
     for (let isDone = false; !isDone; ) {
       await this.reader.read(start, sectorBytes, sector, 0);
-      await this.taken(() => {
+      await this.whenBufferFree(() => {
         // No await from here to the append. If the sector was evicted already, read it again.
         if (!this.reader.readNow(start, sectorBytes, sector, 0)) return true;
         source.copy(sector, offset - start, from, from + length);
         isDone = this.writer.writeNow(start, sector, 0, sectorBytes);
         return isDone;
-      }, gone);
+      }, signal);
     }
   }
 
@@ -256,9 +259,9 @@ export class Volume {
     return length === 0 || (isAdmitted && this.cut(offset, length));
   }
 
-  async zero(offset: number, length: number, gone?: AbortSignal): Promise<void> {
+  async zero(offset: number, length: number, signal?: AbortSignal): Promise<void> {
     this.check(offset, length);
-    await this.taken(() => length === 0 || this.cut(offset, length), gone);
+    await this.whenBufferFree(() => length === 0 || this.cut(offset, length), signal);
     // The trim is applied first, because it may free the space for the recovered segments.
     if (this.backlog.isPending) await this.unblock();
   }
@@ -284,15 +287,18 @@ export class Volume {
     return this.freer.isNeeded();
   }
 
-  /** Retries `take` as buffers become free. Each attempt checks the lease and `gone` first. */
-  private async taken(take: () => boolean, gone: AbortSignal | undefined): Promise<void> {
+  /** Retries `take` as buffers become free. Each attempt checks the lease and `signal` first. */
+  private async whenBufferFree(
+    take: () => boolean,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     for (;;) {
       await this.confirm();
-      gone?.throwIfAborted();
+      signal?.throwIfAborted();
       if (take()) return;
       // The wait would be unbounded.
       if (this.context.storeSpace.isFull) throw storeFull();
-      await this.room();
+      await this.waitForBuffer();
     }
   }
 
@@ -402,12 +408,12 @@ export class Volume {
     await this.stop();
     try {
       if (this.failed === undefined)
-        await withinDeadline(this.context, this.id, (givenUp) => this.finish(givenUp));
+        await withinDeadline(this.context, this.id, (timedOut) => this.finish(timedOut));
     } catch (error) {
       if (!isFailure(error)) throw error;
       // Fall back to the write log, from which the next open recovers.
-      const facts = { err: error, volumeId: this.id };
-      this.context.log.warn(facts, 'closing a volume with segments that are not uploaded yet');
+      const fields = { err: error, volumeId: this.id };
+      this.context.log.warn(fields, 'closing a volume with segments that are not uploaded yet');
       if (this.failed === undefined && !this.backlog.isPending) await this.secure();
     }
     await this.end();
@@ -436,7 +442,7 @@ export class Volume {
     await this.freer.idle();
     await this.backlog.idle();
     await this.checkpointer.idle();
-    this.letGo();
+    this.releaseShared();
   }
 
   /** Resolves when all acknowledged writes are on a quorum of storage nodes. */
@@ -446,22 +452,22 @@ export class Volume {
     await this.backlog.stored();
   }
 
-  /** No step starts after `givenUp`: the volume may be in use again, released or reopened. */
-  private async finish(givenUp: AbortSignal): Promise<void> {
+  /** No step starts after `timedOut`: the volume may be in use again, released or reopened. */
+  private async finish(timedOut: AbortSignal): Promise<void> {
     await this.bootSet.close();
-    givenUp.throwIfAborted();
+    timedOut.throwIfAborted();
     await this.queue.drain();
     await this.backlog.stored();
-    givenUp.throwIfAborted();
+    timedOut.throwIfAborted();
     await this.checkpointer.finish();
-    givenUp.throwIfAborted();
+    timedOut.throwIfAborted();
     await this.keeper.change(closedHead);
-    givenUp.throwIfAborted();
+    timedOut.throwIfAborted();
     await this.context.openNotes.remove(this.id);
   }
 
   /** Releases the resources that are shared with other volumes. */
-  private letGo(): void {
+  private releaseShared(): void {
     const { buffers, cache, kept } = this.context;
     kept.closed(this.id, this.epoch);
     this.queue.release();
@@ -469,7 +475,7 @@ export class Volume {
     this.state.segments.clear((cacheId) => cache.drop(cacheId));
   }
 
-  private async room(): Promise<void> {
+  private async waitForBuffer(): Promise<void> {
     await this.context.buffers.available();
     this.check(0, 0);
   }

@@ -34,8 +34,8 @@ export function volumeIdText(bytes: Buffer): string {
 
 export function corruptFormat(
   reason: string,
-  facts: Readonly<Record<string, string | number>> = {},
+  fields: Readonly<Record<string, string | number>> = {},
 ): Failure {
   const message = "The volume's stored data is corrupt. Check `pileus status`, or restore a backup";
-  return new Failure('corrupt', 'volume-data-corrupt', message, { facts: { reason, ...facts } });
+  return new Failure('corrupt', 'volume-data-corrupt', message, { facts: { reason, ...fields } });
 }

@@ -1,4 +1,7 @@
-/** Volume writes update the open segment and the extent map in one synchronous step, or overwrite in place (`write-group.ts`). Without a free buffer they wait. */
+/**
+ * Volume writes update the open segment and the extent map in one synchronous step, or overwrite in
+ * place (`write-group.ts`). Without a free buffer they wait.
+ */
 import { assert } from '#common';
 import type { Reservation } from '../nbd/exports.ts';
 import type { EngineContext } from './context.ts';
@@ -70,7 +73,8 @@ export class Writer {
     if (queue.isReserved || queue.group.oldestOf(start, sectors) !== undefined) return undefined;
     const open = queue.withSpace(length);
     if (open === undefined) return undefined;
-    // The write may never arrive. A segment without entries would be left out of the log, and recovery would stop at that gap.
+    // The write may never arrive. A segment without entries would be left out of the log, and
+    // recovery would stop at that gap.
     if (open.entries.count === 0) this.addTime(open, Math.floor(context.clock.nowUs() / 1000));
     const revoked = (): void => onRevoked();
     open.onRevoked = revoked;

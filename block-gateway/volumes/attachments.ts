@@ -1,4 +1,7 @@
-/** Attachments authorize NBD access. Their credentials are derived from the cluster secret and a nonce in the attachment's row, so deleting the row revokes them. */
+/**
+ * Attachments authorize NBD access. Their credentials are derived from the cluster secret and a
+ * nonce in the attachment's row, so deleting the row revokes them.
+ */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { RowRef, Tables } from '#cluster';
 import { type Clock, Failure, type Random, randomHex, randomUuid } from '#common';
@@ -54,20 +57,20 @@ export class Attachments {
       createdUs: clock.nowUs(),
       nonce: randomHex(random, 16),
     };
-    let kept = row;
+    let stored = row;
     await tables.update(
       refOf(volume, id),
       (present) => {
         if (present !== undefined) {
-          kept = decodeRow(present.meta);
+          stored = decodeRow(present.meta);
           return 'keep';
         }
-        kept = row;
+        stored = row;
         return { meta: encodeRow(row), bytes: 0, body: Buffer.alloc(0) };
       },
       forReading,
     );
-    return this.withSecrets(kept);
+    return this.withSecrets(stored);
   }
 
   async credentials(volume: string, id: string): Promise<AttachmentCredentials> {
@@ -79,14 +82,14 @@ export class Attachments {
   /** Issues a second set of credentials for a handover. Idempotent until `settle`. */
   async offer(volume: string, id: string): Promise<AttachmentCredentials> {
     const nonce = randomHex(this.options.random, 16);
-    const row = await this.change(volume, id, (kept) => ({ next: nonce, ...kept }));
+    const row = await this.change(volume, id, (present) => ({ next: nonce, ...present }));
     return this.withSecrets({ ...row, nonce: row.next ?? row.nonce });
   }
 
   /** Ends a handover, and returns the nonce of the credentials that remain valid. */
   async settle(volume: string, id: string, keep: 'next' | 'present'): Promise<string> {
-    const { nonce } = await this.change(volume, id, ({ next, ...kept }) =>
-      keep === 'next' && next !== undefined ? { ...kept, nonce: next } : kept,
+    const { nonce } = await this.change(volume, id, ({ next, ...present }) =>
+      keep === 'next' && next !== undefined ? { ...present, nonce: next } : present,
     );
     return nonce;
   }
@@ -117,7 +120,7 @@ export class Attachments {
       limit: attachmentsMax,
     });
     return page.entries.flatMap(({ row }) =>
-      row === undefined ? [] : [told(decodeRow(row.meta))],
+      row === undefined ? [] : [withoutNonces(decodeRow(row.meta))],
     );
   }
 
@@ -137,7 +140,7 @@ export class Attachments {
     const row = await this.find(volume, id);
     if (row === undefined) return undefined;
     const nonce = noncesOf(row).find((one) => same(tag, this.tag({ ...row, nonce: one })));
-    return nonce === undefined ? undefined : { ...told(row), nonce };
+    return nonce === undefined ? undefined : { ...withoutNonces(row), nonce };
   }
 
   /** Derives an identity's pre-shared key, without checking that the attachment exists. */
@@ -150,7 +153,9 @@ export class Attachments {
     const [volume = '', id = '', nonce = '', more] = identity.split('.');
     if (more !== undefined || !isVolumeId(volume) || !idPattern.test(id)) return undefined;
     const row = await this.find(volume, id);
-    return row !== undefined && noncesOf(row).includes(nonce) ? { ...told(row), nonce } : undefined;
+    return row !== undefined && noncesOf(row).includes(nonce)
+      ? { ...withoutNonces(row), nonce }
+      : undefined;
   }
 
   private async find(volume: string, id: string): Promise<AttachmentRow | undefined> {
@@ -161,7 +166,7 @@ export class Attachments {
   private withSecrets(row: AttachmentRow): AttachmentCredentials {
     const pskIdentity = `${row.volume}.${row.id}.${row.nonce}`;
     return {
-      ...told(row),
+      ...withoutNonces(row),
       exportName: `${row.volume}.${row.id}.${this.tag(row)}`,
       pskIdentity,
       pskKey: this.pskOf(pskIdentity).toString('hex'),
@@ -195,7 +200,7 @@ const missingAttachment = (volumeId: string, attachment: string) =>
     },
   );
 
-function told(row: AttachmentRow): Attachment {
+function withoutNonces(row: AttachmentRow): Attachment {
   const { nonce: _secret, next: _other, ...rest } = row;
   return rest;
 }

@@ -1,8 +1,11 @@
 /**
- * The head row during volume creation. Several controllers may create the same volume, and any of them may stall:
+ * The head row during volume creation. Several controllers may create the same volume, and any of
+ * them may stall:
  *
- * 1. Each attempt writes its own head, identified by `createdUs`. The head lists every pin and hold that the attempt will take.
- * 2. `creating` becomes `ready` or `deleting` by compare-and-set, and no attempt changes one of these into the other.
+ * 1. Each attempt writes its own head, identified by `createdUs`. The head lists every pin and hold
+ *    that the attempt will take.
+ * 2. `creating` becomes `ready` or `deleting` by compare-and-set, and no attempt changes one of
+ *    these into the other.
  * 3. An attempt that finds an unfinished head abandons it and starts again.
  */
 import { Failure, isFailure } from '#common';
@@ -38,10 +41,10 @@ export class Attempts {
     if (id === undefined || !isVolumeId(id)) return undefined;
     const present = await findHead(this.options.tables, id);
     if (present === undefined) return undefined;
-    const made = present.state === 'ready' ? present : await this.giveUp(present);
+    const ready = present.state === 'ready' ? present : await this.giveUp(present);
     // That attempt may have died before it updated the index.
-    if (made !== undefined) await settleIndex(this.options.tables, made);
-    return made;
+    if (ready !== undefined) await settleIndex(this.options.tables, ready);
+    return ready;
   }
 
   /** A unique `createdUs`. The clock has only milliseconds, so the microseconds are random. */
@@ -53,14 +56,14 @@ export class Attempts {
   }
 
   /** Writes the index row first, so that no volume is ever unlisted. */
-  async begin(wanted: VolumeHead): Promise<VolumeHead> {
+  async begin(initial: VolumeHead): Promise<VolumeHead> {
     const { tables } = this.options;
-    const left = await findHead(tables, wanted.id);
+    const left = await findHead(tables, initial.id);
     mayReplace(left);
     // `createdUs` must differ from the old head's and from other attempts', even if the clock was
     // set back.
-    const laterUs = (left?.createdUs ?? 0) + 1 + (wanted.createdUs % 1000);
-    const mine = { ...wanted, createdUs: Math.max(wanted.createdUs, laterUs) };
+    const laterUs = (left?.createdUs ?? 0) + 1 + (initial.createdUs % 1000);
+    const mine = { ...initial, createdUs: Math.max(initial.createdUs, laterUs) };
     let head = mine;
     await putIndex(tables, mine);
     await tables.update(headRef(mine.id), (row) => {
@@ -75,12 +78,12 @@ export class Attempts {
   }
 
   /** Fails with `busy` if another attempt has abandoned this one. */
-  async finish(made: VolumeHead, last: Partial<VolumeHead> = {}): Promise<VolumeHead> {
-    let ready = made;
-    await this.options.tables.update(headRef(made.id), (row) => {
+  async finish(attempt: VolumeHead, last: Partial<VolumeHead> = {}): Promise<VolumeHead> {
+    let ready = attempt;
+    await this.options.tables.update(headRef(attempt.id), (row) => {
       const present = row === undefined ? undefined : decodeHead(row.meta);
-      if (present?.createdUs !== made.createdUs || present.state !== 'creating')
-        throw beingMade(made.id);
+      if (present?.createdUs !== attempt.createdUs || present.state !== 'creating')
+        throw beingCreated(attempt.id);
       ready = { ...present, ...last, state: 'ready' };
       return rowOf(ready);
     });
@@ -88,42 +91,42 @@ export class Attempts {
   }
 
   /** Rolls back a failed attempt. True if its volume is certain never to become ready. */
-  async undo(made: VolumeHead): Promise<boolean> {
+  async undo(attempt: VolumeHead): Promise<boolean> {
     const { tables, log } = this.options;
     try {
-      if ((await this.giveUp(made)) !== undefined) return false;
-      const left = await findHead(tables, made.id);
-      if (left === undefined) await settleIndex(tables, made);
+      if ((await this.giveUp(attempt)) !== undefined) return false;
+      const left = await findHead(tables, attempt.id);
+      if (left === undefined) await settleIndex(tables, attempt);
       // If it became ready and was deleted, its clones still need its references.
-      return left?.createdUs !== made.createdUs && left?.former === undefined;
+      return left?.createdUs !== attempt.createdUs && left?.former === undefined;
     } catch (error) {
       if (!isFailure(error)) throw error;
       // It remains listed, and can be deleted later.
-      log.warn({ err: error, volumeId: made.id }, 'could not delete a partly created volume');
+      log.warn({ err: error, volumeId: attempt.id }, 'could not delete a partly created volume');
       return false;
     }
   }
 
   /** Deletes an attempt's volume, unless it is ready: a client may have seen it by then. */
-  private async giveUp(made: VolumeHead): Promise<VolumeHead | undefined> {
+  private async giveUp(attempt: VolumeHead): Promise<VolumeHead | undefined> {
     let ready: VolumeHead | undefined;
-    await this.options.tables.update(headRef(made.id), (row) => {
+    await this.options.tables.update(headRef(attempt.id), (row) => {
       const present = row === undefined ? undefined : decodeHead(row.meta);
-      const state = present?.createdUs === made.createdUs ? present.state : undefined;
+      const state = present?.createdUs === attempt.createdUs ? present.state : undefined;
       ready = state === 'ready' ? present : undefined;
       return present && state === 'creating' ? rowOf({ ...present, state: 'deleting' }) : 'keep';
     });
-    if (ready === undefined) await this.points.purge(made);
+    if (ready === undefined) await this.points.purge(attempt);
     return ready;
   }
 }
 
 /** Only the head of a deleted volume may be replaced. */
 function mayReplace(present: VolumeHead | undefined): void {
-  if (present !== undefined && present.state !== 'gone') throw beingMade(present.id);
+  if (present !== undefined && present.state !== 'gone') throw beingCreated(present.id);
 }
 
-function beingMade(volumeId: string): Failure {
+function beingCreated(volumeId: string): Failure {
   const message = 'Another request is creating this volume. Retry later';
   return new Failure('busy', 'volume-being-made', message, { facts: { volumeId } });
 }

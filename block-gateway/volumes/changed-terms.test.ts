@@ -111,16 +111,19 @@ it.each([false, true])(
   },
 );
 
-it.each(steps(6))('a change is in effect when an open overtakes it at step %i', async (overtaken) => {
-  for (const step of steps(16)) {
-    const scene = await sceneOf();
-    scene.gateway.waitIn(overtaken, async () => {
-      (await scene.volumes.open(id)).release();
-      scene.gateway.failIn(step);
-    });
-    expect(await keptAfterChange(scene), `step ${step}`).toEqual([3, 2]);
-  }
-});
+it.each(steps(6))(
+  'a change is in effect when an open overtakes it at step %i',
+  async (overtaken) => {
+    for (const step of steps(16)) {
+      const scene = await sceneOf();
+      scene.gateway.waitIn(overtaken, async () => {
+        (await scene.volumes.open(id)).release();
+        scene.gateway.failIn(step);
+      });
+      expect(await keptAfterChange(scene), `step ${step}`).toEqual([3, 2]);
+    }
+  },
+);
 
 it.each<ChangeVolume>([{ retentionS: 60 }, { durability: 'replicated' }])(
   '%o is refused while another gateway has the volume open',

@@ -203,8 +203,8 @@ print("ok")`;
   });
 
   it('read a point in time within the retention period', async () => {
-    const wanted = { name: 'remembered', project: 'p', sizeBytes: 16 * mib, retentionS: 3600 };
-    const { id } = await world.volumes.create(wanted);
+    const request = { name: 'remembered', project: 'p', sizeBytes: 16 * mib, retentionS: 3600 };
+    const { id } = await world.volumes.create(request);
     const write = `
 h = nbd.NBD(); h.connect_uri(sys.argv[1])
 h.pwrite(sys.argv[2].encode() * 65536, 0); h.flush(); h.shutdown()`;

@@ -1,4 +1,7 @@
-/** Clones a volume from a pin. The head records this attempt's use of the pin in advance, so a purge releases that use and never another attempt's. */
+/**
+ * Clones a volume from a pin. The head records this attempt's use of the pin in advance, so a purge
+ * releases that use and never another attempt's.
+ */
 import { isFailure, randomHex, randomUuid } from '#common';
 import type { Manifest, VolumeHead } from '../volume/head/head.ts';
 import { findPin, missingSnapshot, type Pin } from '../volume/points/pin-rows.ts';
@@ -33,27 +36,27 @@ export class Cloning {
     this.parts = parts;
   }
 
-  async clone(wanted: NewContent, from: From): Promise<VolumeHead> {
+  async clone(request: NewContent, from: From): Promise<VolumeHead> {
     const { tables } = this.parts.options;
     const source = requireHead(await findCurrentHead(tables, from.volume), from.volume);
     checkReady(source);
-    if (source.sealed === true) return await this.ofSealed(wanted, source);
+    if (source.sealed === true) return await this.ofSealed(request, source);
     if (from.snapshot === undefined)
-      return await this.make(wanted, { source, pin: undefined, atMs: from.atMs });
+      return await this.make(request, { source, pin: undefined, atMs: from.atMs });
     const pin = await findPin(tables, source.id, from.snapshot);
     if (pin === undefined) throw missingSnapshot(source.id, from.snapshot);
-    return await this.make(wanted, { source, pin });
+    return await this.make(request, { source, pin });
   }
 
   /**
    * A read-only volume never changes, so its clones share one pin, released with the last clone.
    * The next pin gets a new ID, because that release may be retried.
    */
-  private async ofSealed(wanted: NewContent, source: VolumeHead): Promise<VolumeHead> {
+  private async ofSealed(request: NewContent, source: VolumeHead): Promise<VolumeHead> {
     for (let tries = 1; ; tries++) {
       const pin = await this.parts.points.findHidden(source.id, sealedPin);
       try {
-        return await this.make(wanted, { source, pin });
+        return await this.make(request, { source, pin });
       } catch (error) {
         const hasEnded = isFailure(error) && error.code === 'snapshot-missing';
         if (!hasEnded || tries === sharedPinTries) throw error;
@@ -61,16 +64,16 @@ export class Cloning {
     }
   }
 
-  private async make(wanted: NewContent, { source, pin, atMs }: Point): Promise<VolumeHead> {
+  private async make(request: NewContent, { source, pin, atMs }: Point): Promise<VolumeHead> {
     const { options, engine, points, attempts } = this.parts;
     const { random } = options;
-    const id = wanted.id ?? randomUuid(random);
+    const id = request.id ?? randomUuid(random);
     const user = `${id}-${randomHex(random, 8)}`;
     const pinId = pin?.id ?? `${source.sealed === true ? sealedPin : 'clone'}-${user}`;
     // The source may have been smaller when it was pinned.
-    const sizeBytes = wholeSize(wanted.sizeBytes ?? (pin ?? source).sizeBytes);
-    const made = await newHead({
-      wanted: { ...wanted, id },
+    const sizeBytes = wholeSize(request.sizeBytes ?? (pin ?? source).sizeBytes);
+    const initial = await newHead({
+      wanted: { ...request, id },
       sizeBytes,
       source,
       nowUs: attempts.nextUs(),
@@ -78,12 +81,12 @@ export class Cloning {
       keys: engine.context.keys,
     });
     const parent = { volume: source.id, pin: pinId, user };
-    const head = await attempts.begin({ ...made, state: 'creating', parent });
+    const head = await attempts.begin({ ...initial, state: 'creating', parent });
     try {
       const when = atMs === undefined ? {} : { atMs };
       if (pin === undefined)
         await points.pin(source, { id: pinId, name: '', state: 'hidden', ...when });
-      return await this.finish(wanted, head, await points.use(source.id, pinId, user));
+      return await this.finish(request, head, await points.use(source.id, pinId, user));
     } catch (error) {
       // Another attempt may have purged this one before it began to use the pin.
       if (await attempts.undo(head)) await attempt(() => points.stopUsing(source.id, pinId, user));
@@ -91,9 +94,9 @@ export class Cloning {
     }
   }
 
-  private async finish(wanted: NewContent, head: VolumeHead, pin: Pin): Promise<VolumeHead> {
+  private async finish(request: NewContent, head: VolumeHead, pin: Pin): Promise<VolumeHead> {
     const { options, attempts } = this.parts;
-    const sizeBytes = wholeSize(wanted.sizeBytes ?? pin.sizeBytes);
+    const sizeBytes = wholeSize(request.sizeBytes ?? pin.sizeBytes);
     if (sizeBytes < pin.sizeBytes)
       throw badVolume('The volume is smaller than its source. Request a larger size');
     if (sizeBytes !== head.sizeBytes) await putIndex(options.tables, { ...head, sizeBytes });

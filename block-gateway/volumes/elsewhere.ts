@@ -1,6 +1,7 @@
 /**
- * Volumes that another gateway has open. Acknowledged writes may be only in that gateway's memory and, with durability `local`, flushed ones only on its disk.
- * A volume is therefore taken over only by force or, if `replicated`, after that gateway has had time to close it.
+ * Volumes that another gateway has open. Acknowledged writes may be only in that gateway's memory
+ * and, with durability `local`, flushed ones only on its disk. A volume is therefore taken over
+ * only by force or, if `replicated`, after that gateway has had time to close it.
  */
 import { type Clock, Failure, pollUntil } from '#common';
 import { nobody, type VolumeHead } from '../volume/head/head.ts';

@@ -62,8 +62,8 @@ async function start() {
     }
     return await work;
   };
-  const wanted = { name: 'v', project: 'p', sizeBytes: blocks * blockBytes };
-  const { id } = await until(volumes.create(wanted));
+  const request = { name: 'v', project: 'p', sizeBytes: blocks * blockBytes };
+  const { id } = await until(volumes.create(request));
   const { volume, release } = await until(volumes.open(id));
   const write = (at: number) =>
     until(volume.write(at * blockBytes, Buffer.alloc(blockBytes, at + 1), 0, blockBytes));

@@ -117,10 +117,13 @@ class Cloud {
   }
 
   async create(more: Partial<CreateVolume> = {}): Promise<string> {
-    const wanted = { name: 'v', project: 'p', sizeBytes: blocks * blockBytes, ...more };
-    const { id } = await this.until(this.volumes.create(wanted));
+    const request = { name: 'v', project: 'p', sizeBytes: blocks * blockBytes, ...more };
+    const { id } = await this.until(this.volumes.create(request));
     const source = more.from !== undefined && 'volume' in more.from ? more.from.volume : '';
-    this.expected.set(id, Buffer.from(this.expected.get(source) ?? Buffer.alloc(wanted.sizeBytes)));
+    this.expected.set(
+      id,
+      Buffer.from(this.expected.get(source) ?? Buffer.alloc(request.sizeBytes)),
+    );
     return id;
   }
 

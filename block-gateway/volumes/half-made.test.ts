@@ -171,10 +171,10 @@ describe('a volume that another controller has created under the same ID', () =>
     const one = await gateway(store, clock, 'one');
     const two = await gateway(store, clock, 'second');
     const { promise: stalled, resolve: goOn } = Promise.withResolvers<void>();
-    const wanted = { id, name: 'v', project: 'p', sizeBytes };
-    const first = one.create({ ...wanted, from: { stream: halves(stalled) } }).catch(messageOf);
+    const request = { id, name: 'v', project: 'p', sizeBytes };
+    const first = one.create({ ...request, from: { stream: halves(stalled) } }).catch(messageOf);
     await clock.advance(100);
-    await two.create({ ...wanted, from: { stream: halves(Promise.resolve()) } });
+    await two.create({ ...request, from: { stream: halves(Promise.resolve()) } });
     const { volume, release } = await two.open(id);
     await volume.write(2 * blockBytes, Buffer.alloc(blockBytes, 0x99), 0, blockBytes);
     await volume.settle();

@@ -38,10 +38,12 @@ export async function importQcow2(
     metrics: undefined,
     net,
     exports: {
-      find: async (asked) =>
-        asked === name ? { sizeBytes: volume.sizeBytes, readOnly: false, contexts: [] } : undefined,
-      attach: async (asked) => {
-        if (asked !== name) throw missingVolume(asked);
+      find: async (requested) =>
+        requested === name
+          ? { sizeBytes: volume.sizeBytes, readOnly: false, contexts: [] }
+          : undefined,
+      attach: async (requested) => {
+        if (requested !== name) throw missingVolume(requested);
         return { device: volume, readOnly: false, status: () => [], release: () => {} };
       },
       list: () => undefined,

@@ -30,8 +30,8 @@ it.each([
     });
   const volumes = await gateway();
   const elsewhere = await gateway();
-  const wanted = { name: 'v', project: 'p', sizeBytes: 2 ** 20, retentionS: 3600 };
-  const { id } = await volumes.create(wanted);
+  const request = { name: 'v', project: 'p', sizeBytes: 2 ** 20, retentionS: 3600 };
+  const { id } = await volumes.create(request);
   const write = async (block: number, byte: number) => {
     const { volume, release } = await volumes.open(id);
     await volume.write(block * blockBytes, Buffer.alloc(blockBytes, byte), 0, blockBytes);

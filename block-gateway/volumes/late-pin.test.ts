@@ -177,36 +177,33 @@ it.each(['none', 'its own'])(
   },
 );
 
-it.each(['opening', 'snapshot'])(
-  'the next %s frees the space of an old draft',
-  async (next) => {
-    const scene = new Scene();
-    const { store, clock } = scene;
-    let volumes = await scene.create(async (write) => {
-      await write();
-      throw new Failure('unreachable', 'no-quorum', 'Too few devices answered');
-    });
-    const failing = scene.ended(volumes.snapshot(id, { id: 's' }));
-    await expect(failing).rejects.toMatchObject({ code: 'no-quorum' });
-    await scene.fill(volumes, 3);
-    await clock.advance(draftLifeMs + 1);
-    expect(await listPins(store.tables, id)).toMatchObject([{ id: 's', isDraft: true }]);
+it.each(['opening', 'snapshot'])('the next %s frees the space of an old draft', async (next) => {
+  const scene = new Scene();
+  const { store, clock } = scene;
+  let volumes = await scene.create(async (write) => {
+    await write();
+    throw new Failure('unreachable', 'no-quorum', 'Too few devices answered');
+  });
+  const failing = scene.ended(volumes.snapshot(id, { id: 's' }));
+  await expect(failing).rejects.toMatchObject({ code: 'no-quorum' });
+  await scene.fill(volumes, 3);
+  await clock.advance(draftLifeMs + 1);
+  expect(await listPins(store.tables, id)).toMatchObject([{ id: 's', isDraft: true }]);
 
-    if (next === 'snapshot') {
-      await scene.ended(volumes.snapshot(id, { id: 't' }));
-      await scene.ended(volumes.deleteSnapshot(id, 't'));
-    } else {
-      await scene.ended(volumes.close());
-      volumes = await scene.gateway();
-    }
-    await scene.fill(volumes, 4);
+  if (next === 'snapshot') {
+    await scene.ended(volumes.snapshot(id, { id: 't' }));
+    await scene.ended(volumes.deleteSnapshot(id, 't'));
+  } else {
     await scene.ended(volumes.close());
+    volumes = await scene.gateway();
+  }
+  await scene.fill(volumes, 4);
+  await scene.ended(volumes.close());
 
-    expect(await listPins(store.tables, id)).toEqual([]);
-    const stored = [...store.contents.values()].reduce((sum, blob) => sum + blob.length, 0);
-    expect(stored).toBeLessThan(1.5 * sizeBytes);
-  },
-);
+  expect(await listPins(store.tables, id)).toEqual([]);
+  const stored = [...store.contents.values()].reduce((sum, blob) => sum + blob.length, 0);
+  expect(stored).toBeLessThan(1.5 * sizeBytes);
+});
 
 it('a snapshot whose confirmation got no reply survives the removal of drafts', async () => {
   const scene = new Scene();

@@ -1,4 +1,7 @@
-/** One client's view of a volume, with QoS limits. Queued requests are cancelled when the connection closes, because the client resends them. */
+/**
+ * One client's view of a volume, with QoS limits. Queued requests are cancelled when the connection
+ * closes, because the client resends them.
+ */
 import type { NbdDevice, Reservation } from '../nbd/exports.ts';
 import type { AllocationRun } from '../volume/segments/allocation.ts';
 import type { Volume } from '../volume/volume.ts';
@@ -6,13 +9,13 @@ import type { NbdWriter, WriterPolicy } from './holder/router.ts';
 
 export class LimitedDevice implements NbdDevice {
   private readonly volume: Volume;
-  private readonly gone: AbortSignal;
+  private readonly signal: AbortSignal;
   private readonly writer: NbdWriter;
   private readonly policy: () => WriterPolicy;
 
   constructor(writer: NbdWriter, policy: () => WriterPolicy) {
     this.volume = writer.volume;
-    this.gone = writer.gone;
+    this.signal = writer.gone;
     this.writer = writer;
     this.policy = policy;
   }
@@ -31,7 +34,7 @@ export class LimitedDevice implements NbdDevice {
 
   async read(offset: number, length: number, target: Buffer, at: number): Promise<void> {
     const { limits } = this.volume;
-    if (!limits.unlimited) await limits.take('read', length, this.gone);
+    if (!limits.unlimited) await limits.take('read', length, this.signal);
     await this.policy().read(this.writer, () => this.volume.read(offset, length, target, at));
   }
 
@@ -45,8 +48,8 @@ export class LimitedDevice implements NbdDevice {
 
   async write(offset: number, source: Buffer, from: number, length: number): Promise<void> {
     const { limits } = this.volume;
-    if (!limits.unlimited) await limits.take('write', length, this.gone);
-    await this.volume.write(offset, source, from, length, this.gone);
+    if (!limits.unlimited) await limits.take('write', length, this.signal);
+    await this.volume.write(offset, source, from, length, this.signal);
   }
 
   reserve(offset: number, length: number, onRevoked: () => void): Reservation | undefined {
@@ -64,8 +67,8 @@ export class LimitedDevice implements NbdDevice {
 
   async patch(offset: number, source: Buffer, from: number, length: number): Promise<void> {
     const { limits } = this.volume;
-    if (!limits.unlimited) await limits.take('write', length, this.gone);
-    await this.volume.patch(offset, source, from, length, this.gone);
+    if (!limits.unlimited) await limits.take('write', length, this.signal);
+    await this.volume.patch(offset, source, from, length, this.signal);
   }
 
   zeroNow(offset: number, length: number): boolean {
@@ -78,8 +81,8 @@ export class LimitedDevice implements NbdDevice {
 
   async zero(offset: number, length: number): Promise<void> {
     const { limits } = this.volume;
-    if (!limits.unlimited) await limits.take('write', 0, this.gone);
-    await this.volume.zero(offset, length, this.gone);
+    if (!limits.unlimited) await limits.take('write', 0, this.signal);
+    await this.volume.zero(offset, length, this.signal);
   }
 
   flush(): Promise<void> {

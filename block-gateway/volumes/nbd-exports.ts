@@ -1,7 +1,9 @@
 /**
  * Maps NBD export names to volumes and authorizes clients:
- *   - A network client presents an attachment's secret or pre-shared key, which is valid only for that volume.
- *   - The operator's unix socket accepts a volume ID, `VOLUME@SNAPSHOT`, or a retained time such as `VOLUME@2026-11-28T08:00:00Z`.
+ *   - A network client presents an attachment's secret or pre-shared key, which is valid only for
+ *     that volume.
+ *   - The operator's unix socket accepts a volume ID, `VOLUME@SNAPSHOT`, or a retained time such as
+ *     `VOLUME@2026-11-28T08:00:00Z`.
  *   - A compute host's socket accepts the secrets of attachments whose guests run on that host.
  * A forbidden export is indistinguishable from a missing one.
  */
@@ -122,13 +124,13 @@ class VolumeExports implements NbdExports {
     if (options.client.host !== undefined) this.replace(granted);
     let uncount = () => {};
     // A closed connection stops counting at once, although its requests may still be ending.
-    const forget = this.remember(granted, () => {
+    const unregister = this.register(granted, () => {
       uncount();
       options.cut();
     });
     const release = () => {
       uncount();
-      forget();
+      unregister();
       opened.release();
     };
     try {
@@ -270,7 +272,7 @@ class VolumeExports implements NbdExports {
       if (by.attachment === attachment && by.nonce === nonce) cut();
   }
 
-  private remember(granted: Granted, cut: () => void): () => void {
+  private register(granted: Granted, cut: () => void): () => void {
     const { volume } = granted;
     const known = this.cuts.get(volume) ?? new Map<() => void, Granted>();
     this.cuts.set(volume, known.set(cut, granted));

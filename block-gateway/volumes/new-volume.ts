@@ -62,8 +62,8 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
   };
 }
 
-export function checkWanted(wanted: Partial<CreateVolume>): void {
-  const { id, name, qos, retentionS } = wanted;
+export function checkWanted(request: Partial<CreateVolume>): void {
+  const { id, name, qos, retentionS } = request;
   if (id !== undefined && !isVolumeId(id)) throw badVolume('A volume ID must be a UUID');
   if (name !== undefined && (name.length === 0 || name.length > nameLengthMax))
     throw badVolume('A volume needs a name of at most 255 characters');
@@ -83,10 +83,10 @@ export function checkWanted(wanted: Partial<CreateVolume>): void {
     throw badVolume('The retention period must be a whole number of seconds, at most 366 days');
 }
 
-export function wholeSize(wanted: number | undefined): number {
-  if (wanted === undefined || !Number.isSafeInteger(wanted) || wanted <= 0)
+export function wholeSize(requestedBytes: number | undefined): number {
+  if (requestedBytes === undefined || !Number.isSafeInteger(requestedBytes) || requestedBytes <= 0)
     throw badVolume('A volume needs a size');
-  const sizeBytes = Math.ceil(wanted / sectorBytes) * sectorBytes;
+  const sizeBytes = Math.ceil(requestedBytes / sectorBytes) * sectorBytes;
   if (sizeBytes > volumeBytesMax) throw badVolume('The volume is too large. Request at most 1 PiB');
   return sizeBytes;
 }

@@ -112,7 +112,7 @@ export class OpenVolumes {
 
   private leave(held: Held): void {
     held.users--;
-    if (held.users === 0) for (const tell of held.unused.splice(0)) tell();
+    if (held.users === 0) for (const notify of held.unused.splice(0)) notify();
   }
 
   private begin(id: string): Held {
@@ -151,7 +151,10 @@ export class OpenVolumes {
     }
   }
 
-  /** Runs work while the volume is closed here. Fails if a client has it open. Waits for the gateway's own work, and delays new opens. */
+  /**
+   * Runs work while the volume is closed here. Fails if a client has it open. Waits for the
+   * gateway's own work, and delays new opens.
+   */
   async whileClosed<T>(id: string, work: () => Promise<T>): Promise<T> {
     for (;;) {
       await this.closings.get(id);

@@ -201,8 +201,8 @@ it.each([
 it.each(['nothing', 'one of them'])(
   'a retried group snapshot survives its stalled first try, when an earlier try had left %s',
   async (left) => {
-    const wanted = new Map([a, b].map((id) => [id, 's']));
-    const together: Request = (volumes) => volumes.snapshotTogether(wanted);
+    const request = new Map([a, b].map((id) => [id, 's']));
+    const together: Request = (volumes) => volumes.snapshotTogether(request);
     let step = 1;
     for (; ; step++) {
       const scene = new Scene();

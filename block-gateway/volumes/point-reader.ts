@@ -1,4 +1,7 @@
-/** Reads snapshots and points in time under a pin. Readers are recorded under the gateway's name, so that a restart releases their pins. */
+/**
+ * Reads snapshots and points in time under a pin. Readers are recorded under the gateway's name, so
+ * that a restart releases their pins.
+ */
 import { type Random, randomUuid } from '#common';
 import type { EngineContext } from '../volume/context.ts';
 import { Fields, parseObject } from '../volume/fields.ts';
@@ -38,11 +41,11 @@ export class PointReader {
       const volume = await ReadOnlyVolume.open(this.context, point);
       const release = async () => {
         volume.close();
-        await this.forget(user, head.id, id);
+        await this.release(user, head.id, id);
       };
       return { volume, pin, release };
     } catch (error) {
-      await this.forget(user, head.id, id);
+      await this.release(user, head.id, id);
       throw error;
     }
   }
@@ -54,7 +57,7 @@ export class PointReader {
     for (const { row } of page.entries) {
       if (row === undefined) continue;
       const fields = new Fields(parseObject(row.meta.toString('utf8')));
-      await this.forget(row.sort, fields.text('volume'), fields.text('pin'));
+      await this.release(row.sort, fields.text('volume'), fields.text('pin'));
     }
   }
 
@@ -64,7 +67,7 @@ export class PointReader {
     await this.context.tables.put(this.refOf(user), value, { frees: true });
   }
 
-  private async forget(user: string, volume: string, pin: string): Promise<void> {
+  private async release(user: string, volume: string, pin: string): Promise<void> {
     await this.points.stopUsing(volume, pin, user);
     await this.context.tables.delete(this.refOf(user));
   }

@@ -45,12 +45,12 @@ export interface PointsOptions {
 }
 
 /** Snapshot IDs by volume. */
-type Wanted = ReadonlyMap<string, string>;
+type SnapshotIds = ReadonlyMap<string, string>;
 
 /** Identifies one incarnation of a volume, since a retry may reuse the ID. */
-type Made = Pick<VolumeHead, 'id' | 'createdUs'>;
+type Incarnation = Pick<VolumeHead, 'id' | 'createdUs'>;
 
-const keyOf = ({ id, createdUs }: Made): string => `${id}/${createdUs}`;
+const keyOf = ({ id, createdUs }: Incarnation): string => `${id}/${createdUs}`;
 
 const isSnapshot = ({ state, isDraft }: Pin): boolean => state === 'live' && isDraft !== true;
 
@@ -87,26 +87,26 @@ export class Points {
    * it found the set incomplete, and that are unchanged since. So no attempt rolls back a snapshot
    * that another has returned.
    */
-  async snapshotTogether(heads: readonly VolumeHead[], wanted: Wanted): Promise<readonly Pin[]> {
-    const left = await this.findAll(wanted);
-    const present = await this.tellOf(wanted);
+  async snapshotTogether(heads: readonly VolumeHead[], ids: SnapshotIds): Promise<readonly Pin[]> {
+    const left = await this.findAll(ids);
+    const present = await this.publish(ids);
     if (present !== undefined) return present;
     for (const pin of left) await this.takeBack(pin);
-    const mine = this.together.then(() => this.pinAll(heads, wanted));
+    const mine = this.together.then(() => this.pinAll(heads, ids));
     this.together = mine.catch(() => undefined);
     await mine;
-    const made = await this.tellOf(wanted);
-    if (made === undefined) throw contended();
-    return made;
+    const created = await this.publish(ids);
+    if (created === undefined) throw contended();
+    return created;
   }
 
-  private async pinAll(heads: readonly VolumeHead[], wanted: Wanted): Promise<void> {
+  private async pinAll(heads: readonly VolumeHead[], ids: SnapshotIds): Promise<void> {
     const meeting = this.options.router().groupCut(heads.length);
     const outcomes = await Promise.allSettled(
       heads.map(async (head) => {
         try {
           const request: PinRequest = {
-            id: wanted.get(head.id) ?? '',
+            id: ids.get(head.id) ?? '',
             name: '',
             state: 'live',
             meeting: meeting.seat(),
@@ -134,21 +134,22 @@ export class Points {
   }
 
   /** The existing rows, in any state. */
-  private async findAll(wanted: Wanted): Promise<Pin[]> {
+  private async findAll(ids: SnapshotIds): Promise<Pin[]> {
     const { tables } = this.options.context;
-    const found = await Promise.all([...wanted].map(([volume, id]) => findPin(tables, volume, id)));
-    return found.flatMap((pin) => pin ?? []);
+    const pins = await Promise.all([...ids].map(([volume, id]) => findPin(tables, volume, id)));
+    return pins.flatMap((pin) => pin ?? []);
   }
 
   /** Marks and returns the snapshots, if all of them exist. */
-  private async tellOf(wanted: Wanted): Promise<readonly Pin[] | undefined> {
-    const found = (await this.findAll(wanted)).filter(isSnapshot);
-    if (found.length < wanted.size) return undefined;
-    for (const pin of found) {
-      const told = await tellOfPin(this.options.context.tables, pin.volume, pin.id);
-      if (told === undefined || !isSnapshot(told) || !isSamePin(told, pin)) return undefined;
+  private async publish(ids: SnapshotIds): Promise<readonly Pin[] | undefined> {
+    const pins = (await this.findAll(ids)).filter(isSnapshot);
+    if (pins.length < ids.size) return undefined;
+    for (const pin of pins) {
+      const published = await tellOfPin(this.options.context.tables, pin.volume, pin.id);
+      if (published === undefined || !isSnapshot(published) || !isSamePin(published, pin))
+        return undefined;
     }
-    return found;
+    return pins;
   }
 
   /** Removes an earlier attempt's pin, which may be hidden already but still blocks its ID. */
@@ -169,8 +170,8 @@ export class Points {
       : await findPin(tables, head.id, request.id);
     if (present === undefined) return undefined;
     if (present.isDraft !== true) {
-      const told = await tellOfPin(tables, head.id, request.id);
-      return told?.isDraft !== true && (await this.isAtRest(head)) ? told : undefined;
+      const published = await tellOfPin(tables, head.id, request.id);
+      return published?.isDraft !== true && (await this.isAtRest(head)) ? published : undefined;
     }
     // Another attempt's draft can be confirmed if it pins the same state.
     if (present.state !== mine?.state || !isSamePoint(present, mine)) return undefined;
@@ -271,7 +272,10 @@ export class Points {
     }
   }
 
-  /** Mark first, then list users, so that a new user sees the mark. Another gateway may have relied on our mark, so check again after clearing it. */
+  /**
+   * Mark first, then list users, so that a new user sees the mark. Another gateway may have relied
+   * on our mark, so check again after clearing it.
+   */
   private async endOnce(volume: string, id: string): Promise<void> {
     const { tables } = this.options.context;
     do {
@@ -320,7 +324,7 @@ export class Points {
    * Deletes a volume's data, or marks it `gone` while clones share it. Concurrent calls share one
    * run. A newer volume with the same ID is not affected.
    */
-  async purge(head: Made): Promise<void> {
+  async purge(head: Incarnation): Promise<void> {
     const key = keyOf(head);
     const running = this.purging.get(key);
     if (running !== undefined) {
@@ -333,7 +337,7 @@ export class Points {
     return await mine.done;
   }
 
-  private async purgeUntilDone(head: Made, mine: { again: boolean }): Promise<void> {
+  private async purgeUntilDone(head: Incarnation, mine: { again: boolean }): Promise<void> {
     while (mine.again) {
       mine.again = false;
       try {
@@ -355,28 +359,28 @@ export class Points {
     }
   }
 
-  private async find({ id, createdUs }: Made): Promise<VolumeHead | undefined> {
+  private async find({ id, createdUs }: Incarnation): Promise<VolumeHead | undefined> {
     const head = await findHead(this.options.context.tables, id);
     return head?.createdUs === createdUs ? head : undefined;
   }
 
-  private async purgeOnce(made: Made): Promise<void> {
+  private async purgeOnce(volume: Incarnation): Promise<void> {
     const { context } = this.options;
     const { tables } = context;
-    const { id } = made;
-    if ((await this.find(made)) === undefined) return;
-    if (!(await deleteVolumeBlobs(context, made))) {
-      await changeThisHead(tables, made, (head) => ({ ...head, state: 'gone' }));
+    const { id } = volume;
+    if ((await this.find(volume)) === undefined) return;
+    if (!(await deleteVolumeBlobs(context, volume))) {
+      await changeThisHead(tables, volume, (head) => ({ ...head, state: 'gone' }));
       // Snapshots that were being created or deleted concurrently are deleted too.
       const pins = await listPins(tables, id);
       // If the ID was reused meanwhile, the pins belong to the new volume.
-      if ((await this.find(made)) === undefined) return;
+      if ((await this.find(volume)) === undefined) return;
       for (const pin of pins) await this.endOfDeleted(id, pin);
       // The last clone may have been deleted meanwhile.
       if ((await listPins(tables, id)).length > 0) return;
-      await deleteVolumeBlobs(context, made);
+      await deleteVolumeBlobs(context, volume);
     }
-    const head = await this.find(made);
+    const head = await this.find(volume);
     if (head === undefined) return;
     for (const lent of [head, ...(head.former ?? [])]) {
       await this.options.ended(lent);
@@ -387,7 +391,7 @@ export class Points {
     // Update the index first: once the head is deleted, no retry would remove its row.
     if (head.state !== 'creating') await settleIndex(tables, head);
     await tables.update(headRef(id), (present) =>
-      present !== undefined && decodeHead(present.meta).createdUs === made.createdUs
+      present !== undefined && decodeHead(present.meta).createdUs === volume.createdUs
         ? 'delete'
         : 'keep',
     );

@@ -113,8 +113,8 @@ class Story {
   private async make(): Promise<void> {
     const { random } = this;
     const durability = random.below(2) === 0 ? 'local' : 'replicated';
-    const wanted = { name: 'v', project: 'p', sizeBytes, durability, retentionS: 1000 } as const;
-    const { id } = await this.open.create(wanted);
+    const request = { name: 'v', project: 'p', sizeBytes, durability, retentionS: 1000 } as const;
+    const { id } = await this.open.create(request);
     this.known.push({
       id,
       content: Buffer.alloc(sizeBytes),
@@ -211,24 +211,27 @@ class Story {
 }
 
 describe('the blob references of volumes', () => {
-  it.each(seedsOf({ usual: 4, all: 40 }))('cover all data that they need (seed %i)', async (seed) => {
-    const story = new Story(seed);
-    story.volumes = await story.gateway(story.store, story.disk);
-    for (let step = 1; step <= steps; step++) {
-      // A scan runs concurrently with the operations.
-      const pass = step % 3 === 0 ? reclaim(story.store) : undefined;
-      await story.step();
-      await pass;
-      if (step % 20 === 0) await story.check(story.open);
-      if (step % 15 === 0) await story.crashed();
-      if (step % 25 !== 0) continue;
-      await story.open.close();
-      await reclaim(story.store);
+  it.each(seedsOf({ usual: 4, all: 40 }))(
+    'cover all data that they need (seed %i)',
+    async (seed) => {
+      const story = new Story(seed);
       story.volumes = await story.gateway(story.store, story.disk);
-      await story.check(story.open);
-    }
-    await story.open.close();
-  });
+      for (let step = 1; step <= steps; step++) {
+        // A scan runs concurrently with the operations.
+        const pass = step % 3 === 0 ? reclaim(story.store) : undefined;
+        await story.step();
+        await pass;
+        if (step % 20 === 0) await story.check(story.open);
+        if (step % 15 === 0) await story.crashed();
+        if (step % 25 !== 0) continue;
+        await story.open.close();
+        await reclaim(story.store);
+        story.volumes = await story.gateway(story.store, story.disk);
+        await story.check(story.open);
+      }
+      await story.open.close();
+    },
+  );
 
   it("protect a running backup's data, and release everything in the end", async () => {
     const story = new Story(99);

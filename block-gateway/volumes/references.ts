@@ -1,6 +1,7 @@
 /**
- * Lists the blobs that a volume's rows refer to, for garbage collection. Heads and pins refer to checkpoints and runs, and checkpoints to segments.
- * Blobs of an open run, or about to be recorded, are included by their derived IDs: listing too many is harmless, but too few loses a volume.
+ * Lists the blobs that a volume's rows refer to, for garbage collection. Heads and pins refer to
+ * checkpoints and runs, and checkpoints to segments. Blobs of an open run, or about to be recorded,
+ * are included by their derived IDs: listing too many is harmless, but too few loses a volume.
  */
 import type { Blobs, Referrers, Tables } from '#cluster';
 import type { CheckpointRef, Manifest, Run, VolumeHead } from '../volume/head/head.ts';
@@ -11,7 +12,7 @@ import { findPin, type Pin } from '../volume/points/pin-rows.ts';
 import { checkpointBlobId, segmentBlobId, tailBlobId } from '../volume/segments/blob-names.ts';
 import { readBlob } from '../volume/segments/segment-source.ts';
 
-type Found = (blobId: string) => void;
+type Visit = (blobId: string) => void;
 
 interface Store {
   readonly tables: Tables;
@@ -38,14 +39,14 @@ export function volumeReferrers(store: Store): Referrers {
   };
 }
 
-async function ofHead(store: Store, volume: string, found: Found): Promise<void> {
+async function ofHead(store: Store, volume: string, found: Visit): Promise<void> {
   await settled(
     () => findHead(store.tables, volume),
     (head) => walkHead(store, head, found),
   );
 }
 
-async function ofPin(store: Store, volume: string, id: string, found: Found): Promise<void> {
+async function ofPin(store: Store, volume: string, id: string, found: Visit): Promise<void> {
   const findBoth = async () => {
     const [pin, head] = await Promise.all([
       findPin(store.tables, volume, id),
@@ -78,7 +79,7 @@ async function settled<T>(
   }
 }
 
-async function walkHead(store: Store, head: VolumeHead, found: Found): Promise<void> {
+async function walkHead(store: Store, head: VolumeHead, found: Visit): Promise<void> {
   const { id: volume, epoch } = head;
   const all: readonly Manifest[] = [head, ...(head.abandoned ?? []), ...(head.history ?? [])];
   const isGoing = head.state === 'deleting';
@@ -96,7 +97,7 @@ interface Walk {
   /** The volume's current epoch. */
   readonly epoch: number;
   readonly manifest: Manifest;
-  readonly found: Found;
+  readonly found: Visit;
   /**
    * Set for a volume that is being deleted, and for an ending or draft pin. Its checkpoints may be
    * deleted already, including a parent's.
@@ -129,7 +130,7 @@ function nameParts(
   volume: string,
   checkpoint: { readonly epoch: number; readonly serial: number },
   parts: number,
-  found: Found,
+  found: Visit,
 ): void {
   for (let part = 0; part < parts; part++) found(checkpointBlobId(volume, checkpoint, part));
 }
@@ -174,7 +175,7 @@ async function walkTail(
     readonly volume: string;
     readonly number: number;
     readonly epoch: number;
-    readonly found: Found;
+    readonly found: Visit;
   },
 ): Promise<void> {
   const { volume, number, epoch, found } = segment;

@@ -1,11 +1,14 @@
-/** Reverts a volume's head to an earlier point. Segment numbers keep increasing, so pins stay ordered. Later segments are `abandoned`, and the next open adopts those that pins need. */
+/**
+ * Reverts a volume's head to an earlier point. Segment numbers keep increasing, so pins stay
+ * ordered. Later segments are `abandoned`, and the next open adopts those that pins need.
+ */
 import { Failure } from '#common';
 import { endOf, type VolumeHead } from '../volume/head/head.ts';
 import { isHeldBy } from '../volume/head/head-row.ts';
 import { closeRuns, rebase } from '../volume/points/past.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
 
-const revertsKept = 16;
+const revertsMax = 16;
 
 export interface Revert {
   readonly id: string;
@@ -30,7 +33,7 @@ export function afterRevert(present: VolumeHead, revert: Revert): VolumeHead {
     const message = 'The volume was opened during the revert. Detach it and retry';
     throw new Failure('conflict', 'volume-in-use', message, { facts });
   }
-  const earlier = revertsOf(present).slice(0, revertsKept - 1);
+  const earlier = revertsOf(present).slice(0, revertsMax - 1);
   return {
     ...revertedHead(present, pin, nowUs),
     revertedBy: id,

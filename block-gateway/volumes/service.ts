@@ -193,7 +193,7 @@ export interface DeleteVolume {
 }
 
 export interface VolumeService {
-  create(wanted: CreateVolume): Promise<VolumeInfo>;
+  create(request: CreateVolume): Promise<VolumeInfo>;
   get(id: string): Promise<VolumeInfo>;
   /** Finds by ID or name. Fails if several volumes of the project have the name. */
   find(project: string, idOrName: string): Promise<VolumeInfo | undefined>;
@@ -229,13 +229,13 @@ export interface VolumeService {
   /** Captures all acknowledged writes, or the state at `atMs`. The volume may be attached. */
   snapshot(
     volume: string,
-    wanted: { readonly id?: string; readonly name?: string; readonly atMs?: number },
+    request: { readonly id?: string; readonly name?: string; readonly atMs?: number },
   ): Promise<SnapshotInfo>;
   /**
-   * Snapshots several volumes at one instant, all or none, given a snapshot ID per volume. A retry with the same IDs returns the existing snapshots,
-   * or recreates all if only some exist.
+   * Snapshots several volumes at one instant, all or none, given a snapshot ID per volume. A retry
+   * with the same IDs returns the existing snapshots, or recreates all if only some exist.
    */
-  snapshotTogether(wanted: ReadonlyMap<string, string>): Promise<readonly SnapshotInfo[]>;
+  snapshotTogether(request: ReadonlyMap<string, string>): Promise<readonly SnapshotInfo[]>;
   findSnapshot(volume: string, snapshot: string): Promise<SnapshotInfo | undefined>;
   listSnapshots(volume: string): Promise<readonly SnapshotInfo[]>;
   /** Its clones are not affected. */

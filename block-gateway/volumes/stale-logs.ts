@@ -21,8 +21,8 @@ export async function releaseStaleLogs(options: StaleLogsOptions): Promise<void>
       const head = await findHead(tables, uuidOf(volume));
       const run = head?.state === 'deleting' ? undefined : head?.tail.at(-1);
       for (const file of logFiles.claimsOf(volume)) {
-        const wanted = run !== undefined && run.end === undefined && mayFollow(file, run);
-        if (!wanted) logFiles.release(file);
+        const isNeeded = run !== undefined && run.end === undefined && mayFollow(file, run);
+        if (!isNeeded) logFiles.release(file);
       }
       kept.release(volume, run?.end === undefined ? run?.epoch : undefined);
     } catch (error) {

@@ -163,14 +163,14 @@ it('copies unaligned blobs, and data that must be encrypted', async () => {
 
 it('is created by a retry after an interruption at any step, without leftovers', async () => {
   const id = '11111111-2222-4333-8444-555555555555';
-  const wanted = { id, name: 'a', project: 'p', from: { bytes: stored([mib, mib]) } };
+  const request = { id, name: 'a', project: 'p', from: { bytes: stored([mib, mib]) } };
   for (let cut = 1; ; cut++) {
     let calls = 0;
     store.hook = async () => {
       // All further calls fail, as if the process had died.
       if (++calls >= cut) throw new Error('cut');
     };
-    const finished = await volumes.create(wanted).then(
+    const finished = await volumes.create(request).then(
       () => true,
       () => false,
     );
@@ -180,7 +180,7 @@ it('is created by a retry after an interruption at any step, without leftovers',
       expect(cut).toBeGreaterThan(10);
       break;
     }
-    await volumes.create(wanted);
+    await volumes.create(request);
     expect(held.size, `cut at ${cut}`).toBe(1);
     expect((await content(id, 2 * mib)).equals(bytes.subarray(0, 2 * mib)), `${cut}`).toBe(true);
     await volumes.delete(id, { force: true });

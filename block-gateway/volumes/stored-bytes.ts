@@ -9,8 +9,9 @@ export interface StoredBlob {
 export interface StoredBytes {
   readonly sizeBytes: number;
   /**
-   * Holds the blobs under this name until released, even if their object is deleted, and returns them in order. Idempotent.
-   * Undefined if the data can only be copied (small or encrypted objects).
+   * Holds the blobs under this name until released, even if their object is deleted, and returns
+   * them in order. Idempotent. Undefined if the data can only be copied (small or encrypted
+   * objects).
    */
   hold(name: string): Promise<readonly StoredBlob[] | undefined>;
   read(): SparseBytes;

@@ -73,9 +73,9 @@ class Storm {
     }
   }
 
-  private async make(wanted: object): Promise<void> {
+  private async make(request: object): Promise<void> {
     const id = randomUuid(this.random);
-    await this.volumes.create({ id, name: 'v', project: 'p', ...wanted });
+    await this.volumes.create({ id, name: 'v', project: 'p', ...request });
     this.ids.push(id);
   }
 

@@ -201,10 +201,10 @@ class Succession {
     const id = randomUuid(this.random);
     const durability = this.random.below(3) === 0 ? 'replicated' : 'local';
     const retentionS = this.random.below(2) * 3600;
-    const wanted = { id, name: id, project: 'p', durability, retentionS } as const;
+    const request = { id, name: id, project: 'p', durability, retentionS } as const;
     return {
       what: `create ${JSON.stringify({ id, durability, retentionS, from })}`,
-      run: ({ volumes }) => volumes.create({ ...wanted, ...(from ? { from } : { sizeBytes }) }),
+      run: ({ volumes }) => volumes.create({ ...request, ...(from ? { from } : { sizeBytes }) }),
       changes: new Map([[id, content]]),
     };
   }
@@ -216,11 +216,11 @@ class Succession {
       ({ record }) => record.volume === volume && this.known.has(`${volume}@${record.snapshot}`),
     );
     const parent = this.one(earlier)?.record;
-    const wanted = { id, volume, snapshot, prefix: id, store: this.backupStore };
+    const request = { id, volume, snapshot, prefix: id, store: this.backupStore };
     return {
       what: `backup ${id} ${volume}@${snapshot} ${content} after ${parent?.id}`,
       run: async ({ volumes }) => {
-        const record = await volumes.backup({ ...wanted, ...(parent && { parent }) });
+        const record = await volumes.backup({ ...request, ...(parent && { parent }) });
         this.backups.push({ record, content });
       },
       changes: new Map(),
@@ -229,10 +229,10 @@ class Succession {
 
   private restore({ record, content }: Backup): Request {
     const id = randomUuid(this.random);
-    const wanted = { id, name: id, project: 'p', record, store: this.backupStore };
+    const request = { id, name: id, project: 'p', record, store: this.backupStore };
     return {
       what: `restore ${record.id} as ${id}`,
-      run: ({ volumes }) => volumes.restore(wanted),
+      run: ({ volumes }) => volumes.restore(request),
       changes: new Map([[id, content]]),
     };
   }

@@ -148,11 +148,11 @@ class Race {
 
   /** Stalls the deletion of a cloned volume, while another controller deletes and recreates it. */
   async afterStalledDeletion(stall: Stall): Promise<void> {
-    const wanted = { name: 'v', project: 'p', sizeBytes };
+    const request = { name: 'v', project: 'p', sizeBytes };
     await this.at(async (volumes) => {
       await this.makeSource(volumes);
       await this.create(volumes);
-      await volumes.create({ ...wanted, id: clone, from: { volume: id } });
+      await volumes.create({ ...request, id: clone, from: { volume: id } });
     });
     const volumes = await this.gateway(stall.over(this.store.tables));
     let isOver = false;
@@ -211,9 +211,9 @@ class Race {
   }
 
   private async makeSource(volumes: VolumesOfGateway): Promise<void> {
-    const wanted = { id: source, name: 'source', project: 'p', sizeBytes };
+    const request = { id: source, name: 'source', project: 'p', sizeBytes };
     const sealed = this.kind === 'sealed volume';
-    await volumes.create({ ...wanted, sealed, from: sources.stream() });
+    await volumes.create({ ...request, sealed, from: sources.stream() });
     if (this.kind === 'snapshot') await volumes.snapshot(source, { id: 's' });
   }
 

@@ -45,31 +45,31 @@ export class VolumeMaker {
     this.cloning = new Cloning(parts);
   }
 
-  async create(wanted: NewContent): Promise<VolumeHead> {
-    checkWanted(wanted);
-    const present = await this.attempts.madeBefore(wanted.id);
+  async create(request: NewContent): Promise<VolumeHead> {
+    checkWanted(request);
+    const present = await this.attempts.madeBefore(request.id);
     if (present !== undefined) return present;
-    const { from } = wanted;
-    if (from !== undefined && 'volume' in from) return await this.cloning.clone(wanted, from);
-    if (from !== undefined && 'bytes' in from) return await this.createOver(wanted, from.bytes);
-    return await this.createOwn(wanted, from);
+    const { from } = request;
+    if (from !== undefined && 'volume' in from) return await this.cloning.clone(request, from);
+    if (from !== undefined && 'bytes' in from) return await this.createOver(request, from.bytes);
+    return await this.createOwn(request, from);
   }
 
   /**
    * Creates a volume over existing blobs. The head records this attempt's own hold before it is
    * taken, so a purge releases exactly that hold.
    */
-  private async createOver(wanted: NewContent, bytes: StoredBytes): Promise<VolumeHead> {
+  private async createOver(request: NewContent, bytes: StoredBytes): Promise<VolumeHead> {
     const { random } = this.options;
-    const sizeBytes = wholeSize(wanted.sizeBytes ?? bytes.sizeBytes);
+    const sizeBytes = wholeSize(request.sizeBytes ?? bytes.sizeBytes);
     if (bytes.sizeBytes > sizeBytes)
       throw badVolume('The source is larger than the volume. Request a larger size');
-    const made = await this.newHead(wanted, sizeBytes);
+    const initial = await this.newHead(request, sizeBytes);
     // An encrypted volume has its own key, so the data must be rewritten.
-    const sharing = made.encryption === undefined && bytes.sizeBytes > 0;
-    const hold = `${made.id}-${randomHex(random, 8)}`;
+    const sharing = initial.encryption === undefined && bytes.sizeBytes > 0;
+    const hold = `${initial.id}-${randomHex(random, 8)}`;
     const head = await this.attempts.begin({
-      ...made,
+      ...initial,
       state: 'creating',
       ...(sharing ? { hold } : {}),
     });
@@ -112,24 +112,30 @@ export class VolumeMaker {
   }
 
   /** Creates a volume that shares no data. */
-  private async createOwn(wanted: NewContent, from: OwnSource | undefined): Promise<VolumeHead> {
+  private async createOwn(request: NewContent, from: OwnSource | undefined): Promise<VolumeHead> {
     const { disk, settings } = this.options;
     const image =
       from !== undefined && 'file' in from
         ? await inspectImage(disk, from.file, settings)
         : undefined;
-    const sizeBytes = wholeSize(wanted.sizeBytes ?? image?.virtualBytes);
+    const sizeBytes = wholeSize(request.sizeBytes ?? image?.virtualBytes);
     if (image !== undefined && image.virtualBytes > sizeBytes)
       throw badVolume('The image is larger than the volume. Request a larger size');
-    const head = await this.attempts.begin(await this.newHead(wanted, sizeBytes));
+    const head = await this.attempts.begin(await this.newHead(request, sizeBytes));
     if (from === undefined) return head;
     return await this.fill(head, (volume) => this.copy(volume, from, image));
   }
 
-  private async newHead(wanted: NewContent, sizeBytes: number): Promise<VolumeHead> {
+  private async newHead(request: NewContent, sizeBytes: number): Promise<VolumeHead> {
     const { random } = this.options;
     const { keys } = this.parts.engine.context;
-    return await newHead({ wanted, sizeBytes, nowUs: this.attempts.nextUs(), random, keys });
+    return await newHead({
+      wanted: request,
+      sizeBytes,
+      nowUs: this.attempts.nextUs(),
+      random,
+      keys,
+    });
   }
 
   async restore(request: RestoreRequest & Pick<NewContent, 'contentOf'>): Promise<VolumeHead> {
@@ -142,7 +148,7 @@ export class VolumeMaker {
     if (sizeBytes < manifest.sizeBytes)
       throw badVolume('The volume is smaller than its backup. Restore to a larger volume');
     const { encryption } = manifest;
-    const wanted: NewContent = {
+    const content: NewContent = {
       ...(id === undefined ? {} : { id }),
       ...(contentOf === undefined ? {} : { contentOf }),
       name,
@@ -151,8 +157,8 @@ export class VolumeMaker {
         ? {}
         : { encryption: { keyId: encryption.keyId, cipher: encryption.cipher } }),
     };
-    const made = await this.newHead(wanted, sizeBytes);
-    const head = await this.attempts.begin({ ...made, state: 'creating' });
+    const initial = await this.newHead(content, sizeBytes);
+    const head = await this.attempts.begin({ ...initial, state: 'creating' });
     return await this.fill(head, (volume) => restoreInto(volume, request, keys));
   }
 
@@ -189,10 +195,10 @@ export class VolumeMaker {
 }
 
 /** A stalled attempt must not open a volume that another controller has created since. */
-function checkSame(present: VolumeHead, made: VolumeHead): void {
-  if (present.createdUs !== made.createdUs) throw missingVolume(made.id);
+function checkSame(present: VolumeHead, initial: VolumeHead): void {
+  if (present.createdUs !== initial.createdUs) throw missingVolume(initial.id);
   // Another attempt has abandoned it, and is deleting it.
-  if (present.state !== 'creating') throw missingVolume(made.id);
+  if (present.state !== 'creating') throw missingVolume(initial.id);
 }
 
 /** The data may be discarded, because a retry fills the volume from the start. */

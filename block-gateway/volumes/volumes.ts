@@ -88,7 +88,7 @@ export class VolumesOfGateway implements Volumes {
   private readonly points: Points;
   private readonly heads: ContentHeads;
   private readonly reader: PointReader;
-  private readonly maker: VolumeMaker;
+  private readonly creator: VolumeMaker;
   private readonly replacements: Replacements;
   /** The listeners that close an attachment's connections. */
   private readonly detached = new Set<Detached>();
@@ -123,7 +123,7 @@ export class VolumesOfGateway implements Volumes {
           : this.deleteHere(head, how),
       connected: async (ids) => this.connections.among(ids),
       disconnect: async (id, ended) => {
-        for (const tell of this.detached) tell(id, ended);
+        for (const listener of this.detached) listener(id, ended);
       },
     });
     this.routerParts = { ...parts, local };
@@ -131,7 +131,7 @@ export class VolumesOfGateway implements Volumes {
     this.reader = new PointReader(context, this.points, random);
     const attempts = new Attempts(options, this.points);
     const onLeft = (id: string) => this.left.closeLater(id);
-    this.maker = new VolumeMaker({ options, engine, points: this.points, attempts, onLeft });
+    this.creator = new VolumeMaker({ options, engine, points: this.points, attempts, onLeft });
     this.replacements = new Replacements({
       tables,
       points: this.points,
@@ -147,8 +147,8 @@ export class VolumesOfGateway implements Volumes {
     return this.reader.forgetAll();
   }
 
-  async create(wanted: CreateVolume): Promise<VolumeInfo> {
-    return await this.make(wanted, (content) => this.maker.create({ ...wanted, ...content }));
+  async create(request: CreateVolume): Promise<VolumeInfo> {
+    return await this.make(request, (content) => this.creator.create({ ...request, ...content }));
   }
 
   private async make(
@@ -262,8 +262,8 @@ export class VolumesOfGateway implements Volumes {
     for (const attachment of await this.attachments.list(id)) await this.detach(id, attachment.id);
   }
 
-  async extend(id: string, wantedBytes: number): Promise<VolumeInfo> {
-    const sizeBytes = wholeSize(wantedBytes);
+  async extend(id: string, requestedBytes: number): Promise<VolumeInfo> {
+    const sizeBytes = wholeSize(requestedBytes);
     const head = await this.atHolder(id, (holder, now) => holder.extend(now, sizeBytes));
     await settleIndex(this.options.tables, head);
     return this.infoOf(head);
@@ -309,21 +309,21 @@ export class VolumesOfGateway implements Volumes {
 
   async snapshot(
     id: string,
-    wanted: { readonly id?: string; readonly name?: string; readonly atMs?: number },
+    request: { readonly id?: string; readonly name?: string; readonly atMs?: number },
   ): Promise<SnapshotInfo> {
     const head = await this.head(id);
     checkReady(head);
-    const { name = '', id: snapshot = randomUuid(this.options.random) } = wanted;
+    const { name = '', id: snapshot = randomUuid(this.options.random) } = request;
     checkSnapshot(snapshot, name);
-    const when = wanted.atMs === undefined ? {} : { atMs: wanted.atMs };
+    const when = request.atMs === undefined ? {} : { atMs: request.atMs };
     const pin = await this.points.pin(head, { id: snapshot, name, state: 'live', ...when });
     return snapshotOf(id, pin);
   }
 
-  async snapshotTogether(wanted: ReadonlyMap<string, string>): Promise<readonly SnapshotInfo[]> {
+  async snapshotTogether(request: ReadonlyMap<string, string>): Promise<readonly SnapshotInfo[]> {
     const heads: VolumeHead[] = [];
     const byContent = new Map<string, string>();
-    for (const [id, snapshot] of wanted) {
+    for (const [id, snapshot] of request) {
       checkSnapshot(snapshot, '');
       const head = await this.head(id);
       checkReady(head);
@@ -408,15 +408,15 @@ export class VolumesOfGateway implements Volumes {
     const head = await this.head(request.volume);
     checkReady(head);
     const mode = head.sealed === true ? 'ro' : (request.mode ?? 'rw');
-    const made = await this.attachments.attach({ ...request, mode });
+    const credentials = await this.attachments.attach({ ...request, mode });
     try {
       // A concurrent deletion of the volume may have missed this attachment.
       checkReady(await this.head(request.volume));
     } catch (error) {
-      await this.attachments.forget(request.volume, made.id);
+      await this.attachments.forget(request.volume, credentials.id);
       throw error;
     }
-    return made;
+    return credentials;
   }
 
   credentials(volume: string, attachment: string): Promise<AttachmentCredentials> {
@@ -456,9 +456,9 @@ export class VolumesOfGateway implements Volumes {
   }
 
   /** Returns a function that removes the listener. */
-  onDetach(tell: Detached): () => void {
-    this.detached.add(tell);
-    return () => this.detached.delete(tell);
+  onDetach(listener: Detached): () => void {
+    this.detached.add(listener);
+    return () => this.detached.delete(listener);
   }
 
   async backup(request: BackupRequest): Promise<BackupRecord> {
@@ -475,7 +475,7 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async restore(request: RestoreRequest): Promise<VolumeInfo> {
-    return await this.make(request, (content) => this.maker.restore({ ...request, ...content }));
+    return await this.make(request, (content) => this.creator.restore({ ...request, ...content }));
   }
 
   async close(): Promise<void> {

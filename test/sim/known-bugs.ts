@@ -1,4 +1,4 @@
-/** Bugs that `planted-bugs.ts` puts into a copy of the sources, to see whether the simulation finds them. Each was there once, or might have been. */
+/** The past and plausible bugs that `planted-bugs.ts` applies to a copy of the sources. */
 
 import { failoverBugs } from './failover/known-bugs.ts';
 import { gatewayBugs } from './gateways/known-bugs.ts';
@@ -16,7 +16,7 @@ interface Edit {
 
 export interface Bug extends Edit {
   readonly name: string;
-  /** What is simulated to find it; rows and blobs unless said. */
+  /** The simulation that should find it. The default is the cluster simulation. */
   readonly only?:
     | 'regions'
     | 'region-link'
@@ -27,9 +27,9 @@ export interface Bug extends Edit {
     | 'objects'
     | 'volumes'
     | 'gateways';
-  /** Of every process, where seeds with one would be wasted. */
+  /** Workers per process, for a bug that seeds with one worker cannot show. */
   readonly workers?: number;
-  /** What has to be wrong besides. */
+  /** Further edits that the bug needs. */
   readonly also?: readonly Edit[];
 }
 
@@ -136,7 +136,7 @@ export const bugs: readonly Bug[] = [
     file: 'replicator/devices/workers/repair.ts',
     from: 'if (!pass.whole || pass.behind.has(peer.device)) continue;',
     to: '',
-    // Or the fences that are copied at the end would wait for whoever had no part in it.
+    // Otherwise the final copy of the fences would wait for unreachable devices.
     also: [
       {
         file: 'replicator/devices/workers/repair.ts',
@@ -334,8 +334,8 @@ export const bugs: readonly Bug[] = [
       },
       {
         file: 'block-gateway/volume/segments/segments.ts',
-        from: '    dropped(found.id);',
-        to: '    dropped(found.id);\n    this.free.push(found.id);',
+        from: '    dropped(entry.id);',
+        to: '    dropped(entry.id);\n    this.free.push(entry.id);',
       },
     ],
   },
@@ -362,8 +362,8 @@ export const bugs: readonly Bug[] = [
     also: [
       {
         file: 'block-gateway/volumes/elsewhere.ts',
-        from: '    if (!isElsewhere(now, gateway)) return;',
-        to: '    return;',
+        from: 'async () => !isElsewhere(await head(), gateway);',
+        to: 'async () => true;',
       },
     ],
   },
@@ -378,8 +378,8 @@ export const bugs: readonly Bug[] = [
     name: 'who fails to make a volume deletes what another controller made',
     only: 'volumes',
     file: 'block-gateway/volumes/attempts.ts',
-    from: 'if ((await this.giveUp(made)) !== undefined) return false;',
-    to: 'await this.points.purge((await findHead(tables, made.id)) ?? made);',
+    from: 'if ((await this.giveUp(attempt)) !== undefined) return false;',
+    to: 'await this.points.purge((await findHead(tables, attempt.id)) ?? attempt);',
   },
   {
     name: 'an attempt to close that gave up goes on to write a checkpoint',

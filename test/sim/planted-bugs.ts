@@ -1,4 +1,4 @@
-/** Plants bugs one by one in a copy of the sources and lets the simulation look for them: does it find what it is for? See `help`. */
+/** Mutation testing: plants each known bug in a copy of the sources, and runs the simulator. */
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,9 +16,9 @@ Prints which seed found each planted bug, by which check, after how much process
                        so other work on the machine makes the search longer and takes nothing from it.`;
 
 const root = join(import.meta.dirname, '../..');
-/** What the simulators do not need. */
+/** Folders that the simulations do not need. */
 const left = new Set(['node_modules', 'data', 'docs', 'dashboard', 'bench', 'tools']);
-/** An hour of the object service costs as much as many of rows, and a minute of volumes as an hour of objects. */
+/** Simulated time per seed, which is shorter for the more expensive simulations. */
 const days = {
   cluster: '1',
   failover: '0.05',
@@ -69,7 +69,7 @@ async function search(bug: Bug, minutes: string): Promise<Outcome> {
     const lines = output.split('\n');
     const processorTime = output.match(/processor time (\d+ s)/)?.[1] ?? 'unknown';
     const seed = lines.findLast((line) => line.startsWith('seed '))?.match(/^seed (\d+)/)?.[1];
-    // One that does not even start has found nothing.
+    // A run that did not start has found nothing.
     if (seed === undefined) throw new Error(output);
     const why = lines.find((line) => line.startsWith('  ') || /Error|Failure/.test(line));
     const what = isFound ? `seed ${seed}: ${why?.trim().slice(0, 110)}` : `${seed} seeds`;

@@ -79,27 +79,30 @@ class Story {
   }
 }
 
-test.each(seeds)('primaries converge, and each has all acknowledged writes, seed %i', async (seed) => {
-  const world = new World(seed);
-  await world.powerOn();
-  const story = new Story(world);
-  const replicator = world.replicator();
-  for (let life = 0; life < lives; life++) {
-    const off = world.random.below(4);
-    await story.live([off]);
-    // A pass while a device is down must not spread or delete data that depends on that device.
-    if (world.random.below(2) === 0) await world.settle(replicator.runOnce());
-    if (life % 2 === 1) world.replaceDisk(off);
+test.each(seeds)(
+  'primaries converge, and each has all acknowledged writes, seed %i',
+  async (seed) => {
+    const world = new World(seed);
     await world.powerOn();
-    await world.settle(replicator.runOnce());
-    await world.settle(replicator.runOnce());
-    expect(new Set(await world.digests()).size, `seed ${seed}`).toBe(1);
-    for (const device of [0, 1, 2]) expect(await story.check(device), `seed ${seed}`).toEqual([]);
-    const kept = await world.settle(world.deviceAt(3).listBlobs({ limit: 1000 }));
-    expect(kept, `seed ${seed}`).toEqual([]);
-    const everything = { what: 'partitions', from: 0, until: 2 ** 32, limit: 10 } as const;
-    const left = await world.settle(world.deviceAt(3).survey(everything));
-    expect(left.partitions, `seed ${seed}`).toEqual([]);
-  }
-  expect(replicator.status().irreparable).toEqual([]);
-});
+    const story = new Story(world);
+    const replicator = world.replicator();
+    for (let life = 0; life < lives; life++) {
+      const off = world.random.below(4);
+      await story.live([off]);
+      // A pass while a device is down must not spread or delete data that depends on that device.
+      if (world.random.below(2) === 0) await world.settle(replicator.runOnce());
+      if (life % 2 === 1) world.replaceDisk(off);
+      await world.powerOn();
+      await world.settle(replicator.runOnce());
+      await world.settle(replicator.runOnce());
+      expect(new Set(await world.digests()).size, `seed ${seed}`).toBe(1);
+      for (const device of [0, 1, 2]) expect(await story.check(device), `seed ${seed}`).toEqual([]);
+      const kept = await world.settle(world.deviceAt(3).listBlobs({ limit: 1000 }));
+      expect(kept, `seed ${seed}`).toEqual([]);
+      const everything = { what: 'partitions', from: 0, until: 2 ** 32, limit: 10 } as const;
+      const left = await world.settle(world.deviceAt(3).survey(everything));
+      expect(left.partitions, `seed ${seed}`).toEqual([]);
+    }
+    expect(replicator.status().irreparable).toEqual([]);
+  },
+);

@@ -1,4 +1,4 @@
-/** `pileus sim`: simulates clusters and what stands on them, seed after seed, and prints what was found and how to see it again. */
+/** `pileus sim`: runs seeds, and prints each violation with the command that replays it. */
 
 import * as fs from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -16,7 +16,7 @@ import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
 import { Verdicts } from './simulation/verdicts.ts';
 import { simulateVolumes } from './volumes/simulation.ts';
 
-// Otherwise each 64 MiB of new buffers bring on a full collection, which is two fifths of the processor time here.
+// Otherwise every 64 MiB of new buffers causes a full GC, which takes 40 % of the CPU time.
 setFlagsFromString('--external-memory-accounted-in-global-limit');
 
 const worlds = {
@@ -39,22 +39,21 @@ const { values } = parseArgs({
   options: {
     seed: { type: 'string', default: '1' },
     seeds: { type: 'string', default: '1' },
-    /** From one seed to the next. */
     step: { type: 'string', default: '1' },
     days: { type: 'string', default: '1' },
     minutes: { type: 'string' },
-    /** Of this process: on a machine with other work they say how long it searched. */
+    /** A limit on CPU time, which other load on the machine does not distort. */
     'processor-minutes': { type: 'string' },
     ring: { type: 'string' },
     workers: { type: 'string' },
-    /** What is simulated, separated by commas; everything but the minutes of `rebuilds` when left out. */
+    /** Comma-separated simulations. The default is all except the slow `rebuilds`. */
     only: {
       type: 'string',
       default: Object.keys(worlds)
         .filter((name) => name !== 'rebuilds')
         .join(),
     },
-    /** Kinds of trouble and of operation that are left out. */
+    /** Kinds of fault and of operation to exclude. */
     without: { type: 'string', default: '' },
     events: { type: 'boolean', default: false },
   },
@@ -79,12 +78,12 @@ function processorMs(): number {
 
 const isOver = () => performance.now() - startMs >= limitMs || processorMs() >= processorMsMax;
 
-/** False when a promise was broken. */
+/** False if a guarantee was violated. */
 async function run(world: World, seed: number): Promise<boolean> {
   const beganMs = performance.now();
   const onEvent = values.events ? { onEvent: (line: string) => console.log(line) } : {};
   const without = values.without.split(',');
-  // Also when background work throws, which nobody here waits for.
+  // Also covers exceptions from background work, which no caller awaits.
   const brokeOff = () => console.log(`seed ${seed}: ${world} broke off\n${again(world, seed)}`);
   process.once('uncaughtExceptionMonitor', brokeOff);
   const report = await worlds[world]({ seed, days, without, ...ring, ...workers, ...onEvent });
@@ -122,7 +121,7 @@ process.on('exit', () => {
   if (verdicts.isVague) process.exitCode = 1;
   console.log(summary());
 });
-// A single seed may take longer than there is time.
+// A single seed may outlast the time limit.
 setInterval(() => {
   if (isOver()) process.exit();
 }, 1000).unref();

@@ -1,6 +1,8 @@
 /**
- * The gateway's lease on a volume. Storage nodes fence older epochs, but writes and FLUSH are acknowledged locally, so a paused or partitioned gateway must stop by itself.
- * Nothing is acknowledged once the epoch was last confirmed more than `leaseMs` ago. While the volume is busy, the lease is renewed early by reading the head row.
+ * The gateway's lease on a volume. Storage nodes fence older epochs, but writes and FLUSH are
+ * acknowledged locally, so a paused or partitioned gateway must stop by itself. Nothing is
+ * acknowledged once the epoch was last confirmed more than `leaseMs` ago. While the volume is busy,
+ * the lease is renewed early by reading the head row.
  */
 import type { Tables } from '#cluster';
 import { backoffMs, type Clock, Failure, isFailure, unlessLate } from '#common';
@@ -27,7 +29,7 @@ export class Lease {
   private readonly options: LeaseOptions;
   private confirmedMs: number;
   private pause: Promise<void> | undefined;
-  private asking: Promise<void> | undefined;
+  private renewal: Promise<void> | undefined;
 
   constructor(options: LeaseOptions) {
     this.options = options;
@@ -43,7 +45,7 @@ export class Lease {
   holds(): boolean {
     const ageMs = this.options.clock.monotonicMs() - this.confirmedMs;
     const { leaseMs } = this.options;
-    if (ageMs > leaseMs / 2) void this.ask().catch(() => undefined);
+    if (ageMs > leaseMs / 2) void this.renew().catch(() => undefined);
     return ageMs <= leaseMs && this.pause === undefined;
   }
 
@@ -53,7 +55,7 @@ export class Lease {
     const backoff = { firstMs: firstRetryMs, maxMs: Math.min(retryMsMax, retryMs) };
     for (let retries = 0; !this.holds(); ) {
       try {
-        await (this.pause ?? this.ask());
+        await (this.pause ?? this.renew());
       } catch (error) {
         if (!isFailure(error, 'unreachable') && !isFailure(error, 'busy')) throw error;
         await clock.sleep(backoffMs(retries++, backoff));
@@ -63,7 +65,7 @@ export class Lease {
 
   /** Reads the head row now, and reports a loss through `lost`. */
   async verify(): Promise<void> {
-    await this.askNow().catch((error: unknown) => {
+    await this.renewNow().catch((error: unknown) => {
       if (!isFailure(error, 'denied') && !isFailure(error, 'missing')) throw error;
     });
   }
@@ -83,14 +85,14 @@ export class Lease {
     }
   }
 
-  private ask(): Promise<void> {
-    this.asking ??= this.askNow().finally(() => {
-      this.asking = undefined;
+  private renew(): Promise<void> {
+    this.renewal ??= this.renewNow().finally(() => {
+      this.renewal = undefined;
     });
-    return this.asking;
+    return this.renewal;
   }
 
-  private async askNow(): Promise<void> {
+  private async renewNow(): Promise<void> {
     const { tables, clock, holder, lost } = this.options;
     const { id: volumeId, epoch } = holder;
     const sinceMs = clock.monotonicMs();

@@ -1,6 +1,7 @@
 /**
- * Marker files, next to the write log, for volumes whose head may name this gateway. A marker is synced before the head is written,
- * so the next process knows which volumes to close, even if they have no writes yet.
+ * Marker files, next to the write log, for volumes whose head may name this gateway. A marker is
+ * synced before the head is written, so the next process knows which volumes to close, even if they
+ * have no writes yet.
  */
 import { type Disk, isFailure, joinPath, type Logger } from '#common';
 
@@ -43,9 +44,9 @@ export class OpenNotes {
     } catch (error) {
       if (!isFailure(error)) throw error;
       // The volume is usable without the marker.
-      const facts = { err: error, volumeId };
+      const fields = { err: error, volumeId };
       log.warn(
-        facts,
+        fields,
         'could not record the volume as open; after a crash this gateway must reopen it first',
       );
     }

@@ -1,8 +1,10 @@
 /**
- * Takes over a volume by raising its epoch in the head row, and then its fence on the storage nodes.
+ * Takes over a volume by raising its epoch in the head row, and then its fence on the storage
+ * nodes.
  *
- * A fence outlives its volume, so a volume that is recreated under the same ID meets the old fence. If the head row still has our epoch,
- * no other gateway raised that fence, and the epoch can jump above it.
+ * A fence outlives its volume, so a volume that is recreated under the same ID meets the old fence.
+ * If the head row still has our epoch, no other gateway raised that fence, and the epoch can jump
+ * above it.
  */
 import { isFailure } from '#common';
 import type { EngineContext } from '../context.ts';

@@ -148,8 +148,8 @@ export class LogFiles {
       await this.abandon(path);
       return;
     }
-    const made = this.all.find((other) => other.file.path === path);
-    if (made !== undefined) this.free.push(made);
+    const created = this.all.find((other) => other.file.path === path);
+    if (created !== undefined) this.free.push(created);
     this.made++;
   }
 

@@ -1,13 +1,19 @@
 /**
- * Recovery builds an extent map with a consistent prefix of the writes that includes everything flushed.
- *   1. Raise the epoch in the head row (compare-and-set) and on the storage nodes, which fences the previous writer.
+ * Recovery builds an extent map with a consistent prefix of the writes that includes everything
+ * flushed.
+ *   1. Raise the epoch in the head row (compare-and-set) and on the storage nodes, which fences the
+ *      previous writer.
  *   2. Load the checkpoint, and apply the segments of the tail's closed runs.
- *   3. Look for each segment of the open run in the cluster, then in shared memory (which has all acknowledged writes), then in the write log.
- *      A segment is usable only if its predecessor has the recorded length and its whole write group is usable. The first unusable one ends the prefix.
- *   4. Upload under the new epoch the segments from the log and those that may lack a quorum (the last `uploadWindow`).
- *      Then close the run in the head row and start a new one. Only now are the old log and memory obsolete.
+ *   3. Look for each segment of the open run in the cluster, then in shared memory (which has all
+ *      acknowledged writes), then in the write log. A segment is usable only if its predecessor has
+ *      the recorded length and its whole write group is usable. The first unusable one ends the
+ *      prefix.
+ *   4. Upload under the new epoch the segments from the log and those that may lack a quorum (the
+ *      last `uploadWindow`). Then close the run in the head row and start a new one. Only now are
+ *      the old log and memory obsolete.
  *   5. Delete segments beyond the prefix, and the leftovers of a recovery that crashed in step 4.
- * On a full cluster, step 4 stops at the first rejection, and the open volume finishes 4 and 5 later (`backlog.ts`).
+ * On a full cluster, step 4 stops at the first rejection, and the open volume finishes 4 and 5
+ * later (`backlog.ts`).
  */
 
 import { Failure, isFailure } from '#common';
@@ -67,7 +73,7 @@ export interface Unfinished {
 }
 
 /** The recovered prefix of the open run. The new run starts at `settled`. */
-interface Kept {
+interface Prefix {
   readonly settled: number;
   readonly next: number;
   readonly previous: SegmentExtent;
@@ -152,8 +158,12 @@ class Recovery {
       const first = last?.first ?? closed.at(-1)?.end ?? before.checkpoint?.next ?? 1;
       // Abandoned segments were still live at the revert's boundary, so they die at the next.
       await this.takeOver(before.abandoned ?? [], first + 1);
-      const kept = last === undefined ? nothingKept(first) : await this.tail(last, logs);
-      const tail = [...closed, ...closedRun(last, kept.settled), { epoch, first: kept.settled }];
+      const prefix = last === undefined ? emptyPrefix(first) : await this.tail(last, logs);
+      const tail = [
+        ...closed,
+        ...closedRun(last, prefix.settled),
+        { epoch, first: prefix.settled },
+      ];
       const withNewRun = (head: VolumeHead) =>
         head.tail.some((run) => run.end === undefined && run.epoch === epoch)
           ? head
@@ -161,7 +171,7 @@ class Recovery {
       const cleanUp = async () => {
         for (const log of logs.splice(0)) context.logFiles.release(log);
         context.kept.release(volumeIdBytes(before.id).toString('hex'), epoch);
-        if (last !== undefined) await this.deleteStrays(last, kept);
+        if (last !== undefined) await this.deleteStrays(last, prefix);
       };
       const segments = this.refused;
       const isDone = segments.length === 0;
@@ -170,7 +180,7 @@ class Recovery {
       );
       if (isDone) await cleanUp();
       await this.deleteDead();
-      const { next, previous } = kept;
+      const { next, previous } = prefix;
       const opened = { head, epoch, state: this.state, pins, ciphers, next, previous };
       if (isDone) return opened;
       const isFromMemory = this.left.size > 0;
@@ -216,7 +226,7 @@ class Recovery {
   }
 
   /** Recovers the usable prefix of the open run. */
-  private async tail(run: Run, logs: readonly LogFile[]): Promise<Kept> {
+  private async tail(run: Run, logs: readonly LogFile[]): Promise<Prefix> {
     const { found, lastStored } = await this.stored(run);
     this.left = this.leftBy(run, found);
     const end = await this.prefixEnd(run, found, logs);
@@ -227,7 +237,7 @@ class Recovery {
       const header = found.get(next);
       const segment = header ?? (await this.logged(run, next, logs));
       if (segment === undefined || segment.entries.count !== this.entryCounts.get(next))
-        throw segmentAway(this.options.before.id, next);
+        throw segmentUnreachable(this.options.before.id, next);
       const settles = header !== undefined && next === settled && next <= lastStored - uploadWindow;
       if (header !== undefined && settles) {
         this.loader.apply(header);
@@ -242,21 +252,21 @@ class Recovery {
   }
 
   /**
-   * Shared memory is all or nothing: in-place overwrites are not a prefix without the newest segments. A segment can be missing
-   * because a device lost it or the shared memory was deleted.
+   * Shared memory is all or nothing: in-place overwrites are not a prefix without the newest
+   * segments. A segment can be missing because a device lost it or the shared memory was deleted.
    */
   private leftBy(
     run: Run,
-    found: ReadonlyMap<number, SegmentHeader>,
+    headers: ReadonlyMap<number, SegmentHeader>,
   ): ReadonlyMap<number, () => LoggedSegment> {
     const { context, before } = this.options;
     const left = context.kept.leftOf(before.id, run.epoch) ?? new Map();
     const newest = Math.max(...left.keys());
     for (let at = run.first; at < newest; at++) {
-      if (found.has(at) || left.has(at)) continue;
-      const facts = { volumeId: before.id, number: at };
+      if (headers.has(at) || left.has(at)) continue;
+      const fields = { volumeId: before.id, number: at };
       context.log.error(
-        facts,
+        fields,
         'the previous process left incomplete shared memory; recovering flushed writes only',
       );
       return new Map();
@@ -267,14 +277,14 @@ class Recovery {
   /** The number after the last usable segment. */
   private async prefixEnd(
     run: Run,
-    found: ReadonlyMap<number, SegmentHeader>,
+    headers: ReadonlyMap<number, SegmentHeader>,
     logs: readonly LogFile[],
   ): Promise<number> {
     let previous: SegmentExtent | undefined;
     let end = run.first;
     let needed = run.first;
     for (let at = run.first; ; at++) {
-      const segment = found.get(at) ?? (await this.logged(run, at, logs));
+      const segment = headers.get(at) ?? (await this.logged(run, at, logs));
       if (segment === undefined || !follows(segment.previous, previous)) return end;
       previous = extentOf(segment);
       this.entryCounts.set(at, previous.entries);
@@ -289,7 +299,7 @@ class Recovery {
     run: Run,
   ): Promise<{ readonly found: ReadonlyMap<number, SegmentHeader>; readonly lastStored: number }> {
     const { blobs } = this.options.context;
-    const found = new Map<number, SegmentHeader>();
+    const byNumber = new Map<number, SegmentHeader>();
     const volume = this.options.before.id;
     const fence = { scope: volume, epoch: this.options.epoch };
     const find = async (number: number) =>
@@ -302,11 +312,11 @@ class Recovery {
       const headers = await Promise.all(numbers.map(find));
       for (const header of headers) {
         if (header === undefined) continue;
-        found.set(header.number, header);
+        byNumber.set(header.number, header);
         lastStored = header.number;
       }
     }
-    return { found, lastStored };
+    return { found: byNumber, lastStored };
   }
 
   /** A segment from shared memory, or else the longer of its local and replicated logs. */
@@ -338,7 +348,7 @@ class Recovery {
       return await readSegmentData(context.blobs, header, ciphers.of(volumeId));
     } catch (cause) {
       if (!isFailure(cause, 'missing')) throw cause;
-      throw segmentAway(volumeId, number, cause);
+      throw segmentUnreachable(volumeId, number, cause);
     }
   }
 
@@ -368,9 +378,9 @@ class Recovery {
     const segment = this.loader.apply({ ...header, headerBytes: bytes.length });
     try {
       if (this.refused.length === 0) {
-        const lines = encodeLines(linesOf(data), { number, epoch }, ciphers.of(volumeId));
+        const blocks = encodeLines(linesOf(data), { number, epoch }, ciphers.of(volumeId));
         const fence = { scope: volumeId, epoch };
-        await context.blobs.put([bytes, ...lines], { id: segment.blobId, fence });
+        await context.blobs.put([bytes, ...blocks], { id: segment.blobId, fence });
         return;
       }
     } catch (error) {
@@ -381,12 +391,12 @@ class Recovery {
     this.refused.push({ segment, previous, entries, memory: segment.buffer, replacesBlob });
   }
 
-  private async deleteStrays(run: Run, kept: Kept): Promise<void> {
+  private async deleteStrays(run: Run, prefix: Prefix): Promise<void> {
     const { context, before, epoch: own } = this.options;
-    const clean = before.gateway === '' && kept.next === run.first;
+    const clean = before.gateway === '' && prefix.next === run.first;
     if (clean) return;
-    const until = Math.max(kept.next, kept.lastStored + 1) + strayWindow + headersAtOnce;
-    for (const number of sequence(kept.settled, until)) {
+    const until = Math.max(prefix.next, prefix.lastStored + 1) + strayWindow + headersAtOnce;
+    for (const number of sequence(prefix.settled, until)) {
       await context.blobs.delete(segmentBlobId(before.id, number, run.epoch));
       if (before.durability === 'replicated')
         await deleteReplicatedLog(context.blobs, { volume: before.id, number, epoch: run.epoch });
@@ -426,7 +436,7 @@ class Recovery {
   }
 }
 
-function segmentAway(volumeId: string, number: number, cause?: unknown): Failure {
+function segmentUnreachable(volumeId: string, number: number, cause?: unknown): Failure {
   const sentence =
     'A segment became unreachable while the volume was being opened. Retry the request';
   return new Failure('unreachable', 'segment-away', sentence, {
@@ -435,7 +445,7 @@ function segmentAway(volumeId: string, number: number, cause?: unknown): Failure
   });
 }
 
-function nothingKept(first: number): Kept {
+function emptyPrefix(first: number): Prefix {
   return { settled: first, next: first, previous: noExtent, lastStored: first - 1 };
 }
 

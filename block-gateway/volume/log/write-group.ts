@@ -1,6 +1,7 @@
 /**
- * In-place overwrites of data that is still only in memory, as in a page cache. An overwritten segment is no longer a prefix of the writes by itself,
- * so all segments from it to the newest form a group that recovery uses entirely or not at all.
+ * In-place overwrites of data that is still only in memory, as in a page cache. An overwritten
+ * segment is no longer a prefix of the writes by itself, so all segments from it to the newest form
+ * a group that recovery uses entirely or not at all.
  *
  * Invariant: no segment of a group is logged or uploaded before the group is frozen.
  */

@@ -1,4 +1,7 @@
-/** Compares two states of a volume by extent location. Data that garbage collection moved appears changed; changed data never appears equal. */
+/**
+ * Compares two states of a volume by extent location. Data that garbage collection moved appears
+ * changed; changed data never appears equal.
+ */
 
 import type { VolumeState } from '../reading/reader.ts';
 import { sectorBytes } from '../units.ts';
@@ -29,7 +32,7 @@ export function differenceOf(
     then.map.locate(at / sectorBytes, b);
     const sectors = Math.min(a.sectors, b.sectors);
     const bytes = Math.min(sectors * sectorBytes, offset + length - at);
-    const differs = !samePlace(now, a, then, b);
+    const differs = !sameLocation(now, a, then, b);
     const last = runs.at(-1);
     if (last?.differs === differs) last.bytes += bytes;
     else if (runs.length === runsMax) break;
@@ -39,7 +42,7 @@ export function differenceOf(
   return runs;
 }
 
-function samePlace(now: VolumeState, a: Found, then: VolumeState, b: Found): boolean {
+function sameLocation(now: VolumeState, a: Found, then: VolumeState, b: Found): boolean {
   if (a.slot < 0 || b.slot < 0) return a.slot < 0 && b.slot < 0;
   if (a.offset !== b.offset) return false;
   const mine = now.segments.get(a.slot);

@@ -7,10 +7,10 @@ interface Plain {
   readonly offset: number;
 }
 
-const found = (): Found => ({ slot: -1, offset: 0, sectors: 0 });
+const extent = (): Found => ({ slot: -1, offset: 0, sectors: 0 });
 
 function check(map: ExtentMap, plain: readonly (Plain | undefined)[], base: number): void {
-  const at = found();
+  const at = extent();
   for (let sector = 0; sector < plain.length; ) {
     map.locate(base + sector, at);
     const until = Math.min(sector + at.sectors, plain.length);

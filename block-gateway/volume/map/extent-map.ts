@@ -34,16 +34,16 @@ export class ExtentMap {
   }
 
   /** The extent or hole at `start`, and its length. A hole may be followed by another hole. */
-  locate(start: number, found: Found): void {
+  locate(start: number, extent: Found): void {
     const index = Math.floor(start / regionSectors);
     const region = this.regionOf(index);
     if (region !== undefined) {
-      region.locate(start - index * regionSectors, found);
+      region.locate(start - index * regionSectors, extent);
       return;
     }
-    found.slot = -1;
-    found.offset = 0;
-    found.sectors = (index + 1) * regionSectors - start;
+    extent.slot = -1;
+    extent.offset = 0;
+    extent.sectors = (index + 1) * regionSectors - start;
   }
 
   put(start: number, sectors: number, slot: number, offset: number): void {
@@ -59,10 +59,10 @@ export class ExtentMap {
   }
 
   isHole(start: number, sectors: number): boolean {
-    const found: Found = { slot: -1, offset: 0, sectors: 0 };
-    for (let at = start; at < start + sectors; at += found.sectors) {
-      this.locate(at, found);
-      if (found.slot >= 0) return false;
+    const extent: Found = { slot: -1, offset: 0, sectors: 0 };
+    for (let at = start; at < start + sectors; at += extent.sectors) {
+      this.locate(at, extent);
+      if (extent.slot >= 0) return false;
     }
     return true;
   }
@@ -97,8 +97,8 @@ export class ExtentMap {
   }
 
   private ensureRegion(index: number): ExtentRegion {
-    const found = this.regionOf(index);
-    if (found !== undefined) return found;
+    const existing = this.regionOf(index);
+    if (existing !== undefined) return existing;
     const region = new ExtentRegion();
     this.regions.set(index, region);
     return region;

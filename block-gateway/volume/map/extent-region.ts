@@ -23,23 +23,23 @@ export class ExtentRegion {
   private generation = 0;
   extents = 0;
 
-  locate(start: number, found: Found): void {
+  locate(start: number, extent: Found): void {
     const li = this.leafAt(start);
     const leaf = this.leaves[li];
-    found.slot = -1;
-    found.offset = 0;
-    found.sectors = regionSectors - start;
+    extent.slot = -1;
+    extent.offset = 0;
+    extent.sectors = regionSectors - start;
     if (leaf === undefined) return;
     const next = leaf.lowerBound(start + 1);
     const behind = next > 0 ? start - leaf.start(next - 1) : 0;
     if (next > 0 && behind < leaf.sectors(next - 1)) {
-      found.slot = leaf.slot(next - 1);
-      found.offset = leaf.offset(next - 1) + behind;
-      found.sectors = leaf.sectors(next - 1) - behind;
+      extent.slot = leaf.slot(next - 1);
+      extent.offset = leaf.offset(next - 1) + behind;
+      extent.sectors = leaf.sectors(next - 1) - behind;
       return;
     }
     const following = next < leaf.count ? leaf.start(next) : this.firsts[li + 1];
-    if (following !== undefined) found.sectors = following - start;
+    if (following !== undefined) extent.sectors = following - start;
   }
 
   /** Maps the range, and reports the extents that it replaces to `freed`. */
@@ -88,7 +88,7 @@ export class ExtentRegion {
       }
       freed(slot, beforeEnd - start);
     }
-    const firstGone = from;
+    const firstRemoved = from;
     while (from < leaf.count && leaf.start(from) + leaf.sectors(from) <= end) {
       freed(leaf.slot(from), leaf.sectors(from));
       from++;
@@ -99,8 +99,8 @@ export class ExtentRegion {
       freed(leaf.slot(from), lost);
       leaf.set(from, end, leaf.sectors(from) - lost, leaf.offset(from) + lost, leaf.slot(from));
     }
-    leaf.remove(firstGone, from);
-    this.extents -= from - firstGone;
+    leaf.remove(firstRemoved, from);
+    this.extents -= from - firstRemoved;
     return reaches;
   }
 

@@ -1,6 +1,7 @@
 /**
- * Point-in-time recovery. The content at a given time is the last base before it plus all entries up to the first later timestamp.
- * If the clock was set back and passed that time twice, the second occurrence counts, so all segments after the base are examined.
+ * Point-in-time recovery. The content at a given time is the last base before it plus all entries
+ * up to the first later timestamp. If the clock was set back and passed that time twice, the second
+ * occurrence counts, so all segments after the base are examined.
  */
 import { Failure } from '#common';
 import type { HistoryEntry, Manifest, Run, VolumeHead } from '../head/head.ts';
@@ -23,9 +24,9 @@ export function oldestInstantMs(head: VolumeHead, nowMs: number): number | undef
 export async function findInstant(
   head: VolumeHead,
   loader: ManifestLoader,
-  wanted: { readonly atMs: number; readonly nowMs: number; readonly end: number },
+  request: { readonly atMs: number; readonly nowMs: number; readonly end: number },
 ): Promise<Manifest> {
-  const { atMs, nowMs, end } = wanted;
+  const { atMs, nowMs, end } = request;
   const oldest = oldestInstantMs(head, nowMs);
   if (oldest === undefined || atMs < oldest) {
     const message =

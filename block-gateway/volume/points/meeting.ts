@@ -11,7 +11,10 @@ export interface GroupCut {
   callOff(why: unknown): void;
 }
 
-/** A barrier for crash-consistent snapshots of several volumes. All are cut in the same event loop iteration, so no request comes between two cuts. */
+/**
+ * A barrier for crash-consistent snapshots of several volumes. All are cut in the same event loop
+ * iteration, so no request comes between two cuts.
+ */
 export class Meeting implements GroupCut {
   private readonly all = Promise.withResolvers<void>();
   private missing: number;

@@ -81,11 +81,11 @@ export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
     ...some('abandoned', left),
   };
   const candidates = [old, ...[...before, ...abandoned].map((one) => one.checkpoint)];
-  const gone = candidates.filter(
+  const unreferenced = candidates.filter(
     (one): one is CheckpointRef =>
       one !== undefined && one.volume === undefined && !headNeeds(fresh, one),
   );
-  return { ...fresh, ...some('retired', [...retired, ...gone]) };
+  return { ...fresh, ...some('retired', [...retired, ...unreferenced]) };
 }
 
 function some<K extends string, T>(name: K, list: readonly T[]): { [k in K]?: readonly T[] } {
@@ -111,9 +111,9 @@ function continues(last: HistoryEntry, { checkpoint }: HistoryEntry): boolean {
 
 /** Drops entries that ended before `oldestUs`, and the oldest ones beyond the limits. */
 function prune(entries: readonly HistoryEntry[], nowUs: number, oldestUs: number): HistoryEntry[] {
-  const kept = entries.filter((_entry, at) => (entries[at + 1]?.atUs ?? nowUs) > oldestUs);
-  while (kept.length > 2 * historyMax || runsOf(kept) > runsMax) kept.shift();
-  return kept;
+  const retained = entries.filter((_entry, at) => (entries[at + 1]?.atUs ?? nowUs) > oldestUs);
+  while (retained.length > 2 * historyMax || runsOf(retained) > runsMax) retained.shift();
+  return retained;
 }
 
 function runsOf(entries: readonly HistoryEntry[]): number {

@@ -213,8 +213,9 @@ export async function usePin(
     { meta: empty, bytes: 0, body: empty },
     { frees: true },
   );
-  const found = await findPin(tables, volume, pin);
-  if (found !== undefined && found.state !== 'ending' && found.isDraft !== true) return found;
+  const present = await findPin(tables, volume, pin);
+  if (present !== undefined && present.state !== 'ending' && present.isDraft !== true)
+    return present;
   await stopUsing(tables, volume, pin, user);
   throw missingSnapshot(volume, pin);
 }

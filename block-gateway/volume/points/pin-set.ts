@@ -1,9 +1,11 @@
 /**
  * Decides which segments and checkpoints are still needed by pins or retention.
  *
- * Segments are numbered in write order, and a dead segment never becomes live again (for reverts see `recovery.ts`). A segment `b` found dead at boundary `d`
- * can therefore belong only to a pin at boundary n with b < n ≤ d, or to a retained time before d. Reading a pin replays all segments from its checkpoint
- * at boundary c, so the rule for pins is b < n and c < d. A snapshot thus needs no list of segments.
+ * Segments are numbered in write order, and a dead segment never becomes live again (for reverts
+ * see `recovery.ts`). A segment `b` found dead at boundary `d` can therefore belong only to a pin
+ * at boundary n with b < n ≤ d, or to a retained time before d. Reading a pin replays all segments
+ * from its checkpoint at boundary c, so the rule for pins is b < n and c < d. A snapshot thus needs
+ * no list of segments.
  */
 import type { CheckpointRef, VolumeHead } from '../head/head.ts';
 import type { Pin } from './pin-rows.ts';
@@ -27,8 +29,8 @@ export class PinSet {
   }
 
   /** The results are cached copies, and may be older than the rows. */
-  where(isWanted: (pin: Pin) => boolean): readonly Pin[] {
-    return [...this.pins.values()].filter(isWanted);
+  where(matches: (pin: Pin) => boolean): readonly Pin[] {
+    return [...this.pins.values()].filter(matches);
   }
 
   add(pin: Pin): void {
@@ -48,8 +50,8 @@ export class PinSet {
   /** Updates the retention horizon after a change of the head. */
   notePast(head: VolumeHead): void {
     const base = head.history?.[0] ?? head;
-    const kept = (head.retentionS ?? 0) > 0 || (head.history?.length ?? 0) > 0;
-    this.pastFrom = kept ? (base.checkpoint?.next ?? 0) : Number.POSITIVE_INFINITY;
+    const hasRetention = (head.retentionS ?? 0) > 0 || (head.history?.length ?? 0) > 0;
+    this.pastFrom = hasRetention ? (base.checkpoint?.next ?? 0) : Number.POSITIVE_INFINITY;
   }
 
   get keepsPast(): boolean {

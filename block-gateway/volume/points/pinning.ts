@@ -2,8 +2,10 @@
  * Pins the current state of an open volume, at a cost that is independent of its size:
  *   1. Seal the open segment. The boundary after it is the pinned point.
  *   2. Wait until all earlier segments are uploaded.
- *   3. Close the head's run at the boundary, so that recovery does not upload those segments again under another epoch.
- *   4. Write the pin's row as a draft, and check that we still own the volume. Its next owner will then find the row.
+ *   3. Close the head's run at the boundary, so that recovery does not upload those segments again
+ *      under another epoch.
+ *   4. Write the pin's row as a draft, and check that we still own the volume. Its next owner will
+ *      then find the row.
  *   5. Confirm the row. The pin can now be used.
  */
 import { assert, Failure, isFailure } from '#common';
@@ -69,7 +71,7 @@ export class Pinning {
     const { pins, context } = this.options;
     return pins.exclusive(async () => {
       const known = pins.get(request.id);
-      const present = known && (await this.again(known, request));
+      const present = known && (await this.findEarlier(known, request));
       if (present !== undefined) return present;
       await this.takeBackOldDrafts();
       if (pins.count >= context.settings.snapshotsMax) throw tooManyPins(pins.count);
@@ -80,7 +82,7 @@ export class Pinning {
   }
 
   /** The pin from an earlier attempt; undefined if it must be created again. */
-  private async again(known: Pin, { meeting }: PinRequest): Promise<Pin | undefined> {
+  private async findEarlier(known: Pin, { meeting }: PinRequest): Promise<Pin | undefined> {
     const { context } = this.options;
     if (this.unsure.has(known.id) && meeting === undefined) return await this.store(known);
     // Reread the row: a gateway that pinned the closed volume may have confirmed or deleted it.

@@ -13,8 +13,8 @@ import { lineBytes } from '../units.ts';
 
 const table = 'volume-boot';
 /** A smaller set is not a boot, and is not stored. */
-const linesMin = 16;
-const pieceLines = 16;
+const blocksMin = 16;
+const pieceBlocks = 16;
 
 export interface BootSetOptions {
   readonly tables: Tables;
@@ -33,7 +33,7 @@ export interface BootSetOptions {
 export class BootSet {
   private readonly options: BootSetOptions;
   private readonly seen = new Set<number>();
-  private readonly linesMax: number;
+  private readonly blocksMax: number;
   private known: readonly number[] = [];
   private timer: Timer | undefined;
   private learning = false;
@@ -44,12 +44,12 @@ export class BootSet {
 
   constructor(options: BootSetOptions) {
     this.options = options;
-    this.linesMax = Math.floor(options.bytesMax / lineBytes);
+    this.blocksMax = Math.floor(options.bytesMax / lineBytes);
   }
 
   start(): void {
     const { clock, learnMs } = this.options;
-    if (this.linesMax < linesMin || learnMs === 0) return;
+    if (this.blocksMax < blocksMin || learnMs === 0) return;
     this.learning = true;
     this.timer = clock.after(learnMs, () => this.learned());
     this.working = this.guarded(() => this.fetch());
@@ -59,9 +59,9 @@ export class BootSet {
   noteRead(offset: number, length: number): void {
     if (!this.learning) return;
     const last = Math.floor((offset + Math.max(length, 1) - 1) / lineBytes);
-    for (let line = Math.floor(offset / lineBytes); line <= last; line++) {
-      this.seen.add(line);
-      if (this.seen.size < this.linesMax) continue;
+    for (let block = Math.floor(offset / lineBytes); block <= last; block++) {
+      this.seen.add(block);
+      if (this.seen.size < this.blocksMax) continue;
       this.learned();
       return;
     }
@@ -85,8 +85,8 @@ export class BootSet {
     const { tables, owner, sizeBytes, turn, read } = this.options;
     const row = await tables.get(refOf(owner));
     if (row === undefined) return;
-    this.known = decodeBootSet(row.meta, this.linesMax);
-    const scratch = Buffer.allocUnsafeSlow(pieceLines * lineBytes);
+    this.known = decodeBootSet(row.meta, this.blocksMax);
+    const scratch = Buffer.allocUnsafeSlow(pieceBlocks * lineBytes);
     await turn(async () => {
       for (const { line, count } of runsOf(this.known)) {
         const offset = line * lineBytes;
@@ -99,9 +99,9 @@ export class BootSet {
   }
 
   private async keep(): Promise<void> {
-    const wanted = this.known.filter((line) => this.seen.has(line)).length;
-    const good = this.known.length > 0 && wanted * 2 >= this.known.length;
-    if (good || this.seen.size < linesMin) return;
+    const used = this.known.filter((block) => this.seen.has(block)).length;
+    const good = this.known.length > 0 && used * 2 >= this.known.length;
+    if (good || this.seen.size < blocksMin) return;
     const meta = encodeBootSet([...this.seen]);
     await this.options.tables.put(refOf(this.options.owner), {
       meta,
@@ -133,28 +133,28 @@ function refOf(owner: string): RowRef {
 }
 
 /** Merges consecutive blocks into one read. */
-function* runsOf(lines: readonly number[]): Iterable<{ line: number; count: number }> {
-  for (let at = 0; at < lines.length; ) {
-    const line = lines[at] ?? 0;
+function* runsOf(blocks: readonly number[]): Iterable<{ line: number; count: number }> {
+  for (let at = 0; at < blocks.length; ) {
+    const block = blocks[at] ?? 0;
     let count = 1;
-    while (count < pieceLines && lines[at + count] === line + count) count++;
-    yield { line, count };
+    while (count < pieceBlocks && blocks[at + count] === block + count) count++;
+    yield { line: block, count };
     at += count;
   }
 }
 
 /** The format is in docs/formats/volume-boot.md. */
-export function encodeBootSet(lines: readonly number[]): Buffer {
-  const text = { format: 'pileus-volume-boot', version: 1, lines: lines.join(' ') };
+export function encodeBootSet(blocks: readonly number[]): Buffer {
+  const text = { format: 'pileus-volume-boot', version: 1, lines: blocks.join(' ') };
   return Buffer.from(JSON.stringify(text));
 }
 
-export function decodeBootSet(meta: Buffer, linesMax: number): number[] {
+export function decodeBootSet(meta: Buffer, blocksMax: number): number[] {
   const fields = new Fields(parseObject(meta.toString('utf8')));
   if (fields.text('format') !== 'pileus-volume-boot' || fields.whole('version') !== 1)
     throw headFailure('format');
-  const lines = fields.text('lines').split(' ').map(Number);
-  if (lines.every((line) => Number.isSafeInteger(line) && line >= 0))
-    return lines.slice(0, linesMax);
+  const blocks = fields.text('lines').split(' ').map(Number);
+  if (blocks.every((block) => Number.isSafeInteger(block) && block >= 0))
+    return blocks.slice(0, blocksMax);
   throw headFailure('lines');
 }

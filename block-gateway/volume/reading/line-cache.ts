@@ -5,13 +5,13 @@
 import { shrinkWhenIdle } from '#common';
 import { lineBytes, segmentBytesMax } from '../units.ts';
 
-const slabLines = 64;
-const linesPerSegmentMax = segmentBytesMax / lineBytes;
+const slabBlocks = 64;
+const blocksPerSegmentMax = segmentBytesMax / lineBytes;
 
 export class LineCache {
-  private readonly linesMax: number;
+  private readonly blocksMax: number;
   private readonly slabs: Buffer[] = [];
-  private readonly places = new Map<number, number>();
+  private readonly slots = new Map<number, number>();
   private readonly keys: Float64Array;
   private readonly used: Uint8Array;
   private filled = 0;
@@ -21,9 +21,9 @@ export class LineCache {
   misses = 0;
 
   constructor(bytesMax: number) {
-    this.linesMax = Math.max(1, Math.floor(bytesMax / lineBytes));
-    this.keys = new Float64Array(this.linesMax).fill(-1);
-    this.used = new Uint8Array(this.linesMax);
+    this.blocksMax = Math.max(1, Math.floor(bytesMax / lineBytes));
+    this.keys = new Float64Array(this.blocksMax).fill(-1);
+    this.used = new Uint8Array(this.blocksMax);
     shrinkWhenIdle(this);
   }
 
@@ -33,80 +33,80 @@ export class LineCache {
     this.hitsAtShrink = hits;
     if (hits !== hitsAtShrink) return 0;
     this.slabs.length = 0;
-    this.places.clear();
+    this.slots.clear();
     this.filled = 0;
     this.hand = 0;
     return bytes;
   }
 
   get bytes(): number {
-    return this.slabs.length * Math.min(slabLines, this.linesMax) * lineBytes;
+    return this.slabs.length * Math.min(slabBlocks, this.blocksMax) * lineBytes;
   }
 
-  static key(cacheId: number, line: number): number {
-    return cacheId * linesPerSegmentMax + line;
+  static key(cacheId: number, block: number): number {
+    return cacheId * blocksPerSegmentMax + block;
   }
 
   has(key: number): boolean {
-    return this.places.has(key);
+    return this.slots.has(key);
   }
 
   /** Copies part of a cache block to `target`. False on a miss. */
   copy(key: number, from: number, length: number, target: Buffer, at: number): boolean {
-    const place = this.places.get(key);
-    if (place === undefined) {
+    const slot = this.slots.get(key);
+    if (slot === undefined) {
       this.misses++;
       return false;
     }
     this.hits++;
-    this.used[place] = 1;
-    const slab = this.slabs[Math.floor(place / slabLines)];
-    const start = (place % slabLines) * lineBytes + from;
+    this.used[slot] = 1;
+    const slab = this.slabs[Math.floor(slot / slabBlocks)];
+    const start = (slot % slabBlocks) * lineBytes + from;
     slab?.copy(target, at, start, start + length);
     return true;
   }
 
-  put(key: number, line: Buffer): void {
-    if (this.places.has(key)) return;
-    const place = this.findPlace();
-    const slab = this.slabOf(place);
-    line.copy(slab, (place % slabLines) * lineBytes);
-    this.keys[place] = key;
+  put(key: number, block: Buffer): void {
+    if (this.slots.has(key)) return;
+    const slot = this.findSlot();
+    const slab = this.slabOf(slot);
+    block.copy(slab, (slot % slabBlocks) * lineBytes);
+    this.keys[slot] = key;
     // Only a second read sets the reference bit, so a long scan does not flush the cache.
-    this.used[place] = 0;
-    this.places.set(key, place);
+    this.used[slot] = 0;
+    this.slots.set(key, slot);
   }
 
   /** Evicts all blocks of a segment. */
   drop(cacheId: number): void {
-    for (let line = 0; line < linesPerSegmentMax; line++) {
-      const key = LineCache.key(cacheId, line);
-      const place = this.places.get(key);
-      if (place === undefined) continue;
-      this.places.delete(key);
-      this.keys[place] = -1;
-      this.used[place] = 0;
+    for (let block = 0; block < blocksPerSegmentMax; block++) {
+      const key = LineCache.key(cacheId, block);
+      const slot = this.slots.get(key);
+      if (slot === undefined) continue;
+      this.slots.delete(key);
+      this.keys[slot] = -1;
+      this.used[slot] = 0;
     }
   }
 
-  private findPlace(): number {
-    if (this.filled < this.linesMax) return this.filled++;
+  private findSlot(): number {
+    if (this.filled < this.blocksMax) return this.filled++;
     while (this.used[this.hand] === 1) {
       this.used[this.hand] = 0;
-      this.hand = (this.hand + 1) % this.linesMax;
+      this.hand = (this.hand + 1) % this.blocksMax;
     }
-    const place = this.hand;
-    this.hand = (this.hand + 1) % this.linesMax;
-    const key = this.keys[place] ?? -1;
-    if (key >= 0) this.places.delete(key);
-    return place;
+    const slot = this.hand;
+    this.hand = (this.hand + 1) % this.blocksMax;
+    const key = this.keys[slot] ?? -1;
+    if (key >= 0) this.slots.delete(key);
+    return slot;
   }
 
-  private slabOf(place: number): Buffer {
-    const index = Math.floor(place / slabLines);
+  private slabOf(slot: number): Buffer {
+    const index = Math.floor(slot / slabBlocks);
     let slab = this.slabs[index];
     if (slab === undefined) {
-      slab = Buffer.allocUnsafeSlow(Math.min(slabLines, this.linesMax) * lineBytes);
+      slab = Buffer.allocUnsafeSlow(Math.min(slabBlocks, this.blocksMax) * lineBytes);
       this.slabs[index] = slab;
     }
     return slab;

@@ -8,7 +8,7 @@ import { corruptFormat } from '../words.ts';
 import { LineCache } from './line-cache.ts';
 
 // A blob read is limited to 1 MiB.
-const linesPerRead = Math.floor((1024 * 1024) / storedLineBytes);
+const blocksPerRead = Math.floor((1024 * 1024) / storedLineBytes);
 
 export interface LineFetcherOptions {
   readonly blobs: Blobs;
@@ -20,7 +20,7 @@ export interface LineFetcherOptions {
 export type TakeLine = (data: Buffer) => void;
 
 /** A cache block that is being fetched. */
-interface Coming {
+interface Fetch {
   readonly takers: TakeLine[];
   /** Shared by all blocks of the same blob read. */
   readonly read: Promise<void>;
@@ -30,7 +30,7 @@ export class LineFetcher {
   private readonly blobs: Blobs;
   private readonly cache: LineCache;
   private readonly gate: Gate;
-  private readonly coming = new Map<number, Coming>();
+  private readonly fetches = new Map<number, Fetch>();
 
   constructor(options: LineFetcherOptions) {
     this.blobs = options.blobs;
@@ -43,19 +43,19 @@ export class LineFetcher {
     });
   }
 
-  /** Resolves after calling `take`. One read fetches up to `wanted` consecutive missing blocks. */
-  use(segment: Segment, line: number, wanted: number, take: TakeLine): Promise<void> {
-    const key = LineCache.key(segment.cacheId, line);
-    const coming = this.coming.get(key) ?? this.fetch(segment, line, wanted);
-    coming.takers.push(take);
-    return coming.read;
+  /** Resolves after calling `take`. One read fetches up to `countMax` consecutive blocks. */
+  use(segment: Segment, block: number, countMax: number, take: TakeLine): Promise<void> {
+    const key = LineCache.key(segment.cacheId, block);
+    const fetches = this.fetches.get(key) ?? this.fetch(segment, block, countMax);
+    fetches.takers.push(take);
+    return fetches.read;
   }
 
   /** Prefetches blocks. Errors are ignored: a reader that needs the block will retry. */
-  ahead(segment: Segment, line: number, until: number): void {
-    for (let at = line; at < until; ) {
+  ahead(segment: Segment, block: number, until: number): void {
+    for (let at = block; at < until; ) {
       const key = LineCache.key(segment.cacheId, at);
-      if (this.cache.has(key) || this.coming.has(key)) {
+      if (this.cache.has(key) || this.fetches.has(key)) {
         at++;
         continue;
       }
@@ -65,50 +65,50 @@ export class LineFetcher {
     }
   }
 
-  private fetch(segment: Segment, line: number, wanted: number): Coming {
-    const count = this.runLength(segment, line, wanted);
-    const read = this.load(segment, line, count);
+  private fetch(segment: Segment, block: number, countMax: number): Fetch {
+    const count = this.runLength(segment, block, countMax);
+    const read = this.load(segment, block, count);
     // A failed read-ahead must not crash the process; readers that await it get the error.
     read.catch(() => undefined);
-    const first: Coming = { takers: [], read };
-    this.coming.set(LineCache.key(segment.cacheId, line), first);
+    const first: Fetch = { takers: [], read };
+    this.fetches.set(LineCache.key(segment.cacheId, block), first);
     for (let index = 1; index < count; index++)
-      this.coming.set(LineCache.key(segment.cacheId, line + index), { takers: [], read });
+      this.fetches.set(LineCache.key(segment.cacheId, block + index), { takers: [], read });
     return first;
   }
 
-  private runLength(segment: Segment, line: number, wanted: number): number {
-    const lines = Math.ceil(segment.dataBytes / lineBytes);
-    const most = Math.min(wanted, linesPerRead, lines - line);
+  private runLength(segment: Segment, block: number, countMax: number): number {
+    const blocks = Math.ceil(segment.dataBytes / lineBytes);
+    const most = Math.min(countMax, blocksPerRead, blocks - block);
     let count = 1;
     while (count < most) {
-      const key = LineCache.key(segment.cacheId, line + count);
-      if (this.cache.has(key) || this.coming.has(key)) break;
+      const key = LineCache.key(segment.cacheId, block + count);
+      if (this.cache.has(key) || this.fetches.has(key)) break;
       count++;
     }
     return count;
   }
 
-  private async load(segment: Segment, line: number, count: number): Promise<void> {
+  private async load(segment: Segment, block: number, count: number): Promise<void> {
     segment.readers++;
     try {
       if (segment.packed) segment.lineEnds ??= await this.lineEndsOf(segment);
-      const first = placeOfLine(segment, line);
-      const last = placeOfLine(segment, line + count - 1);
+      const first = placeOfLine(segment, block);
+      const last = placeOfLine(segment, block + count - 1);
       const length = last.offset + last.storedBytes - first.offset;
       const stored = await this.gate.within(() =>
         this.blobs.read(segment.blobId, first.offset, length),
       );
       for (let index = 0; index < count; index++) {
-        const place = placeOfLine(segment, line + index);
-        const piece = stored.subarray(place.offset - first.offset);
-        this.arrived(segment, line + index, openLine(piece, place, segment, line + index));
+        const location = placeOfLine(segment, block + index);
+        const piece = stored.subarray(location.offset - first.offset);
+        this.arrived(segment, block + index, openLine(piece, location, segment, block + index));
       }
       giveBack(stored);
     } finally {
       segment.readers--;
       for (let index = 0; index < count; index++)
-        this.coming.delete(LineCache.key(segment.cacheId, line + index));
+        this.fetches.delete(LineCache.key(segment.cacheId, block + index));
     }
   }
 
@@ -122,11 +122,11 @@ export class LineFetcher {
     return lineEnds;
   }
 
-  private arrived(segment: Segment, line: number, data: Buffer): void {
-    const key = LineCache.key(segment.cacheId, line);
+  private arrived(segment: Segment, block: number, data: Buffer): void {
+    const key = LineCache.key(segment.cacheId, block);
     this.cache.put(key, data);
-    for (const take of this.coming.get(key)?.takers ?? []) take(data);
+    for (const take of this.fetches.get(key)?.takers ?? []) take(data);
     // Later readers find it in the cache.
-    this.coming.delete(key);
+    this.fetches.delete(key);
   }
 }

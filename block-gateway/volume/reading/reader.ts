@@ -24,7 +24,7 @@ export interface VolumeState {
 export class Reader {
   private readonly context: EngineContext;
   private readonly state: VolumeState;
-  private readonly found: Found = { slot: -1, offset: 0, sectors: 0 };
+  private readonly extent: Found = { slot: -1, offset: 0, sectors: 0 };
 
   constructor(context: EngineContext, state: VolumeState) {
     this.context = context;
@@ -55,15 +55,15 @@ export class Reader {
   /** Starts to prefetch the range. */
   ahead(offset: number, length: number): void {
     const end = (offset + length) / sectorBytes;
-    const found = this.found;
+    const extent = this.extent;
     for (let sector = offset / sectorBytes; sector < end; ) {
-      this.state.map.locate(sector, found);
-      const sectors = Math.min(found.sectors, end - sector);
+      this.state.map.locate(sector, extent);
+      const sectors = Math.min(extent.sectors, end - sector);
       sector += sectors;
-      if (found.slot < 0) continue;
-      const segment = this.state.segments.get(found.slot);
+      if (extent.slot < 0) continue;
+      const segment = this.state.segments.get(extent.slot);
       if (segment.buffer !== undefined) continue;
-      const first = found.offset * sectorBytes;
+      const first = extent.offset * sectorBytes;
       const last = first + sectors * sectorBytes - 1;
       this.context.fetcher.ahead(
         segment,
@@ -81,15 +81,15 @@ export class Reader {
     at: number,
     misses: Miss[] | undefined,
   ): boolean {
-    const found = this.found;
+    const extent = this.extent;
     const end = (offset + length) / sectorBytes;
     let to = at;
     for (let sector = offset / sectorBytes; sector < end; ) {
-      this.state.map.locate(sector, found);
-      const sectors = Math.min(found.sectors, end - sector);
+      this.state.map.locate(sector, extent);
+      const sectors = Math.min(extent.sectors, end - sector);
       const bytes = sectors * sectorBytes;
-      if (found.slot < 0) target.fill(0, to, to + bytes);
-      else if (!this.piece(found, bytes, target, to, misses)) return false;
+      if (extent.slot < 0) target.fill(0, to, to + bytes);
+      else if (!this.piece(extent, bytes, target, to, misses)) return false;
       to += bytes;
       sector += sectors;
     }
@@ -97,27 +97,34 @@ export class Reader {
   }
 
   private piece(
-    found: Found,
+    extent: Found,
     bytes: number,
     target: Buffer,
     at: number,
     misses: Miss[] | undefined,
   ): boolean {
-    const segment = this.state.segments.get(found.slot);
-    const start = found.offset * sectorBytes;
+    const segment = this.state.segments.get(extent.slot);
+    const start = extent.offset * sectorBytes;
     if (segment.buffer !== undefined) {
       copyFromLines(segment.buffer, start, { buffer: target, at, length: bytes });
       return true;
     }
-    const lastLine = Math.floor((start + bytes - 1) / lineBytes);
+    const lastBlock = Math.floor((start + bytes - 1) / lineBytes);
     for (let done = 0; done < bytes; ) {
-      const line = Math.floor((start + done) / lineBytes);
+      const block = Math.floor((start + done) / lineBytes);
       const from = (start + done) % lineBytes;
       const length = Math.min(lineBytes - from, bytes - done);
-      const key = LineCache.key(segment.cacheId, line);
+      const key = LineCache.key(segment.cacheId, block);
       if (!this.context.cache.copy(key, from, length, target, at + done)) {
         if (misses === undefined) return false;
-        misses.push({ segment, line, from, length, at: at + done, wanted: lastLine - line + 1 });
+        misses.push({
+          segment,
+          line: block,
+          from,
+          length,
+          at: at + done,
+          wanted: lastBlock - block + 1,
+        });
       }
       done += length;
     }

@@ -14,11 +14,11 @@ export function allocationOf(
 ): AllocationRun[] {
   const { offset, length, runsMax } = range;
   const runs: { bytes: number; hole: boolean }[] = [];
-  const found: Found = { slot: -1, offset: 0, sectors: 0 };
+  const extent: Found = { slot: -1, offset: 0, sectors: 0 };
   for (let at = offset; at < offset + length; ) {
-    map.locate(at / sectorBytes, found);
-    const bytes = Math.min(found.sectors * sectorBytes, offset + length - at);
-    const hole = found.slot < 0;
+    map.locate(at / sectorBytes, extent);
+    const bytes = Math.min(extent.sectors * sectorBytes, offset + length - at);
+    const hole = extent.slot < 0;
     const last = runs.at(-1);
     if (last?.hole === hole) last.bytes += bytes;
     else if (runs.length === runsMax) break;

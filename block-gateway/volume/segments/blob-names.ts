@@ -1,4 +1,7 @@
-/** A volume's blob IDs are derived, so recovery can find segments and leftovers without a row for each. They include the epoch, so two gateways never write the same blob. */
+/**
+ * A volume's blob IDs are derived, so recovery can find segments and leftovers without a row for
+ * each. They include the epoch, so two gateways never write the same blob.
+ */
 import { createHash } from 'node:crypto';
 
 export function segmentBlobId(volumeId: string, number: number, epoch: number): string {

@@ -45,7 +45,7 @@ export class BufferPool {
   /** The number of allocated buffers. */
   made = 0;
   private free: Buffer[] = [];
-  private readonly kept = new Set<Segment>();
+  private readonly reusable = new Set<Segment>();
   private readonly owners = new Set<BufferOwner>();
   private waiting: (() => void)[] = [];
   /** The bytes uploaded in the last seconds of full-speed uploading. */
@@ -67,7 +67,7 @@ export class BufferPool {
 
   /** The share of `buffersMax` that holds unstored data, from 0 to 1. */
   get pressure(): number {
-    return (this.made - this.free.length - this.kept.size) / this.buffersMax;
+    return (this.made - this.free.length - this.reusable.size) / this.buffersMax;
   }
 
   /** Whether writes should be throttled. */
@@ -106,7 +106,7 @@ export class BufferPool {
     if (spare !== undefined) return spare;
     // Grow to `keptMax` before reusing buffers, so that recent writes are read from memory.
     const early = this.made < this.keptMax ? this.make() : undefined;
-    const buffer = early ?? this.unkeep() ?? this.make();
+    const buffer = early ?? this.takeReusable() ?? this.make();
     if (buffer !== undefined) return buffer;
     for (const other of this.owners) if (other !== owner) other.yieldBuffer();
     return undefined;
@@ -116,7 +116,7 @@ export class BufferPool {
   keep(segment: Segment): void {
     assert(segment.durable, 'only the buffer of a stored segment may be reused');
     this.noteStored();
-    this.kept.add(segment);
+    this.reusable.add(segment);
     this.trimLater();
     this.wake();
   }
@@ -145,7 +145,7 @@ export class BufferPool {
   /** Frees unused buffers down to `keptMax`. */
   private trim(keptMax: number): void {
     while (this.made > keptMax) {
-      const buffer = this.free.pop() ?? this.unkeep();
+      const buffer = this.free.pop() ?? this.takeReusable();
       if (buffer === undefined) return;
       this.drop(buffer);
     }
@@ -163,9 +163,9 @@ export class BufferPool {
     this.options.memory.drop(buffer);
   }
 
-  private unkeep(): Buffer | undefined {
-    for (const segment of this.kept) {
-      this.kept.delete(segment);
+  private takeReusable(): Buffer | undefined {
+    for (const segment of this.reusable) {
+      this.reusable.delete(segment);
       const { buffer } = segment;
       segment.buffer = undefined;
       if (buffer !== undefined) return buffer;
@@ -181,7 +181,7 @@ export class BufferPool {
 
   /** Takes back the buffer of a segment that is being removed. */
   forget(segment: Segment): void {
-    if (!this.kept.delete(segment) || segment.buffer === undefined) return;
+    if (!this.reusable.delete(segment) || segment.buffer === undefined) return;
     const buffer = segment.buffer;
     segment.buffer = undefined;
     this.giveBack(buffer);

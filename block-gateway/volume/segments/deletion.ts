@@ -2,7 +2,8 @@
  * Deletes a volume's blobs, in an order that lets a retry find the remainder:
  *   1. Mark the head, and raise the epoch and the fence.
  *   2. If clones still use pins, stop; deleting the last clone resumes the deletion.
- *   3. Delete the checkpoint's segments, including dead ones, then those of the tail, with the open run in reverse.
+ *   3. Delete the checkpoint's segments, including dead ones, then those of the tail, with the open
+ *      run in reverse.
  *   4. Delete the checkpoints, last part first, since the first parts list the segments.
  */
 

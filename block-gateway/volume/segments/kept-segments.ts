@@ -1,8 +1,10 @@
 /**
- * Segment buffers in shared memory, so that acknowledged but unflushed writes survive a process crash.
+ * Segment buffers in shared memory, so that acknowledged but unflushed writes survive a process
+ * crash.
  *
- * A marker file exists while all of an open volume's unstored writes are in shared memory. It is deleted before any of those records,
- * so a marker found after a crash proves that they are complete.
+ * A marker file exists while all of an open volume's unstored writes are in shared memory. It is
+ * deleted before any of those records, so a marker found after a crash proves that they are
+ * complete.
  */
 import { Failure, type KeptMemory, type Logger } from '#common';
 import { decodeKept, KeptRecord, keptDataAt, peekKept } from '../head/kept-record.ts';
@@ -21,7 +23,7 @@ export interface KeptSegmentsOptions {
   readonly log: Logger;
 }
 
-interface Made {
+interface NamedRecord {
   readonly name: string;
   readonly record: KeptRecord;
 }
@@ -30,13 +32,13 @@ const recordName = /^segment-(\d+)$/;
 
 export class KeptSegments implements SegmentMemory {
   private readonly options: KeptSegmentsOptions;
-  private readonly made = new WeakMap<Buffer, Made>();
+  private readonly records = new WeakMap<Buffer, NamedRecord>();
   /** Names of the records of this process. */
   private readonly own = new Set<string>();
   /** Records that earlier processes left. */
   private readonly left = new Map<string, LogLabel>();
   /** The names of the marker files. */
-  private readonly signs = new Set<string>();
+  private readonly markers = new Set<string>();
   private nextName = 1;
   private isShort = false;
   /** Whether some segments are in private memory. */
@@ -51,7 +53,7 @@ export class KeptSegments implements SegmentMemory {
     this.options = options;
     this.isPartial = options.memory === undefined;
     const names = options.memory?.list() ?? [];
-    for (const name of names) if (!recordName.test(name)) this.signs.add(name);
+    for (const name of names) if (!recordName.test(name)) this.markers.add(name);
     for (const name of names) this.find(name);
     this.draft = this.makeRecord(options.draftBytes)?.record;
   }
@@ -64,15 +66,15 @@ export class KeptSegments implements SegmentMemory {
     const first = Buffer.alloc(pageBytes);
     const got = memory?.read(name, first, 0) ?? 0;
     const label = peekKept(first.subarray(0, got));
-    if (label !== undefined && this.signs.has(signOf(label))) this.left.set(name, label);
+    if (label !== undefined && this.markers.has(markerOf(label))) this.left.set(name, label);
     else memory?.remove(name);
   }
 
   /** Falls back to private memory if shared memory is lost, or if it is full and `must` is set. */
   make(must: boolean): Buffer | undefined {
     const { segmentBytes, memory, log } = this.options;
-    const made = this.makeRecord(segmentBytes);
-    if (made !== undefined) return made.record.data;
+    const created = this.makeRecord(segmentBytes);
+    if (created !== undefined) return created.record.data;
     if (memory !== undefined) {
       if (!this.isShort)
         log.warn(
@@ -82,7 +84,7 @@ export class KeptSegments implements SegmentMemory {
       this.isShort = true;
       if (!must && !memory.isLost) return undefined;
       this.isPartial = true;
-      for (const sign of this.signs) this.removeSign(sign);
+      for (const marker of this.markers) this.removeMarker(marker);
     }
     // V8 does not count a SharedArrayBuffer. Other buffers cause a full GC every 64 MiB.
     return Buffer.from(new SharedArrayBuffer(memoryBytesFor(segmentBytes)));
@@ -90,54 +92,54 @@ export class KeptSegments implements SegmentMemory {
 
   /** A buffer outside the pool. Undefined if it would be the only one in private memory. */
   makeSpare(dataBytes: number): Buffer | undefined {
-    const made = this.makeRecord(dataBytes)?.record.data;
-    return made ?? (this.isPartial ? Buffer.alloc(memoryBytesFor(dataBytes)) : undefined);
+    const created = this.makeRecord(dataBytes)?.record.data;
+    return created ?? (this.isPartial ? Buffer.alloc(memoryBytesFor(dataBytes)) : undefined);
   }
 
-  private makeRecord(dataBytes: number): Made | undefined {
+  private makeRecord(dataBytes: number): NamedRecord | undefined {
     const name = `segment-${this.nextName++}`;
     const memory = this.options.memory?.make(name, keptDataAt + memoryBytesFor(dataBytes));
     if (memory === undefined) return undefined;
-    const made = { name, record: new KeptRecord(memory) };
-    this.made.set(made.record.data, made);
+    const created = { name, record: new KeptRecord(memory) };
+    this.records.set(created.record.data, created);
     this.own.add(name);
-    return made;
+    return created;
   }
 
   drop(buffer: Buffer): void {
-    const made = this.made.get(buffer);
-    if (made !== undefined) this.remove(made.name);
+    const created = this.records.get(buffer);
+    if (created !== undefined) this.remove(created.name);
   }
 
   recordOf(buffer: Buffer): KeptRecord | undefined {
-    return this.made.get(buffer)?.record;
+    return this.records.get(buffer)?.record;
   }
 
   /** Creates the volume's marker, unless some buffers are in private memory. */
   opened(volumeId: string, epoch: number): void {
-    const sign = signOf({ volume: hexOf(volumeId), epoch });
-    if (this.isPartial || this.options.memory?.make(sign, 0) === undefined) return;
-    this.signs.add(sign);
+    const marker = markerOf({ volume: hexOf(volumeId), epoch });
+    if (this.isPartial || this.options.memory?.make(marker, 0) === undefined) return;
+    this.markers.add(marker);
   }
 
   /** Deletes the marker, after which the volume's records may be reused. */
   closed(volumeId: string, epoch: number): void {
-    this.removeSign(signOf({ volume: hexOf(volumeId), epoch }));
+    this.removeMarker(markerOf({ volume: hexOf(volumeId), epoch }));
   }
 
-  private removeSign(sign: string): void {
-    if (this.signs.delete(sign)) this.options.memory?.remove(sign);
+  private removeMarker(marker: string): void {
+    if (this.markers.delete(marker)) this.options.memory?.remove(marker);
   }
 
   /** The segments that a dead process left, by number. Undefined without a marker. */
   leftOf(volumeId: string, epoch: number): ReadonlyMap<number, () => LoggedSegment> | undefined {
     const volume = hexOf(volumeId);
-    if (!this.signs.has(signOf({ volume, epoch }))) return undefined;
-    const found = new Map<number, () => LoggedSegment>();
+    if (!this.markers.has(markerOf({ volume, epoch }))) return undefined;
+    const segments = new Map<number, () => LoggedSegment>();
     for (const [name, label] of this.left)
       if (label.volume === volume && label.epoch === epoch)
-        found.set(label.number, () => this.read(name));
-    return found;
+        segments.set(label.number, () => this.read(name));
+    return segments;
   }
 
   private read(name: string): LoggedSegment {
@@ -152,17 +154,20 @@ export class KeptSegments implements SegmentMemory {
 
   /** The IDs of the volumes that have a marker, in hexadecimal. */
   claimants(): ReadonlySet<string> {
-    return new Set([...this.signs].map((sign) => sign.split('-')[1] ?? ''));
+    return new Set([...this.markers].map((marker) => marker.split('-')[1] ?? ''));
   }
 
-  /** Deletes the volume's markers and leftover records, except those of epoch `but`. */
-  release(volume: string, but?: number): void {
+  /** Deletes the volume's markers and leftover records, except those of `exceptEpoch`. */
+  release(volume: string, exceptEpoch?: number): void {
     // Markers go first: recovery ignores records without one.
-    for (const sign of this.signs)
-      if (sign.startsWith(`open-${volume}-`) && sign !== signOf({ volume, epoch: but ?? -1 }))
-        this.removeSign(sign);
+    for (const marker of this.markers)
+      if (
+        marker.startsWith(`open-${volume}-`) &&
+        marker !== markerOf({ volume, epoch: exceptEpoch ?? -1 })
+      )
+        this.removeMarker(marker);
     for (const [name, label] of this.left) {
-      if (label.volume !== volume || label.epoch === but) continue;
+      if (label.volume !== volume || label.epoch === exceptEpoch) continue;
       this.left.delete(name);
       this.remove(name);
     }
@@ -176,7 +181,7 @@ export class KeptSegments implements SegmentMemory {
   /** Leaves the records in place while any marker exists: a later recovery needs them. */
   close(): void {
     const { memory } = this.options;
-    if (this.signs.size === 0) for (const name of this.own) memory?.remove(name);
+    if (this.markers.size === 0) for (const name of this.own) memory?.remove(name);
     memory?.close();
   }
 }
@@ -185,6 +190,6 @@ function hexOf(volumeId: string): string {
   return volumeIdBytes(volumeId).toString('hex');
 }
 
-function signOf({ volume, epoch }: { readonly volume: string; readonly epoch: number }): string {
+function markerOf({ volume, epoch }: { readonly volume: string; readonly epoch: number }): string {
   return `open-${volume}-${epoch}`;
 }

@@ -23,7 +23,7 @@ export function capacityOf({ length }: Buffer): number {
 export function viewsOf(memory: Buffer, from: number, until: number): Buffer[] {
   const views: Buffer[] = [];
   for (let offset = from; offset < until; ) {
-    const count = Math.min(restOfLine(offset), until - offset);
+    const count = Math.min(restOfBlock(offset), until - offset);
     const position = positionOf(offset);
     views.push(memory.subarray(position, position + count));
     offset += count;
@@ -33,7 +33,7 @@ export function viewsOf(memory: Buffer, from: number, until: number): Buffer[] {
 
 export function copyToLines(memory: Buffer, offset: number, { buffer, at, length }: Span): void {
   for (let done = 0; done < length; ) {
-    const count = Math.min(restOfLine(offset + done), length - done);
+    const count = Math.min(restOfBlock(offset + done), length - done);
     buffer.copy(memory, positionOf(offset + done), at + done, at + done + count);
     done += count;
   }
@@ -41,7 +41,7 @@ export function copyToLines(memory: Buffer, offset: number, { buffer, at, length
 
 export function copyFromLines(memory: Buffer, offset: number, { buffer, at, length }: Span): void {
   for (let done = 0; done < length; ) {
-    const count = Math.min(restOfLine(offset + done), length - done);
+    const count = Math.min(restOfBlock(offset + done), length - done);
     const position = positionOf(offset + done);
     memory.copy(buffer, at + done, position, position + count);
     done += count;
@@ -59,6 +59,6 @@ function positionOf(offset: number): number {
   return offset + Math.floor(offset / lineBytes) * lineTrailerBytes;
 }
 
-function restOfLine(offset: number): number {
+function restOfBlock(offset: number): number {
   return lineBytes - (offset % lineBytes);
 }

@@ -10,9 +10,9 @@ const random = seededRandom(3).bytes(lineBytes);
 const text = Buffer.alloc(lineBytes, 'what stays, stays ');
 
 /** The block in stored form, and the number of bytes passed to the compressor. */
-async function packed(line: Buffer) {
+async function packed(block: Buffer) {
   let given = 0;
-  const [stored = line] = await packLines([line], [true], async (bytes) => {
+  const [stored = block] = await packLines([block], [true], async (bytes) => {
     given += bytes.length;
     return zstdCompressSync(bytes);
   });
@@ -72,9 +72,9 @@ describe('compression of data that garbage collection moved', () => {
     expect(volume.stats().savedBytes).toBeGreaterThan(sizeBytes / 8);
     await volume.close();
     const again = await (await new World({ ...world, settings }).engine()).open(volumeId);
-    const found = Buffer.alloc(sizeBytes);
-    await again.read(0, sizeBytes, found, 0);
-    expect(found.equals(expected)).toBe(true);
+    const extent = Buffer.alloc(sizeBytes);
+    await again.read(0, sizeBytes, extent, 0);
+    expect(extent.equals(expected)).toBe(true);
     await again.close();
   });
 });

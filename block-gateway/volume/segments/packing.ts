@@ -9,7 +9,7 @@ import { lineBytes, sectorBytes } from '../units.ts';
 import { corruptFormat } from '../words.ts';
 
 /** Injectable, so that tests can avoid the thread pool. */
-export type Compress = (line: Buffer) => Promise<Buffer>;
+export type Compress = (block: Buffer) => Promise<Buffer>;
 
 export const zstd: Compress = promisify(zstdCompress);
 
@@ -35,23 +35,23 @@ export function coldLines(entries: EntryList, dataBytes: number): boolean[] {
 
 /** Returns the blocks in stored form. A block of unchanged length is not compressed. */
 export async function packLines(
-  lines: readonly Buffer[],
+  blocks: readonly Buffer[],
   cold: readonly boolean[],
   compress: Compress,
 ): Promise<Buffer[]> {
   const stored: Buffer[] = [];
-  for (const [at, line] of lines.entries())
-    stored.push(cold[at] === true ? await packLine(line, compress) : line);
+  for (const [at, block] of blocks.entries())
+    stored.push(cold[at] === true ? await compressBlock(block, compress) : block);
   return stored;
 }
 
-async function packLine(line: Buffer, compress: Compress): Promise<Buffer> {
-  if (line.length === lineBytes) {
-    const sample = sampleOf(line);
-    if (!pays(await compress(sample), sample)) return line;
+async function compressBlock(block: Buffer, compress: Compress): Promise<Buffer> {
+  if (block.length === lineBytes) {
+    const sample = sampleOf(block);
+    if (!pays(await compress(sample), sample)) return block;
   }
-  const packed = await compress(line);
-  return pays(packed, line) && packed.length >= packedBytesMin ? packed : line;
+  const packed = await compress(block);
+  return pays(packed, block) && packed.length >= packedBytesMin ? packed : block;
 }
 
 function pays(packed: Buffer, plain: Buffer): boolean {
@@ -59,11 +59,11 @@ function pays(packed: Buffer, plain: Buffer): boolean {
 }
 
 /** Samples several offsets, since one half of a block may be full and the other empty. */
-function sampleOf(line: Buffer): Buffer {
-  const apart = line.length / samplePieces;
+function sampleOf(block: Buffer): Buffer {
+  const apart = block.length / samplePieces;
   const pieces = Array.from({ length: samplePieces }, (_, index) => {
     const from = index * apart + (apart - samplePieceBytes) / 2;
-    return line.subarray(from, from + samplePieceBytes);
+    return block.subarray(from, from + samplePieceBytes);
   });
   return Buffer.concat(pieces);
 }
@@ -71,8 +71,8 @@ function sampleOf(line: Buffer): Buffer {
 /** The checksum was verified already, so a failure here means invalid stored data. */
 export function unpackLine(packed: Buffer, dataBytes: number): Buffer {
   try {
-    const line = zstdDecompressSync(packed, { maxOutputLength: dataBytes });
-    if (line.length === dataBytes) return line;
+    const block = zstdDecompressSync(packed, { maxOutputLength: dataBytes });
+    if (block.length === dataBytes) return block;
   } catch (error) {
     throw corruptFormat('packed-line', { why: String(error) });
   }

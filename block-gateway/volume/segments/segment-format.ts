@@ -29,10 +29,10 @@ const version = 4;
 const fixedBytes = 64;
 const crcAt = 60;
 /** The size of an entry in the header's table of block ends. */
-const lineLengthBytes = 4;
-const linesMax = segmentBytesMax / lineBytes;
+const blockEndBytes = 4;
+const blocksMax = segmentBytesMax / lineBytes;
 export const segmentHeaderBytesMax = roundUp(
-  fixedBytes + entriesMax * entryBytes + linesMax * lineLengthBytes,
+  fixedBytes + entriesMax * entryBytes + blocksMax * blockEndBytes,
   pageBytes,
 );
 
@@ -58,8 +58,8 @@ export interface SegmentHeader {
 
 /** `dataBytes` is 0 unless the segment is compressed. */
 export function segmentHeaderBytes(entryCount: number, dataBytes = 0): number {
-  const lines = Math.ceil(dataBytes / lineBytes);
-  return roundUp(fixedBytes + entryCount * entryBytes + lines * lineLengthBytes, pageBytes);
+  const blocks = Math.ceil(dataBytes / lineBytes);
+  return roundUp(fixedBytes + entryCount * entryBytes + blocks * blockEndBytes, pageBytes);
 }
 
 export function encodeSegmentHeader(header: Omit<SegmentHeader, 'headerBytes'>): Buffer {
@@ -81,8 +81,8 @@ export function encodeSegmentHeader(header: Omit<SegmentHeader, 'headerBytes'>):
   target.writeUInt32LE(header.previous.dataBytes, 56);
   header.entries.encode(target, fixedBytes, 0, header.entries.count);
   const tableAt = fixedBytes + header.entries.count * entryBytes;
-  for (const [line, end] of lineEnds?.entries() ?? [])
-    target.writeUInt32LE(end, tableAt + line * lineLengthBytes);
+  for (const [block, end] of lineEnds?.entries() ?? [])
+    target.writeUInt32LE(end, tableAt + block * blockEndBytes);
   target.writeUInt32LE(headerCrc(target, crcAt), crcAt);
   return target;
 }
@@ -128,51 +128,53 @@ export function decodeSegmentHeader(source: Buffer, volumeId?: string): SegmentH
     previous: { entries: header.readUInt32LE(52), dataBytes: header.readUInt32LE(56) },
     together: header.readUInt16LE(6),
     entries,
-    ...(packed === 0 ? {} : { lineEnds: readLineEnds(header, count, dataBytes) }),
+    ...(packed === 0 ? {} : { lineEnds: readBlockEnds(header, count, dataBytes) }),
   };
 }
 
-function readLineEnds(header: Buffer, entryCount: number, dataBytes: number): Uint32Array {
+function readBlockEnds(header: Buffer, entryCount: number, dataBytes: number): Uint32Array {
   const tableAt = fixedBytes + entryCount * entryBytes;
   const ends = new Uint32Array(Math.ceil(dataBytes / lineBytes));
-  for (let line = 0, from = 0; line < ends.length; line++) {
-    const end = header.readUInt32LE(tableAt + line * lineLengthBytes);
+  for (let block = 0, from = 0; block < ends.length; block++) {
+    const end = header.readUInt32LE(tableAt + block * blockEndBytes);
     const stored = end - from - lineTrailerBytes;
-    if (stored <= 0 || stored > Math.min(lineBytes, dataBytes - line * lineBytes))
-      throw corruptFormat('segment-line-length', { line });
-    ends[line] = end;
+    if (stored <= 0 || stored > Math.min(lineBytes, dataBytes - block * lineBytes))
+      throw corruptFormat('segment-line-length', { line: block });
+    ends[block] = end;
     from = end;
   }
   return ends;
 }
 
 export function linesOf(data: Buffer): Buffer[] {
-  const lines: Buffer[] = [];
-  for (let at = 0; at < data.length; at += lineBytes) lines.push(data.subarray(at, at + lineBytes));
-  return lines;
+  const blocks: Buffer[] = [];
+  for (let at = 0; at < data.length; at += lineBytes)
+    blocks.push(data.subarray(at, at + lineBytes));
+  return blocks;
 }
 
-export function lineEndsOf(lines: readonly Buffer[]): Uint32Array {
+export function lineEndsOf(blocks: readonly Buffer[]): Uint32Array {
   let end = 0;
-  return Uint32Array.from(lines, (line) => {
-    end += line.length + lineTrailerBytes;
+  return Uint32Array.from(blocks, (block) => {
+    end += block.length + lineTrailerBytes;
     return end;
   });
 }
 
 /** Cache blocks in stored form, each followed by its trailer. Copies only to encrypt. */
 export function encodeLines(
-  lines: readonly Buffer[],
+  blocks: readonly Buffer[],
   segment: { readonly number: number; readonly epoch: number },
   cipher?: LineCipher,
 ): Buffer[] {
   const { number, epoch } = segment;
-  const trailers = Buffer.alloc(lines.length * lineTrailerBytes);
+  const trailers = Buffer.alloc(blocks.length * lineTrailerBytes);
   const chunks: Buffer[] = [];
-  for (const [line, plain] of lines.entries()) {
-    const bytes = cipher === undefined ? plain : cipher.encrypt(plain, { number, epoch, line });
-    const trailer = trailers.subarray(line * lineTrailerBytes, (line + 1) * lineTrailerBytes);
-    writeTrailer(trailer, bytes, { number, line });
+  for (const [block, plain] of blocks.entries()) {
+    const bytes =
+      cipher === undefined ? plain : cipher.encrypt(plain, { number, epoch, line: block });
+    const trailer = trailers.subarray(block * lineTrailerBytes, (block + 1) * lineTrailerBytes);
+    writeTrailer(trailer, bytes, { number, line: block });
     chunks.push(bytes, trailer);
   }
   return chunks;
@@ -181,10 +183,10 @@ export function encodeLines(
 /** Encodes unencrypted, uncompressed blocks by writing trailers into the buffer's gaps. */
 export function encodeLinesInPlace(memory: Buffer, dataBytes: number, number: number): Buffer {
   const stored = memory.subarray(0, memoryBytesFor(dataBytes));
-  for (let line = 0, at = 0; at < stored.length; line++, at += storedLineBytes) {
+  for (let block = 0, at = 0; at < stored.length; block++, at += storedLineBytes) {
     const end = Math.min(at + storedLineBytes, stored.length) - lineTrailerBytes;
     const trailer = stored.subarray(end, end + lineTrailerBytes);
-    writeTrailer(trailer, stored.subarray(at, end), { number, line });
+    writeTrailer(trailer, stored.subarray(at, end), { number, line: block });
   }
   return stored;
 }
@@ -206,46 +208,46 @@ export interface LinePlace {
   readonly storedBytes: number;
 }
 
-type Placed = Pick<SegmentHeader, 'headerBytes' | 'dataBytes' | 'lineEnds'> & {
+type SegmentLayout = Pick<SegmentHeader, 'headerBytes' | 'dataBytes' | 'lineEnds'> & {
   readonly raw?: boolean;
 };
 
 /** A cache block's position in its blob. */
-export function placeOfLine(segment: Placed, line: number): LinePlace {
-  const dataBytes = Math.min(lineBytes, segment.dataBytes - line * lineBytes);
+export function placeOfLine(segment: SegmentLayout, block: number): LinePlace {
+  const dataBytes = Math.min(lineBytes, segment.dataBytes - block * lineBytes);
   if (segment.raw === true)
-    return { offset: segment.headerBytes + line * lineBytes, dataBytes, storedBytes: dataBytes };
+    return { offset: segment.headerBytes + block * lineBytes, dataBytes, storedBytes: dataBytes };
   const { lineEnds } = segment;
   if (lineEnds !== undefined) {
-    const from = lineEnds[line - 1] ?? 0;
-    const storedBytes = (lineEnds[line] ?? from) - from;
+    const from = lineEnds[block - 1] ?? 0;
+    const storedBytes = (lineEnds[block] ?? from) - from;
     return { offset: segment.headerBytes + from, dataBytes, storedBytes };
   }
-  const offset = segment.headerBytes + line * storedLineBytes;
+  const offset = segment.headerBytes + block * storedLineBytes;
   return { offset, dataBytes, storedBytes: dataBytes + lineTrailerBytes };
 }
 
 /** Verifies, decrypts and decompresses a block. Raw segments rely on the devices' checksums. */
 export function openLine(
   stored: Buffer,
-  place: Omit<LinePlace, 'offset'>,
+  location: Omit<LinePlace, 'offset'>,
   segment: Pick<SegmentName, 'number' | 'epoch' | 'raw' | 'cipher'>,
-  line: number,
+  block: number,
 ): Buffer {
   const { number, epoch, cipher } = segment;
-  const { dataBytes, storedBytes } = place;
+  const { dataBytes, storedBytes } = location;
   if (segment.raw === true) {
     // An image may end inside a sector, which is padded with zeros.
     if (stored.length > dataBytes - sectorBytes) return padded(stored, dataBytes);
-    throw corruptFormat('raw-line-short', { line });
+    throw corruptFormat('raw-line-short', { line: block });
   }
-  if (stored.length < storedBytes) throw corruptFormat('line-short', { number, line });
+  if (stored.length < storedBytes) throw corruptFormat('line-short', { number, line: block });
   const data = stored.subarray(0, storedBytes - lineTrailerBytes);
   const trailer = stored.subarray(storedBytes - lineTrailerBytes, storedBytes);
-  const belongs = trailer.readUInt32LE(4) === line && readU64(trailer, 8) === number;
+  const belongs = trailer.readUInt32LE(4) === block && readU64(trailer, 8) === number;
   if (!belongs || crc32c(trailer.subarray(4), crc32c(data)) !== trailer.readUInt32LE(0))
-    throw corruptFormat('line-checksum', { number, line });
-  const opened = cipher === undefined ? data : cipher.decrypt(data, { number, epoch, line });
+    throw corruptFormat('line-checksum', { number, line: block });
+  const opened = cipher === undefined ? data : cipher.decrypt(data, { number, epoch, line: block });
   return opened.length < dataBytes ? unpackLine(opened, dataBytes) : opened;
 }
 

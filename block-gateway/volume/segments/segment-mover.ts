@@ -1,6 +1,7 @@
 /**
- * Empties a segment by rewriting its live data as ordinary writes. Checking that a sector has not moved and appending its copy
- * are one synchronous step, so the copy needs no special ordering (decision 5).
+ * Empties a segment by rewriting its live data as ordinary writes. Checking that a sector has not
+ * moved and appending its copy are one synchronous step, so the copy needs no special ordering
+ * (decision 5).
  */
 import type { EngineContext } from '../context.ts';
 import { birthOf, type EntryList, holdsData, movedEntry } from '../map/entries.ts';
@@ -11,7 +12,7 @@ import { decodeSegmentHeader, segmentHeaderBytesMax } from './segment-format.ts'
 import type { Segment } from './segments.ts';
 
 /** Prefetched blocks, live or not: one read of 1 MiB is faster than a few small ones. */
-const linesAhead = 16;
+const blocksAhead = 16;
 
 export interface SegmentMoverOptions {
   readonly context: EngineContext;
@@ -46,7 +47,7 @@ export class SegmentMover {
   private scratch: Buffer | undefined;
   rewrittenBytes = 0;
   /** The number of the current segment's blocks that are fetched or being fetched. */
-  private fetchedLines = 0;
+  private fetchedBlocks = 0;
 
   constructor(options: SegmentMoverOptions) {
     this.options = options;
@@ -56,7 +57,7 @@ export class SegmentMover {
   async empty(segment: Segment, signal: AbortSignal): Promise<boolean> {
     if (segment.liveSectors === 0) return true;
     const header = await this.headerOf(segment);
-    this.fetchedLines = 0;
+    this.fetchedBlocks = 0;
     for (const piece of pieces(header.entries, segment.number)) {
       if (segment.liveSectors === 0) break;
       if (signal.aborted || !(await this.move(segment, piece))) return false;
@@ -74,7 +75,7 @@ export class SegmentMover {
   private async move(segment: Segment, piece: Piece): Promise<boolean> {
     const { start, sectors, offset, kind } = piece;
     const { state, reader, write, room } = this.options;
-    const found: Found = { slot: -1, offset: 0, sectors: 0 };
+    const extent: Found = { slot: -1, offset: 0, sectors: 0 };
     this.scratch ??= Buffer.alloc(lineBytes);
     for (let done = 0; done < sectors; ) {
       const count = Math.min(sectorsPerLine, sectors - done);
@@ -90,9 +91,9 @@ export class SegmentMover {
         // No await from here to the append, so the map cannot change in between. A dead segment may
         // have been deleted, and its slot reused.
         if (segment.liveSectors === 0) return true;
-        state.map.locate(at + moved, found);
-        const run = Math.min(found.sectors, count - moved);
-        const lives = found.slot === segment.slot && found.offset === offset + done + moved;
+        state.map.locate(at + moved, extent);
+        const run = Math.min(extent.sectors, count - moved);
+        const lives = extent.slot === segment.slot && extent.offset === offset + done + moved;
         const move = {
           offset: (at + moved) * sectorBytes,
           data: this.scratch,
@@ -113,18 +114,18 @@ export class SegmentMover {
   }
 
   private fetch(segment: Segment, untilSector: number): void {
-    const lastLine = Math.floor((untilSector * sectorBytes - 1) / lineBytes);
-    if (lastLine < this.fetchedLines) return;
-    const until = Math.min(lastLine + linesAhead, Math.ceil(segment.dataBytes / lineBytes));
-    this.options.context.fetcher.ahead(segment, Math.max(this.fetchedLines, lastLine - 1), until);
-    this.fetchedLines = until;
+    const lastBlock = Math.floor((untilSector * sectorBytes - 1) / lineBytes);
+    if (lastBlock < this.fetchedBlocks) return;
+    const until = Math.min(lastBlock + blocksAhead, Math.ceil(segment.dataBytes / lineBytes));
+    this.options.context.fetcher.ahead(segment, Math.max(this.fetchedBlocks, lastBlock - 1), until);
+    this.fetchedBlocks = until;
   }
 
   private anyLive(segment: Segment, start: number, sectors: number, offset: number): boolean {
-    const found: Found = { slot: -1, offset: 0, sectors: 0 };
-    for (let done = 0; done < sectors; done += found.sectors) {
-      this.options.state.map.locate(start + done, found);
-      if (found.slot === segment.slot && found.offset === offset + done) return true;
+    const extent: Found = { slot: -1, offset: 0, sectors: 0 };
+    for (let done = 0; done < sectors; done += extent.sectors) {
+      this.options.state.map.locate(start + done, extent);
+      if (extent.slot === segment.slot && extent.offset === offset + done) return true;
     }
     return false;
   }

@@ -110,7 +110,7 @@ export class SegmentQueue implements BufferOwner {
       this.all.push(pending);
       this.sealed.push(pending);
     }
-    this.tellReady();
+    this.notifyReady();
   }
 
   /** Lets the segments up to `number` use the reserve of full devices. */
@@ -151,7 +151,7 @@ export class SegmentQueue implements BufferOwner {
       if (this.sealed[0] === pending) this.sealed.shift();
       this.noteStored(pending);
     }
-    this.tellReady();
+    this.notifyReady();
   }
 
   /** Oldest first. The open segment, if any, is the last. */
@@ -191,9 +191,9 @@ export class SegmentQueue implements BufferOwner {
 
   /**
    * The open segment, or a new one, with space for `bytes`. Undefined if no buffer is available.
-   * `frees` marks a trim or moved data, which may use memory beyond the pool.
+   * `freesSpace` marks a trim or moved data, which may use memory beyond the pool.
    */
-  withSpace(bytes: number, frees = false): Pending | undefined {
+  withSpace(bytes: number, freesSpace = false): Pending | undefined {
     const { context } = this.options;
     const { fileBytes } = context.logFiles;
     this.open?.revoke();
@@ -201,7 +201,7 @@ export class SegmentQueue implements BufferOwner {
     this.sealOpen();
     const isCrowded = this.all.length >= context.settings.volumeSegmentsMax;
     const pooled = isCrowded ? undefined : context.buffers.take(this);
-    const buffer = pooled ?? (frees ? this.spare(bytes) : undefined);
+    const buffer = pooled ?? (freesSpace ? this.spare(bytes) : undefined);
     if (buffer === undefined) {
       this.freeze();
       return undefined;
@@ -260,7 +260,7 @@ export class SegmentQueue implements BufferOwner {
   /** Ends in-place overwrites of all data so far, so that it may be logged and uploaded. */
   freeze(): void {
     this.group.freeze(this.all);
-    this.tellReady();
+    this.notifyReady();
   }
 
   /** Another volume needs memory. */
@@ -278,12 +278,12 @@ export class SegmentQueue implements BufferOwner {
     state.segments.dataSectors += open.usedBytes / sectorBytes;
     this.previous = open.extent;
     this.sealed.push(open);
-    this.tellReady();
+    this.notifyReady();
     if (this.failure !== undefined) return;
     for (const listener of this.listeners) listener.onBorder?.(open.segment.number);
   }
 
-  private tellReady(): void {
+  private notifyReady(): void {
     for (const listener of this.listeners) listener.onReady?.();
   }
 
@@ -369,7 +369,7 @@ export class SegmentQueue implements BufferOwner {
     if (this.stored.through >= number) return Promise.resolve();
     if (this.failure !== undefined) return Promise.reject(this.failure);
     const reached = this.stored.reached(number);
-    this.tellReady();
+    this.notifyReady();
     return reached;
   }
 

@@ -49,18 +49,20 @@ export async function readSegmentData(
   const id = segmentBlobId(volumeId, number, epoch);
   const data = Buffer.alloc(header.dataBytes);
   const perRead = Math.floor(blobReadMax / storedLineBytes);
-  const lines = Math.ceil(header.dataBytes / lineBytes);
-  for (let line = 0; line < lines; line += perRead) {
-    const until = Math.min(lines, line + perRead);
-    const first = placeOfLine(header, line).offset;
+  const blocks = Math.ceil(header.dataBytes / lineBytes);
+  for (let block = 0; block < blocks; block += perRead) {
+    const until = Math.min(blocks, block + perRead);
+    const first = placeOfLine(header, block).offset;
     const last = placeOfLine(header, until - 1);
     const stored = await blobs.read(id, first, last.offset + last.storedBytes - first);
-    for (let at = line; at < until; at++) {
-      const place = placeOfLine(header, at);
-      openLine(stored.subarray(place.offset - first), place, { number, epoch, cipher }, at).copy(
-        data,
-        at * lineBytes,
-      );
+    for (let at = block; at < until; at++) {
+      const location = placeOfLine(header, at);
+      openLine(
+        stored.subarray(location.offset - first),
+        location,
+        { number, epoch, cipher },
+        at,
+      ).copy(data, at * lineBytes);
     }
     giveBack(stored);
   }

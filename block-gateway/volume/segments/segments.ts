@@ -50,10 +50,10 @@ export class CacheIds {
   private next = 0;
 
   acquire(blobId: string): number {
-    const found = this.known.get(blobId);
-    if (found !== undefined) {
-      found.holders++;
-      return found.id;
+    const entry = this.known.get(blobId);
+    if (entry !== undefined) {
+      entry.holders++;
+      return entry.id;
     }
     const id = this.next++;
     this.known.set(blobId, { id, holders: 1 });
@@ -62,12 +62,12 @@ export class CacheIds {
 
   /** Calls `dropped` when the last holder releases the ID. */
   release(blobId: string, dropped: (id: number) => void): void {
-    const found = this.known.get(blobId);
-    assert(found !== undefined, 'a cache id that is released was acquired');
-    found.holders--;
-    if (found.holders > 0) return;
+    const entry = this.known.get(blobId);
+    assert(entry !== undefined, 'a cache id that is released was acquired');
+    entry.holders--;
+    if (entry.holders > 0) return;
     this.known.delete(blobId);
-    dropped(found.id);
+    dropped(entry.id);
   }
 }
 

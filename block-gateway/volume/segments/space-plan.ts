@@ -37,15 +37,15 @@ export function balanceOf(view: VolumeView): Balance {
     if (segment.liveSectors === 0 && isDeletable(view, segment)) freedBytes += segment.dataBytes;
   // Segments are stored in order (see `uploadWindow`), so only the last ones can be left out.
   const end = view.unstored.findLastIndex(({ segment }) => view.timed || segment.liveSectors > 0);
-  const [kept, dropped] = [view.unstored.slice(0, end + 1), view.unstored.slice(end + 1)];
+  const [stored, dropped] = [view.unstored.slice(0, end + 1), view.unstored.slice(end + 1)];
   const droppedBytes = sum(dropped, ({ usedBytes }) => usedBytes);
   const firstDropped = droppedBytes > 0 ? dropped[0]?.segment.number : undefined;
   return {
     freedBytes,
     droppedBytes,
     storeThrough: (firstDropped ?? view.next) - 1,
-    storeBytes: sum(kept, ({ usedBytes }) => usedBytes),
-    costBytes: sum(kept, (pending) => costOf(pending, view.timed)),
+    storeBytes: sum(stored, ({ usedBytes }) => usedBytes),
+    costBytes: sum(stored, (pending) => costOf(pending, view.timed)),
   };
 }
 

@@ -1,6 +1,7 @@
 /**
- * Tracks whether the cluster is full. Uploads are retried indefinitely, so waiting writes fail after a delay instead of hanging.
- * The hypervisor then pauses its guest, which resumes later without data loss.
+ * Tracks whether the cluster is full. Uploads are retried indefinitely, so waiting writes fail
+ * after a delay instead of hanging. The hypervisor then pauses its guest, which resumes later
+ * without data loss.
  */
 import { type Clock, Failure, isFailure } from '#common';
 

@@ -102,11 +102,11 @@ export class Uploader implements SegmentListener {
     const { blobId } = pending.segment;
     const beganMs = context.clock.monotonicMs();
     const plain = viewsOf(pending.buffer, 0, pending.usedBytes);
-    const lines = await packLines(plain, pending.coldLines, context.compress);
-    const savedBytes = pending.usedBytes - bytesOf(lines);
+    const blocks = await packLines(plain, pending.coldLines, context.compress);
+    const savedBytes = pending.usedBytes - bytesOf(blocks);
     // If the volume ended meanwhile, its buffer may be reused, and trailers would corrupt it.
     if (queue.failure !== undefined || pending.isDropped) return;
-    const chunks = this.encode(pending, lines);
+    const chunks = this.encode(pending, blocks);
     const lengthHint = bytesOf(chunks);
     const fence = { scope: volumeId, epoch };
     for (let attempt = 0; queue.failure === undefined && !pending.isDropped; attempt++) {
@@ -131,18 +131,18 @@ export class Uploader implements SegmentListener {
     }
   }
 
-  private encode(pending: Pending, lines: readonly Buffer[]): Buffer[] {
+  private encode(pending: Pending, blocks: readonly Buffer[]): Buffer[] {
     const { volumeId, epoch } = this.options;
     const { entries, previous, together, segment, usedBytes: dataBytes } = pending;
     const { number, cipher } = segment;
-    if (segment.packed) segment.lineEnds = lineEndsOf(lines);
+    if (segment.packed) segment.lineEnds = lineEndsOf(blocks);
     const { lineEnds } = segment;
     const fields = { volumeId, number, epoch, dataBytes, previous, together, entries, lineEnds };
     const header = encodeSegmentHeader(fields);
     // Invariant: the header's length is fixed at sealing. A checkpoint may have recorded it.
     assert(header.length === segment.headerBytes, 'a sealed segment keeps its header length');
-    if (dataBytes === 0 || cipher !== undefined || bytesOf(lines) < dataBytes)
-      return [header, ...encodeLines(lines, { number, epoch }, cipher)];
+    if (dataBytes === 0 || cipher !== undefined || bytesOf(blocks) < dataBytes)
+      return [header, ...encodeLines(blocks, { number, epoch }, cipher)];
     return [header, encodeLinesInPlace(pending.buffer, dataBytes, number)];
   }
 

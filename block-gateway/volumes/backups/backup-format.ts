@@ -51,7 +51,7 @@ export function encodeBackupObject(object: BackupObject, cipher?: LineCipher): B
 
 export function decodeBackupObject(
   source: Buffer,
-  wanted: { readonly volume: string; readonly number: number },
+  expected: { readonly volume: string; readonly number: number },
   cipher?: LineCipher,
 ): BackupObject {
   if (source.length < fixedBytes || source.readUInt32LE(0) !== magic)
@@ -69,20 +69,21 @@ export function decodeBackupObject(
     throw corruptFormat('backup-header-checksum');
   const volume = volumeIdText(header.subarray(16, 32));
   const number = readU64(header, 32);
-  if (volume !== wanted.volume || number !== wanted.number) throw corruptFormat('backup-identity');
+  if (volume !== expected.volume || number !== expected.number)
+    throw corruptFormat('backup-identity');
   if (header.readUInt8(40) === 1 && cipher === undefined) throw corruptFormat('backup-sealed');
   const entries = new EntryList();
   const sectors = entries.decode(header, fixedBytes, count);
   if (sectors * sectorBytes !== dataBytes) throw corruptFormat('backup-data-length');
-  const sealedWith = header.readUInt8(40) === 1 ? cipher : undefined;
+  const dataCipher = header.readUInt8(40) === 1 ? cipher : undefined;
   const data = Buffer.alloc(dataBytes);
-  for (let line = 0, at = headerBytes; line * lineBytes < dataBytes; line++) {
-    const length = Math.min(lineBytes, dataBytes - line * lineBytes);
-    const place = { dataBytes: length, storedBytes: length + lineTrailerBytes };
-    const stored = source.subarray(at, at + place.storedBytes);
-    const segment = { number, epoch: 0, cipher: sealedWith };
-    openLine(stored, place, segment, line).copy(data, line * lineBytes);
-    at += place.storedBytes;
+  for (let block = 0, at = headerBytes; block * lineBytes < dataBytes; block++) {
+    const length = Math.min(lineBytes, dataBytes - block * lineBytes);
+    const location = { dataBytes: length, storedBytes: length + lineTrailerBytes };
+    const stored = source.subarray(at, at + location.storedBytes);
+    const segment = { number, epoch: 0, cipher: dataCipher };
+    openLine(stored, location, segment, block).copy(data, block * lineBytes);
+    at += location.storedBytes;
   }
   return { volume, number, entries, data };
 }

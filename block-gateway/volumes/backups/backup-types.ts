@@ -58,8 +58,9 @@ export interface BackupChain {
   readonly record: BackupRecord;
   readonly store: BackupStore;
   /**
-   * The key that the backup must be encrypted with; null for none. The owner of the backup store can edit backups, and must not be able
-   * to refer to another tenant's key. Operators omit it to accept any key.
+   * The key that the backup must be encrypted with; null for none. The owner of the backup store
+   * can edit backups, and must not be able to refer to another tenant's key. Operators omit it to
+   * accept any key.
    */
   readonly keyId?: string | null;
   readonly signal?: AbortSignal | undefined;

@@ -1,4 +1,7 @@
-/** Backs up the changes since the parent's snapshot, in objects of up to 8 MiB. The manifest is written last. A retry with the same ID overwrites the same objects. */
+/**
+ * Backs up the changes since the parent's snapshot, in objects of up to 8 MiB. The manifest is
+ * written last. A retry with the same ID overwrites the same objects.
+ */
 import { Failure } from '#common';
 import { Ciphers } from '../../volume/ciphers.ts';
 import type { EngineContext } from '../../volume/context.ts';
@@ -27,9 +30,9 @@ export interface BackupSource {
   readonly open: (snapshot: string | undefined) => Promise<OpenPoint>;
 }
 
-export async function backUp(source: BackupSource, wanted: BackupRequest): Promise<BackupRecord> {
+export async function backUp(source: BackupSource, input: BackupRequest): Promise<BackupRecord> {
   const { head, open } = source;
-  const request = await withSoundParent(head, wanted);
+  const request = await withSoundParent(head, input);
   const { parent, snapshot } = request;
   const now = await open(snapshot);
   try {
@@ -189,12 +192,12 @@ class Shipment {
       return;
     }
     for (let done = 0; done < length; ) {
-      const room = backupDataBytesMax - this.used;
-      if (room === 0 || this.entries.count >= entriesMax) {
+      const freeBytes = backupDataBytesMax - this.used;
+      if (freeBytes === 0 || this.entries.count >= entriesMax) {
         await this.send();
         continue;
       }
-      const bytes = Math.min(length - done, room, pieceBytes);
+      const bytes = Math.min(length - done, freeBytes, pieceBytes);
       this.data ??= Buffer.allocUnsafeSlow(backupDataBytesMax);
       await this.parts.point.read(offset + done, bytes, this.data, this.used);
       this.entries.add((offset + done) / sectorBytes, bytes / sectorBytes, dataEntry);

@@ -1,7 +1,9 @@
 /**
- * Finds the ranges that changed between two snapshots from their extent maps. An extent with a new location was written, or moved by garbage collection.
- * Moved data records the segment in which it was first written, and is unchanged if that is the same in both snapshots. This holds only for segments that both contain entirely:
- * a point-in-time snapshot has just the first entries of its last segment, and later entries may overwrite the same range.
+ * Finds the ranges that changed between two snapshots from their extent maps. An extent with a new
+ * location was written, or moved by garbage collection. Moved data records the segment in which it
+ * was first written, and is unchanged if that is the same in both snapshots. This holds only for
+ * segments that both contain entirely: a point-in-time snapshot has just the first entries of its
+ * last segment, and later entries may overwrite the same range.
  */
 import type { Blobs } from '#cluster';
 import { differenceOf } from '../../volume/map/difference.ts';
@@ -86,8 +88,8 @@ class Births {
   }
 
   private async samePart(
-    mine: Place | undefined,
-    theirs: Place | undefined,
+    mine: Location | undefined,
+    theirs: Location | undefined,
     sectors: number,
   ): Promise<{ readonly same: boolean; readonly sectors: number }> {
     if (mine === undefined || theirs === undefined || mine.segment.raw === true)
@@ -100,21 +102,21 @@ class Births {
   }
 
   /** The segment in which the data was first written, and the length of that entry's rest. */
-  private async birth(place: Place, sectors: number) {
-    const entries = await this.entriesOf(place.segment);
-    const after = entries.findIndex(([start]) => start > place.at);
+  private async birth(location: Location, sectors: number) {
+    const entries = await this.entriesOf(location.segment);
+    const after = entries.findIndex(([start]) => start > location.at);
     const [, kind = 0] = entries[(after < 0 ? entries.length : after) - 1] ?? [];
     const end = after < 0 ? Number.POSITIVE_INFINITY : (entries[after]?.[0] ?? 0);
     return {
       moved: kind !== 0,
-      birth: birthOf(kind, place.segment.number),
-      sectors: Math.min(sectors, end - place.at),
+      birth: birthOf(kind, location.segment.number),
+      sectors: Math.min(sectors, end - location.at),
     };
   }
 
   private async entriesOf(segment: Segment): Promise<readonly (readonly [number, number])[]> {
-    const found = this.known.get(segment.blobId);
-    if (found !== undefined) return found;
+    const cached = this.known.get(segment.blobId);
+    if (cached !== undefined) return cached;
     const { blobs, volumeId } = this.parts;
     const length = Math.min(segment.headerBytes, segmentHeaderBytesMax);
     const source = await blobs.read(segment.blobId, 0, length);
@@ -133,7 +135,7 @@ class Births {
   }
 }
 
-interface Place {
+interface Location {
   readonly segment: Segment;
   readonly at: number;
 }

@@ -91,11 +91,11 @@ class Restoring {
   }
 
   private async write(start: number, sectors: number, data: Buffer, from: number): Promise<void> {
-    const found: Found = { slot: -1, offset: 0, sectors: 0 };
+    const extent: Found = { slot: -1, offset: 0, sectors: 0 };
     for (let done = 0; done < sectors; ) {
-      this.covered.locate(start + done, found);
-      const count = Math.min(found.sectors, sectors - done);
-      if (found.slot < 0) {
+      this.covered.locate(start + done, extent);
+      const count = Math.min(extent.sectors, sectors - done);
+      if (extent.slot < 0) {
         const offset = (start + done) * sectorBytes;
         await this.volume.write(offset, data, from + done * sectorBytes, count * sectorBytes);
       }

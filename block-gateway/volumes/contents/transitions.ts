@@ -7,7 +7,7 @@
 import { Failure } from '#common';
 import type { Contents } from './content-row.ts';
 
-const endedKept = 16;
+const endedMax = 16;
 
 /** Records the new content before it exists, and retires unsettled earlier replacements. */
 export function staged(contents: Contents, id: string): Contents {
@@ -53,7 +53,7 @@ export function deleted(contents: Contents, id: string): Contents {
 }
 
 function retire(contents: Contents, id: string): Contents {
-  const ended = [id, ...contents.ended].slice(0, endedKept);
+  const ended = [id, ...contents.ended].slice(0, endedMax);
   return { ...contents, retired: [...contents.retired, id], ended };
 }
 

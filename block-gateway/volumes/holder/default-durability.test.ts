@@ -6,13 +6,13 @@ import { smallSettings } from '../../testing/world.ts';
 import { volumeExports } from '../nbd-exports.ts';
 import type { CreateVolume } from '../service.ts';
 
-async function start(wanted: Partial<CreateVolume>, settings: Partial<BlockGatewaySettings> = {}) {
+async function start(request: Partial<CreateVolume>, settings: Partial<BlockGatewaySettings> = {}) {
   const world = new Gateways({ ...smallSettings, idleSealMs: 2000, ...settings });
   const cloud = { machines: 1 };
   const { volumes } = await world.start({
     hasSeveralMachines: () => cloud.machines > 1,
   });
-  const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 2 ** 20, ...wanted });
+  const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 2 ** 20, ...request });
   return { world, cloud, volumes, id };
 }
 
@@ -37,8 +37,8 @@ test.each([
   [{}, { durability: 'local' }, 'local'],
 ] as const)(
   'a closed volume created with %j and changed by %j is %s on several machines',
-  async (wanted, change, durability) => {
-    const { cloud, volumes, id } = await start(wanted);
+  async (request, change, durability) => {
+    const { cloud, volumes, id } = await start(request);
     await volumes.change(id, change);
     cloud.machines = 2;
     expect(await volumes.get(id)).toMatchObject({ durability });

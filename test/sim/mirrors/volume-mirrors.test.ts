@@ -1,4 +1,7 @@
-/** Volume mirrors between two regions. `PILEUS_TEST_SEED` varies the order of events, and `PILEUS_TEST_ROUNDS` the number of random failovers. */
+/**
+ * Volume mirrors between two regions. `PILEUS_TEST_SEED` varies the order of events, and
+ * `PILEUS_TEST_ROUNDS` the number of random failovers.
+ */
 // @slow
 import { expect, test } from 'vitest';
 import { Failure, seededRandom } from '#common';

@@ -5,14 +5,14 @@ import { readObject } from './read-object.ts';
 import { quietly } from './refused-by.ts';
 
 export const borrowersBox = 'borrowers';
-const keptMax = 12;
+const borrowersMax = 12;
 const restMsMax = 20_000;
 
 export class Borrowers {
   private readonly client: ObjectClient;
   /** The acknowledged objects that no client tried to delete, with their expected writes. */
   private readonly kept = new Map<string, number | undefined>();
-  private made = 0;
+  private count = 0;
 
   constructor(client: ObjectClient) {
     this.client = client;
@@ -23,7 +23,7 @@ export class Borrowers {
     for (const untilMs = time.monotonicMs() + forMs; time.monotonicMs() < untilMs; ) {
       await time.sleep(random.unit() * restMsMax);
       await this.lend();
-      if (this.kept.size > keptMax) await this.remove();
+      if (this.kept.size > borrowersMax) await this.remove();
     }
   }
 
@@ -34,7 +34,7 @@ export class Borrowers {
   /** One source in three is another borrower, which is deleted concurrently. */
   private async lend(): Promise<void> {
     const { client, kept } = this;
-    const name = `borrower-${this.made++}`;
+    const name = `borrower-${this.count++}`;
     const isChain = kept.size > 0 && client.parts.random.below(3) === 0;
     const owner = client.some(client.parts.names());
     const [box, from] = isChain
@@ -66,12 +66,12 @@ export class Borrowers {
 
   private async check(service: ObjectService, name: string): Promise<void> {
     const { contents, report } = this.client.parts;
-    const found = await readObject(service, contents, await refOf(service, name));
+    const result = await readObject(service, contents, await refOf(service, name));
     const before = this.kept.get(name);
-    if ('wrong' in found) report(`${name}: ${found.wrong}`);
-    else if (found.write === undefined || found.write !== (before ?? found.write))
-      report(`${name} reads as ${found.write}, not ${before}`);
-    else this.kept.set(name, found.write);
+    if ('wrong' in result) report(`${name}: ${result.wrong}`);
+    else if (result.write === undefined || result.write !== (before ?? result.write))
+      report(`${name} reads as ${result.write}, not ${before}`);
+    else this.kept.set(name, result.write);
   }
 }
 

@@ -14,7 +14,7 @@ export class BriefBoxes {
   private readonly client: ObjectClient;
   /** Container → the write that was acknowledged into it. */
   private readonly written = new Map<string, number>();
-  private made = 0;
+  private count = 0;
 
   constructor(client: ObjectClient) {
     this.client = client;
@@ -24,9 +24,9 @@ export class BriefBoxes {
     const { time, random } = this.client.parts;
     for (const untilMs = time.monotonicMs() + forMs; time.monotonicMs() < untilMs; ) {
       await time.sleep(random.unit() * restMsMax);
-      const box = `brief-${this.made++}`;
+      const box = `brief-${this.count++}`;
       await this.ask(({ containers }) => containers.create({ account, name: box }));
-      if (this.made % 4 === 0) await this.recreate(box);
+      if (this.count % 4 === 0) await this.recreate(box);
       else await Promise.all([this.write(box), this.remove(box)]);
     }
   }
@@ -49,9 +49,9 @@ export class BriefBoxes {
     });
     if (outcome === undefined) return;
     this.written.set(box, write);
-    for (const found of await readAll())
-      if (found !== undefined && !('write' in found && found.write === write))
-        report(`${box}/${name} is ${JSON.stringify(found)} after recreation, not ${write}`);
+    for (const result of await readAll())
+      if (result !== undefined && !('write' in result && result.write === write))
+        report(`${box}/${name} is ${JSON.stringify(result)} after recreation, not ${write}`);
   }
 
   private ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | undefined> {
@@ -83,9 +83,9 @@ export class BriefBoxes {
     for (const [box, write] of this.written)
       try {
         const container = await service.containers.open(account, box);
-        const found = await readObject(service, contents, { container, name });
-        if (!('write' in found) || found.write !== write)
-          report(`${box}/${name} is ${JSON.stringify(found)}, not ${write}`);
+        const result = await readObject(service, contents, { container, name });
+        if (!('write' in result) || result.write !== write)
+          report(`${box}/${name} is ${JSON.stringify(result)}, not ${write}`);
       } catch (error) {
         if (!isFailure(error, 'missing')) throw error;
         report(`${box} was deleted with write ${write} in it`);

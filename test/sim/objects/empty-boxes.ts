@@ -51,8 +51,8 @@ async function empty(
   let bytes = 0;
   for (const [name, versions] of await list())
     for (const { versionId, isDeleteMarker, size } of versions) {
-      const found = await readObject(service, contents, { container, name }, { versionId });
-      if ('wrong' in found || (found.write === undefined) !== isDeleteMarker)
+      const result = await readObject(service, contents, { container, name }, { versionId });
+      if ('wrong' in result || (result.write === undefined) !== isDeleteMarker)
         report(`${box.name}/${name}: version ${versionId} cannot be read on full disks`);
       await service.objects.delete({ container, name }, { versionId });
       if (size > settings.inlineBytesMax) bytes += size;

@@ -24,15 +24,15 @@ export async function versionsIn(
   container: Container,
   request: { readonly limit: number; readonly prefix?: string },
 ): Promise<Map<string, VersionSummary[]>> {
-  const found = new Map<string, VersionSummary[]>();
+  const result = new Map<string, VersionSummary[]>();
   let after = {};
   for (;;) {
     const page = await containers.listVersions(container, { ...request, ...after });
     for (const entry of page.entries) {
       if (entry.prefix !== undefined) continue;
-      found.set(entry.name, [...(found.get(entry.name) ?? []), entry]);
+      result.set(entry.name, [...(result.get(entry.name) ?? []), entry]);
       after = { nameMarker: entry.name, versionMarker: entry.position };
     }
-    if (!page.more) return found;
+    if (!page.more) return result;
   }
 }

@@ -34,7 +34,7 @@ export class ObjectChecks {
   }
 
   async look(box: Box, names: readonly ObjectName[]): Promise<void> {
-    await this.by(box.name, (service) => this.lookBy(service, box, names));
+    await this.by(box.name, (service) => this.checkWith(service, box, names));
   }
 
   async by(what: string, look: (service: ObjectService) => Promise<void>): Promise<void> {
@@ -47,7 +47,7 @@ export class ObjectChecks {
     }
   }
 
-  private async lookBy(
+  private async checkWith(
     service: ObjectService,
     box: Box,
     names: readonly ObjectName[],
@@ -83,14 +83,14 @@ export class ObjectChecks {
         continue;
       }
       const ref = { container, name: name.name };
-      const found = await readObject(service, this.parts.contents, ref, { versionId });
-      if ('wrong' in found || found.write === undefined) {
-        const why = 'wrong' in found ? found.wrong : 'it is listed and not there';
+      const result = await readObject(service, this.parts.contents, ref, { versionId });
+      if ('wrong' in result || result.write === undefined) {
+        const why = 'wrong' in result ? result.wrong : 'it is listed and not there';
         this.parts.report(`${name.box.name}/${name.name}, version ${versionId}: ${why}`);
         continue;
       }
-      name.noteId(versionId, found.write);
-      entries.push({ kind: isNull ? 'n' : 'o', write: found.write });
+      name.noteId(versionId, result.write);
+      entries.push({ kind: isNull ? 'n' : 'o', write: result.write });
     }
     return entries;
   }
@@ -105,8 +105,8 @@ export class ObjectChecks {
     for (const { name, settled } of names) {
       const expected = currentOf(settled);
       if (expected !== undefined) present.add(name);
-      const found = await readObject(service, contents, { container, name });
-      const write = 'wrong' in found ? found.wrong : found.write;
+      const result = await readObject(service, contents, { container, name });
+      const write = 'wrong' in result ? result.wrong : result.write;
       if (write !== expected)
         report(`${container.name}/${name} reads as ${write}, not ${expected}`);
     }

@@ -56,7 +56,7 @@ const lengths = [
 ] as const;
 /** One change in this many has an unknown outcome; more often for multi-step operations. */
 const doubtEvery = { short: 40, long: 4, move: 2 };
-const gone = new Failure('closed', 'body-aborted', 'The client left');
+const aborted = new Failure('closed', 'body-aborted', 'The client left');
 
 export class ObjectClient {
   readonly parts: ObjectClientParts;
@@ -123,9 +123,9 @@ export class ObjectClient {
   }
 
   some<T>(from: readonly T[]): T {
-    const found = from[this.parts.random.below(from.length)];
-    if (found === undefined) throw new RangeError('nothing to choose from');
-    return found;
+    const result = from[this.parts.random.below(from.length)];
+    if (result === undefined) throw new RangeError('nothing to choose from');
+    return result;
   }
 
   /** Opens the container and runs a request. One request in twelve is abandoned early. */
@@ -190,7 +190,7 @@ export class ObjectClient {
     const isSlow = random.below(2) === 0;
     for (let at = 0; at < bytes.length; at += step) {
       if (isSlow && !this.isPaused) await time.sleep(random.unit() * slowestPieceMs);
-      if (at > leavesAt) throw gone;
+      if (at > leavesAt) throw aborted;
       yield bytes.subarray(at, at + step);
     }
   }
@@ -232,7 +232,7 @@ export class ObjectClient {
         this.change(name, (service, ref) =>
           service.objects
             .put({ ...ref, body: body(), length: bytes.length, ...fields })
-            .catch(ifGone),
+            .catch(ifAborted),
         ),
       apply: (done) => (done === 'refused' ? (state) => ({ next: state }) : puts(write)),
       maybe: puts(write),
@@ -268,13 +268,13 @@ export class ObjectClient {
   }
 
   async read(name: ObjectName): Promise<void> {
-    const found = await this.record<Found>(name, 'get', {
+    const result = await this.record<Found>(name, 'get', {
       run: () => this.ask(name, (service, ref) => readObject(service, this.parts.contents, ref)),
       apply: (seen) =>
         'wrong' in seen ? (state) => ({ next: state, isRead: true }) : reads(seen.write),
       say: (seen) => ('wrong' in seen ? seen.wrong : String(seen.write)),
     });
-    this.check(name, 'current', found);
+    this.check(name, 'current', result);
   }
 
   /** Changes the storage class. The content is unaffected, so the history does not record it. */
@@ -300,15 +300,15 @@ export class ObjectClient {
     );
   }
 
-  private check(name: ObjectName, which: string, found: Found | undefined): void {
-    if (found !== undefined && 'wrong' in found)
-      this.parts.report(`${name.box.name}/${name.name} (${which}): ${found.wrong}`);
+  private check(name: ObjectName, which: string, result: Found | undefined): void {
+    if (result !== undefined && 'wrong' in result)
+      this.parts.report(`${name.box.name}/${name.name} (${which}): ${result.wrong}`);
   }
 
   async readVersion(name: ObjectName): Promise<void> {
     if (name.writes.size === 0) return;
     const [versionId, write] = this.some([...name.writes]);
-    const found = await this.record<Found>(name, `get version ${write}`, {
+    const result = await this.record<Found>(name, `get version ${write}`, {
       run: () =>
         this.ask(name, (service, ref) =>
           readObject(service, this.parts.contents, ref, { versionId }),
@@ -320,10 +320,10 @@ export class ObjectClient {
           : (state) => ({ next: state, isRead: true }),
       say: (seen) => ('wrong' in seen ? seen.wrong : String(seen.write)),
     });
-    this.check(name, versionId, found);
-    if (found !== undefined && 'write' in found && found.write !== undefined)
-      if (found.write !== write)
-        this.parts.report(`${name.name}: version ${versionId} is ${found.write}, not ${write}`);
+    this.check(name, versionId, result);
+    if (result !== undefined && 'write' in result && result.write !== undefined)
+      if (result.write !== write)
+        this.parts.report(`${name.name}: version ${versionId} is ${result.write}, not ${write}`);
   }
 
   /** A listing in short pages shows a version once, unless it was deleted. */
@@ -408,7 +408,7 @@ function inOtherClass(system: Readonly<Record<string, string>>): Record<string, 
   return { ...system, [storageClassField]: isCold ? 'STANDARD' : 'GLACIER_IR' };
 }
 
-function ifGone(error: unknown): 'refused' {
-  if (error !== gone) throw error;
+function ifAborted(error: unknown): 'refused' {
+  if (error !== aborted) throw error;
   return 'refused';
 }

@@ -107,16 +107,16 @@ export function expiresVersion(version: number | 'null', isOld: IsOld): Apply {
     const at = entries.findIndex((one) =>
       version === 'null' ? isNull(one) : one.write === version,
     );
-    const [found, successor] = [entries[at], entries[at - 1]];
-    if (found === undefined) return 'impossible';
+    const [result, successor] = [entries[at], entries[at - 1]];
+    if (result === undefined) return 'impossible';
     const isDue =
-      successor === undefined ? !isObject(found) && entries.length === 1 : isOld(successor.write);
+      successor === undefined ? !isObject(result) && entries.length === 1 : isOld(successor.write);
     return isDue ? entries.toSpliced(at, 1) : 'impossible';
   });
 }
 
-export function reads(found: number | undefined): Apply {
-  return (text) => (currentOf(text) === found ? { next: text, isRead: true } : 'impossible');
+export function reads(result: number | undefined): Apply {
+  return (text) => (currentOf(text) === result ? { next: text, isRead: true } : 'impossible');
 }
 
 export function readsVersion(write: number, isThere: boolean): Apply {

@@ -93,14 +93,14 @@ export class Checks {
   private async differing(): Promise<string[]> {
     const { ring, machines } = this.parts;
     const { partitionCount: count } = ring;
-    const ask = { what: 'digests', power: Math.log2(count), first: 0, count } as const;
+    const query = { what: 'digests', power: Math.log2(count), first: 0, count } as const;
     const digests = new Map<number, Buffer>();
     for (const [id, machine] of machines) {
       const status = await this.store(machine).status();
       if (status.refilling === true) return [`${machine.name} is being refilled`];
       const bad = status.quarantined > 0 ? await this.badRecords(machine) : [];
       if (bad.length > 0) return [`${machine.name} holds bad records: ${bad.join(', ')}`];
-      digests.set(id, (await this.store(machine).survey(ask)).digests);
+      digests.set(id, (await this.store(machine).survey(query)).digests);
     }
     const wrong: string[] = [];
     for (let at = 0; at < count; at++) {
@@ -114,8 +114,8 @@ export class Checks {
 
   /** A failed erasure-coded write may have too few fragments to repair, and awaits collection. */
   private async badRecords(machine: Machine): Promise<string[]> {
-    const ask = { what: 'quarantined', limit: 1000 } as const;
-    const { quarantined } = await this.store(machine).survey(ask);
+    const query = { what: 'quarantined', limit: 1000 } as const;
+    const { quarantined } = await this.store(machine).survey(query);
     const referred = await this.referred();
     return quarantined.flatMap(({ row, blob }) => {
       if (row !== undefined) return `${row.partition}/${row.sort}`;

@@ -22,7 +22,7 @@ export interface Callee {
 }
 
 /** Whether and when a duplicate may arrive. `value` is `late`, for a row that is no tombstone. */
-type Again = 'never' | 'soon' | 'late' | 'value';
+type Duplication = 'never' | 'soon' | 'late' | 'value';
 
 export interface Weather {
   readonly loss: number;
@@ -132,7 +132,7 @@ export class Network {
     const call = <T>(
       what: string,
       run: (device: DeviceService) => Promise<T>,
-      again: Again = 'late',
+      again: Duplication = 'late',
       row?: RowKey,
     ) => this.carry({ from, to, what, again, run, ...(row === undefined ? {} : { row }) });
     const stored = ({ id }: BlobKey, storing: Promise<void>) => {
@@ -189,7 +189,7 @@ export class Network {
       from,
       to,
       what: 'accept-row',
-      again: againOf(write),
+      again: duplicationOf(write),
       row: write.key,
       run: (device) => {
         this.onRow(write.meta);
@@ -207,7 +207,7 @@ export class Network {
     readonly to: Callee;
     readonly what: string;
     /** `never` for the pieces of a stream, which a connection does not duplicate. */
-    readonly again: Again;
+    readonly again: Duplication;
     readonly row?: RowKey;
     readonly run: (device: DeviceService) => Promise<T>;
     readonly onDone?: (value: T) => void;
@@ -272,7 +272,7 @@ export class Network {
   }
 
   /** Undefined for a message that is not stuck. */
-  private stuckMs(again: Again): number | undefined {
+  private stuckMs(again: Duplication): number | undefined {
     const { random, stuckMsMax, writesAgainMs } = this;
     if (again === 'never' || again === 'soon') return undefined;
     if (again === 'value' && writesAgainMs !== undefined)
@@ -319,7 +319,7 @@ export class Network {
 }
 
 /** Devices accept a repair copy despite purged tombstones, so it must not outlive them. */
-function againOf({ copied, deleted }: RowWrite): Again {
+function duplicationOf({ copied, deleted }: RowWrite): Duplication {
   if (copied === true) return 'soon';
   return deleted ? 'late' : 'value';
 }

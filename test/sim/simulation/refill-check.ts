@@ -27,10 +27,10 @@ export class RefillCheck {
 
   async look(name: string): Promise<void> {
     for (const register of this.parts.registers)
-      if (!register.isAvailable && register.isQuiet) await this.lookAt(register, name);
+      if (!register.isAvailable && register.isQuiet) await this.inspect(register, name);
   }
 
-  private async lookAt(register: Register, name: string): Promise<void> {
+  private async inspect(register: Register, name: string): Promise<void> {
     const { ring: view, machines, report } = this.parts;
     // During a move, earlier writes are on a majority of the old primaries.
     const ring = view.before ?? view;

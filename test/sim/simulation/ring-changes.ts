@@ -25,7 +25,7 @@ export interface RingChangesParts extends MoveCheckParts {
   readonly note: (what: string) => void;
 }
 
-const lookEveryMs = 5000;
+const pollEveryMs = 5000;
 const partitionsMax = 6;
 const replicasMax = 4;
 
@@ -86,16 +86,16 @@ export class RingChanges implements Told {
   async one(): Promise<void> {
     if (this.working || this.change === undefined) return;
     const { time, random, note, controller } = this.parts;
-    const wish = this.wish();
+    const request = this.request();
     this.working = true;
     controller.isMoving = true;
     this.moves.begin(this.ring());
-    note(`ring change ${JSON.stringify(wish)}`);
-    this.change.ring.begin(targetOf(this.ring(), wish), 0);
+    note(`ring change ${JSON.stringify(request)}`);
+    this.change.ring.begin(targetOf(this.ring(), request), 0);
     this.start();
     const undoMs = random.below(4) === 0 ? time.monotonicMs() + random.unit() * 120_000 : Infinity;
     while (this.isRunning()) {
-      await time.sleep(lookEveryMs);
+      await time.sleep(pollEveryMs);
       if (time.monotonicMs() < undoMs || this.file?.state !== 'running') continue;
       note('ring change undone');
       this.change.ring.undo();
@@ -117,7 +117,7 @@ export class RingChanges implements Told {
     return this.parts.controller.membership.map.ring;
   }
 
-  private wish(): RingChangeRequest {
+  private request(): RingChangeRequest {
     const { random, devicesMin, machines, mayForget } = this.parts;
     const present = this.ring().devices.filter((device) => device !== undefined);
     const some = (from: readonly RingDevice[]) => from[random.below(from.length)];
@@ -125,23 +125,23 @@ export class RingChanges implements Told {
     const idle = some(present.filter(({ weight }) => weight === 0));
     const leaving = some(active);
     const weights: Record<string, number> = {};
-    const wish: RingChangeRequest = { weights, remove: [] };
+    const request: RingChangeRequest = { weights, remove: [] };
     const kind = random.below(6);
     if (kind === 0 && active.length > replicasMax) {
       const { replicaCount } = this.ring();
-      return { ...wish, replicas: replicaCount < replicasMax ? replicasMax : replicasMax - 1 };
+      return { ...request, replicas: replicaCount < replicasMax ? replicasMax : replicasMax - 1 };
     }
     if (kind === 1) {
       for (const { device } of active) weights[device] = 50 + random.below(150);
-      return wish;
+      return request;
     }
     // Add a spare device if there is one, so that another may leave.
     if (idle !== undefined) weights[idle.device] = 100;
     const mayLeave = active.length + (idle === undefined ? 0 : 1) > devicesMin;
-    if (leaving === undefined || !mayLeave || (kind === 2 && idle !== undefined)) return wish;
+    if (leaving === undefined || !mayLeave || (kind === 2 && idle !== undefined)) return request;
     if (kind === 3) return { weights: { ...weights, [leaving.device]: 0 }, remove: [] };
     const machine = machines.get(leaving.id);
-    if (machine === undefined || !mayForget(machine)) return wish;
+    if (machine === undefined || !mayForget(machine)) return request;
     this.removed = leaving;
     return { weights, remove: [leaving.device] };
   }

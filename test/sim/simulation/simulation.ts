@@ -140,7 +140,7 @@ class Simulation {
     const registers = this.registers(hasSeveral(workers));
     const doubts = random();
     const onDoubt = (register: Register) =>
-      void time.after(doubts.unit() * doubtMsMax, () => this.lookAt(register));
+      void time.after(doubts.unit() * doubtMsMax, () => this.inspect(register));
     // If fragments shared a device, its loss could exceed what the code tolerates.
     const active = ring.devices.filter((device) => device !== undefined && device.weight > 0);
     const possible = codes.filter(({ k, m }) => k + m <= active.length);
@@ -192,7 +192,7 @@ class Simulation {
     network.onRow = (meta) => this.checks.noteRow(meta);
   }
 
-  private lookAt(register: Register): void {
+  private inspect(register: Register): void {
     for (const looker of this.lookers)
       looker.look(register).catch((error: unknown) => this.network.fail(error));
   }

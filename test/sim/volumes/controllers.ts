@@ -29,11 +29,11 @@ const losses = new Set(['blob-missing', 'blob-lost']);
  * Retried despite their kind: the outcome is unknown, the old holder will close the volume soon, or
  * a deposed controller interfered.
  */
-const again = new Set(['update-contended', 'volume-open-elsewhere', 'fenced']);
-const againMs = 2000;
+const retried = new Set(['update-contended', 'volume-open-elsewhere', 'fenced']);
+const retryMs = 2000;
 /** Every second first retry is slow, so that guests and other operations run in between. */
 const slowEvery = 2;
-const slowAgainMs = 30_000;
+const slowRetryMs = 30_000;
 /** Later tries trigger no faults, or one long operation would starve the others. */
 const troubledTries = 2;
 
@@ -67,7 +67,7 @@ export class Controllers {
         return { ...outcome, tries };
       }
       const isSlow = tries === 1 && random.below(slowEvery) === 0;
-      await time.sleep((isSlow ? slowAgainMs : againMs) * random.unit());
+      await time.sleep((isSlow ? slowRetryMs : retryMs) * random.unit());
     }
   }
 
@@ -85,7 +85,7 @@ export class Controllers {
       }
       this.parts.note(`  ${error.kind} ${error.code}: ${error.message}`);
       if (losses.has(error.code)) this.parts.report(`an operation fails: ${error.message}`);
-      if (again.has(error.code)) return undefined;
+      if (retried.has(error.code)) return undefined;
       return final.has(error.kind) ? { refused: error } : undefined;
     }
   }

@@ -27,7 +27,7 @@ import { diskOf } from './process-disk.ts';
 import { MemoryNet, type Party } from './wire.ts';
 
 const socketPath = '/run/nbd.sock';
-const againMs = 1000;
+const retryMs = 1000;
 /** After this time, another controller takes over a paused one's operations. */
 const operationLeaseMs = 10_000;
 
@@ -88,7 +88,7 @@ export class Gateway {
     while (this.volumes === undefined) {
       if (this.life === undefined) await this.begin();
       else return;
-      if (this.volumes === undefined) await this.parts.time.sleep(againMs);
+      if (this.volumes === undefined) await this.parts.time.sleep(retryMs);
     }
   }
 

@@ -22,9 +22,9 @@ export interface GuestParts {
 const workers = 3;
 const burstLength = 4;
 const readSectors = 128;
-const placeBlocks = 5;
+const hotSpotBlocks = 5;
 /** One request in this many moves the hot spot. */
-const placeEvery = 40;
+const hotSpotEvery = 40;
 
 export class Guest {
   readonly volume: KnownVolume;
@@ -37,7 +37,7 @@ export class Guest {
   private readonly flushMs: number;
   private flushedMs = 0;
   /** The first sector of the hot spot, which is overwritten repeatedly and then left alone. */
-  private place = 0;
+  private hotSpot = 0;
 
   constructor(parts: GuestParts) {
     const { time, random, volume, gateway } = parts;
@@ -59,14 +59,14 @@ export class Guest {
     });
     await this.disk.ready;
     takeOver.cancel();
-    const asked = moments.next();
+    const requested = moments.next();
     const seen = await this.readAll();
     if (!this.isHere) return;
     // An earlier guest's unflushed writes are visible, but a power loss could still drop them.
     await this.disk.flush();
     if (!this.isHere) return;
     if (volume.guests.size === 1) {
-      const wrong = volume.settle(seen, asked);
+      const wrong = volume.settle(seen, requested);
       if (wrong !== undefined) return this.report(`a new guest: ${wrong}`);
     }
     for (let worker = 0; worker < workers; worker++) void this.work();
@@ -151,23 +151,23 @@ export class Guest {
   private range(): Range {
     const { random, volume } = this.parts;
     const { sectors } = volume;
-    if (random.below(placeEvery) === 0) this.place = random.below(sectors) & ~7;
+    if (random.below(hotSpotEvery) === 0) this.hotSpot = random.below(sectors) & ~7;
     if (random.below(2) === 0) {
-      const first = Math.min(this.place + 8 * random.below(placeBlocks), sectors - 8);
+      const first = Math.min(this.hotSpot + 8 * random.below(hotSpotBlocks), sectors - 8);
       return { first, count: 1 + random.below(8) };
     }
     const size = random.below(10);
-    const wanted = size === 0 ? 1 + random.below(160) : 8 * (1 + random.below(size < 7 ? 1 : 6));
-    const count = Math.min(wanted, sectors);
+    const length = size === 0 ? 1 + random.below(160) : 8 * (1 + random.below(size < 7 ? 1 : 6));
+    const count = Math.min(length, sectors);
     const first = random.below(sectors - count + 1);
     return size < 8 ? { first: Math.min(first & ~7, sectors - count), count } : { first, count };
   }
 
   private async flush(): Promise<void> {
-    const asked = this.parts.moments.next();
-    this.flushedMs = asked;
+    const requested = this.parts.moments.next();
+    this.flushedMs = requested;
     await this.disk.flush();
-    this.volume.flushed(asked);
+    this.volume.flushed(requested);
   }
 
   private async read({ first, count }: Range): Promise<void> {

@@ -39,7 +39,7 @@ export class KnownVolume {
   /** Writes acknowledged before this time survive a power loss. */
   private safe: Moment = 0;
   /** Set after a power loss or takeover, until a guest has read the whole volume. */
-  private isDoubtful = false;
+  private mayHaveLostWrites = false;
   /** The bounds of the state that it was created from, until the first full read. */
   private origin: Bounds | undefined;
   /** The time of the last full read. The model has no history before it. */
@@ -98,22 +98,22 @@ export class KnownVolume {
   }
 
   /** Records a completed FLUSH. It is ignored until a full read has shown what a crash lost. */
-  flushed(asked: Moment): void {
-    if (!this.isDoubtful) this.safe = Math.max(this.safe, asked);
+  flushed(requested: Moment): void {
+    if (!this.mayHaveLostWrites) this.safe = Math.max(this.safe, requested);
   }
 
   /** Records that unflushed writes may be lost, or with `all` any write. */
   doubt(what: 'unflushed' | 'all' = 'unflushed'): void {
-    this.isDoubtful = true;
+    this.mayHaveLostWrites = true;
     if (what === 'all') this.safe = 0;
   }
 
   /** Checks the full read of a new guest, while no other guest writes. */
-  settle(seen: readonly (Stamp | undefined)[], asked: Moment): string | undefined {
-    const from = this.isDoubtful ? this.safe : asked;
+  settle(seen: readonly (Stamp | undefined)[], requested: Moment): string | undefined {
+    const from = this.mayHaveLostWrites ? this.safe : requested;
     const wrong = this.content.settle(seen, this.origin ?? { from, until: this.moments.next() });
     this.origin = undefined;
-    this.isDoubtful = false;
+    this.mayHaveLostWrites = false;
     this.safe = 0;
     this.locks.clear();
     this.settled = this.moments.next();
@@ -130,7 +130,7 @@ export class KnownVolume {
       if (this.settled > from)
         return { content: this.content.unknown(), bounds: { from, until: this.moments.next() } };
       // After a power loss, the content may be as old as the last flush.
-      const since = this.isDoubtful ? Math.min(from, this.safe) : from;
+      const since = this.mayHaveLostWrites ? Math.min(from, this.safe) : from;
       const bounds = this.origin ?? { from: since, until: this.moments.next() };
       return { content: this.content.copy(), bounds };
     };
@@ -138,7 +138,7 @@ export class KnownVolume {
 
   /** Whether neither a crash nor a new guest has reset the model since `moment`. */
   isSameSince(moment: Moment): boolean {
-    return this.settled <= moment && !this.isDoubtful;
+    return this.settled <= moment && !this.mayHaveLostWrites;
   }
 
   /** The content within `withinMs` of an instant. Undefined if the model cannot tell. */
@@ -146,7 +146,7 @@ export class KnownVolume {
     const bounds = { from: at - withinMs, until: at + withinMs };
     // Future writes could still fall within the bounds.
     if (bounds.until > this.moments.next() || bounds.from <= this.madeAt) return undefined;
-    if (bounds.from <= this.settled || this.isDoubtful || this.origin !== undefined)
+    if (bounds.from <= this.settled || this.mayHaveLostWrites || this.origin !== undefined)
       return undefined;
     return { content: this.content.copy(), bounds };
   }
@@ -157,7 +157,7 @@ export class KnownVolume {
     this.content = content.copy();
     this.content.grow(sectors);
     this.origin = bounds;
-    this.isDoubtful = false;
+    this.mayHaveLostWrites = false;
     this.safe = 0;
   }
 }

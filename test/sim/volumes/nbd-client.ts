@@ -94,19 +94,19 @@ export class NbdDisk {
   }
 
   read(offset: number, length: number): Promise<Buffer> {
-    return this.ask(command.read, offset, length);
+    return this.call(command.read, offset, length);
   }
 
   async write(offset: number, payload: Buffer, flags = 0): Promise<void> {
-    await this.ask(command.write, offset, payload.length, { payload, flags });
+    await this.call(command.write, offset, payload.length, { payload, flags });
   }
 
   async zero(offset: number, length: number, how: 'trim' | 'zeroes'): Promise<void> {
-    await this.ask(how === 'trim' ? command.trim : command.writeZeroes, offset, length);
+    await this.call(how === 'trim' ? command.trim : command.writeZeroes, offset, length);
   }
 
   async flush(): Promise<void> {
-    await this.ask(command.flush, 0, 0);
+    await this.call(command.flush, 0, 0);
   }
 
   /** Sends DISC. All requests must have completed. */
@@ -132,7 +132,7 @@ export class NbdDisk {
     this.socket?.destroy();
   }
 
-  private ask(
+  private call(
     type: number,
     offset: number,
     length: number,
@@ -183,10 +183,10 @@ export class NbdDisk {
   private begin(): void {
     if (!this.isAlive) return;
     const { time, random, connect } = this.parts;
-    const again = () => void time.after(retryMs * (0.5 + random.unit()), () => this.begin());
+    const reconnect = () => void time.after(retryMs * (0.5 + random.unit()), () => this.begin());
     const socket = connect(kernel);
     if (socket === undefined) {
-      again();
+      reconnect();
       return;
     }
     this.socket = socket;
@@ -196,7 +196,7 @@ export class NbdDisk {
     socket.on('end', () => socket.destroy());
     socket.once('close', () => {
       this.isReady = false;
-      again();
+      reconnect();
     });
     this.talk(socket, incoming).catch((error: unknown) => {
       this.parts.report(`an NBD client does not understand: ${String(error)}`);
@@ -212,9 +212,9 @@ export class NbdDisk {
     this.isReady = true;
     this.onReady.resolve();
     // Resent requests get new cookies, so that a stale reply cannot match them.
-    const again = [...this.unanswered.values()];
+    const resent = [...this.unanswered.values()];
     this.unanswered.clear();
-    for (const request of again) this.submit(request);
+    for (const request of resent) this.submit(request);
     if (this.isReturning) this.onReturn();
     this.isReturning = true;
     for (;;) await this.answer(incoming);

@@ -67,7 +67,7 @@ export class Operations {
       replace: [1, (volume) => this.replace(volume)],
       extend: [4, (volume) => this.extend(volume)],
       limit: [4, (volume) => this.limit(volume)],
-      forget: [2, (volume) => this.forget(volume)],
+      forget: [2, (volume) => this.deleteSnapshot(volume)],
       delete: [2, (volume) => this.delete(volume)],
       move: [2, (volume) => this.move(volume)],
       vanish: [3, (volume) => this.vanish(volume)],
@@ -97,7 +97,7 @@ export class Operations {
   /** Deletes a snapshot and a volume. No other operation may be running. */
   async deleteSomething(): Promise<void> {
     const withPoints = this.one(this.parts.volumes.filter(({ points }) => points.size > 0));
-    if (withPoints !== undefined) await this.forget(withPoints);
+    if (withPoints !== undefined) await this.deleteSnapshot(withPoints);
     const volume = this.one(this.parts.volumes);
     if (volume !== undefined) await this.delete(volume);
   }
@@ -167,7 +167,7 @@ export class Operations {
   /** Snapshots the current state or a recent point in time. */
   private async snapshot(volume: KnownVolume): Promise<Point | undefined> {
     const { random, moments, controllers, time } = this.parts;
-    if (volume.points.size >= pointsMax) await this.forget(volume);
+    if (volume.points.size >= pointsMax) await this.deleteSnapshot(volume);
     const id = `s${++this.numbers}`;
     const at = this.instantOf(volume);
     const isPast = volume.retentionS > 0 && random.below(3) > 0;
@@ -262,15 +262,15 @@ export class Operations {
     if (backup === undefined || this.parts.volumes.length >= volumesMax) return;
     const { record, point } = backup;
     const { volumes, controllers } = this.parts;
-    const wanted = this.known({ content: new Content(0) });
-    const { id, number } = wanted;
+    const created = this.known({ content: new Content(0) });
+    const { id, number } = created;
     const what = `restore ${record.id} as volume ${number}`;
-    const outcome = await controllers.operate(what, { id, home: wanted.home }, (service) =>
+    const outcome = await controllers.operate(what, { id, home: created.home }, (service) =>
       service.restore({ id, name: `v${number}`, project, record, store: this.store }),
     );
     if ('refused' in outcome) return this.unexpected(what, outcome.refused);
-    wanted.become(point);
-    volumes.push(wanted);
+    created.become(point);
+    volumes.push(created);
   }
 
   /**
@@ -294,8 +294,8 @@ export class Operations {
     if (volumes.length >= volumesMax) return await this.delete(volume);
     const point = this.one([undefined, ...volume.points.values()]);
     const end = volume.beginPoint();
-    const wanted = this.known({ content: new Content(0), home: volume.home });
-    const { id, number, durability, retentionS } = wanted;
+    const created = this.known({ content: new Content(0), home: volume.home });
+    const { id, number, durability, retentionS } = created;
     const from = { volume: volume.id, ...(point === undefined ? {} : { snapshot: point.id }) };
     const what = `clone ${number} of volume ${volume.number} ${point?.id ?? 'as it is'}`;
     const at = { id, home: volume.home, stays: point === undefined };
@@ -304,14 +304,14 @@ export class Operations {
     );
     const now = end();
     if ('refused' in outcome) return this.unexpected(what, outcome.refused);
-    wanted.become(point ?? { id, ...now });
+    created.become(point ?? { id, ...now });
     if (outcome.tries > 1) {
       // Data that a failed attempt left unprotected is lost only when the source is deleted. The
       // backup reads it before a guest can cache or overwrite it.
       await this.delete(volume);
-      await this.backup(wanted);
+      await this.backup(created);
     }
-    volumes.push(wanted);
+    volumes.push(created);
   }
 
   private async revert(volume: KnownVolume): Promise<void> {
@@ -398,7 +398,7 @@ export class Operations {
     if (random.below(2) === 0) this.cut(volume);
   }
 
-  private async forget(volume: KnownVolume): Promise<void> {
+  private async deleteSnapshot(volume: KnownVolume): Promise<void> {
     const point = this.one([...volume.points.values()]);
     if (point === undefined) return;
     volume.points.delete(point.id);
