@@ -17,6 +17,7 @@ import { changeHead } from '../volume/head/head-row.ts';
 import { encodeCheckpoint } from '../volume/map/checkpoint-format.ts';
 import { ExtentMap } from '../volume/map/extent-map.ts';
 import { checkpointBlobId, segmentBlobId } from '../volume/segments/blob-names.ts';
+import { bytesOf } from '../volume/units.ts';
 import { createVolumes, type VolumesOfGateway } from '../volumes/volumes.ts';
 
 const segmentBytes = 8 * 2 ** 20;
@@ -111,7 +112,7 @@ export class BenchStore {
     let bytes = 0;
     for (const chunks of encodeCheckpoint(identity, { segments, map: map.snapshot() })) {
       await this.blobs.put(chunks, { id: checkpointBlobId(id, identity, parts++) });
-      bytes += lengthOf(chunks);
+      bytes += bytesOf(chunks);
     }
     const checkpoint = { epoch: 1, serial: 1, parts, bytes, next: segments.length + 1 };
     await changeHead(this.cluster.tables, id, (head) => ({ ...head, epoch: 1, checkpoint }));
@@ -147,16 +148,12 @@ export function mapBytesOf(map: ExtentMap): number {
   return bytes;
 }
 
-function lengthOf(chunks: readonly Buffer[]): number {
-  return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
-}
-
 function counted(blobs: Blobs, stored: { segments: number; checkpoints: number }): Blobs {
   return {
     ...blobs,
     put: (chunks, options) => {
       const isSegment = chunks[0]?.toString('latin1', 0, 4) === segmentMagic;
-      stored[isSegment ? 'segments' : 'checkpoints'] += lengthOf(chunks);
+      stored[isSegment ? 'segments' : 'checkpoints'] += bytesOf(chunks);
       return blobs.put(chunks, options);
     },
     open: (options) => blobs.open(options),

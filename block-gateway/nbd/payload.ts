@@ -1,7 +1,4 @@
-/**
- * A write payload that arrives in pieces. It is received into reserved device memory, or else a
- * pooled buffer. If the reservation is revoked, the received part moves to such a buffer.
- */
+/** A write payload that arrives in pieces, in reserved device memory or else a pooled buffer. */
 import { assert } from '#common';
 import type { NbdDevice, Reservation } from './exports.ts';
 import type { IoBuffers } from './reply-writer.ts';

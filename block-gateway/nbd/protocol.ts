@@ -56,10 +56,7 @@ export const commandFlag = {
   fastZero: 16,
 } as const;
 
-/**
- * HAS_FLAGS, FLUSH, FUA, TRIM, WRITE_ZEROES, MULTI_CONN (a FLUSH covers all connections), CACHE and
- * FAST_ZERO (zeros are never stored).
- */
+/** HAS_FLAGS, FLUSH, FUA, TRIM, WRITE_ZEROES, MULTI_CONN, CACHE and FAST_ZERO. */
 export const transmissionFlags = 1 | 4 | 8 | 32 | 64 | 256 | 1024 | 2048;
 /** HAS_FLAGS, READ_ONLY, FLUSH, MULTI_CONN and CACHE. */
 export const readOnlyFlags = 1 | 2 | 4 | 256 | 1024;

@@ -30,10 +30,7 @@ export interface NbdServerOptions {
 }
 
 export interface NbdServer {
-  /**
-   * Adds a listener. Returns the TCP port, or 0 for a unix socket. With `of`, every client of the
-   * address counts as that compute host.
-   */
+  /** Returns the TCP port, or 0 for a unix socket. `of` marks a compute host's own address. */
   listen(address: Address, of?: { readonly host: string }): Promise<number>;
   /** Serves a stream that another listener has authenticated. */
   accept(stream: Duplex, client: NbdOrigin, handshake?: Handshake): void;

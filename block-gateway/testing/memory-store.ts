@@ -1,7 +1,4 @@
-/**
- * In-memory rows and blobs for the engine's tests. A hook runs before and after each effect, so
- * that a test can stop there. Acknowledged data is never lost.
- */
+/** In-memory rows and blobs for tests, with a hook before and after each effect. */
 
 import type {
   BlobOptions,

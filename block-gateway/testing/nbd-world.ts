@@ -1,10 +1,10 @@
 /** A test fixture: an in-memory volume behind a real NBD server on a unix socket. */
-import { execFile } from 'node:child_process';
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { type Clock, defaultsOf, MemoryDisk, silentLogger, systemClock, systemNet } from '#common';
+import { runTool } from '#common/system/tools';
 import { createNbdServer, type NbdServer } from '../nbd/server.ts';
 import { type BlockGatewaySettings, blockGatewaySettings } from '../settings.ts';
 import { createEngine, type Engine } from '../volume/engine.ts';
@@ -14,7 +14,11 @@ import type { Volume } from '../volume/volume.ts';
 import { MemoryStore } from './memory-store.ts';
 import { volumeId } from './world.ts';
 
-const run = promisify(execFile);
+export const clientOptions = {
+  outputBytesMax: 2 ** 24,
+  timeoutMs: Number.POSITIVE_INFINITY,
+  inheritsEnvironment: true,
+};
 
 export interface NbdWorld {
   readonly folder: string;
@@ -81,10 +85,7 @@ export async function startNbdWorld(
     store,
     engine,
     volume,
-    client: async (command, ...args) => {
-      const { stdout } = await run(command, args, { maxBuffer: 16 * 1024 * 1024 });
-      return stdout;
-    },
+    client: (...command) => runTool(command, clientOptions),
     close: async () => {
       await server.close();
       await volume.close();

@@ -1,9 +1,7 @@
 /** A test fixture: the volume service behind a real NBD server, with TCP and both kinds of TLS. */
-import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import {
   createMetrics,
   defaultsOf,
@@ -13,6 +11,7 @@ import {
   systemNet,
   systemRandom,
 } from '#common';
+import { tryTool } from '#common/system/tools';
 import { createAuthority, issueCertificate } from '#wire';
 import { createNbdServer } from '../nbd/server.ts';
 import { createNbdTls } from '../nbd/tls.ts';
@@ -21,8 +20,7 @@ import type { KeyStore } from '../volume/ciphers.ts';
 import { volumeExports } from '../volumes/nbd-exports.ts';
 import { createVolumes } from '../volumes/volumes.ts';
 import { MemoryStore } from './memory-store.ts';
-
-const run = promisify(execFile);
+import { clientOptions } from './nbd-world.ts';
 
 export interface Printed {
   readonly out: string;
@@ -89,18 +87,8 @@ export async function startServiceWorld(
     unix: (name: string) => `nbd+unix:///${name}?socket=${socketPath}`,
     tcp: (name: string) => `nbd://127.0.0.1:${port}/${name}`,
     run: async (command: string, ...args: string[]): Promise<Printed> => {
-      try {
-        const options = { maxBuffer: 2 ** 24 };
-        const { stdout, stderr } = await run(command, args, options);
-        return { out: stdout, err: stderr, code: 0 };
-      } catch (error) {
-        const {
-          stdout = '',
-          stderr = '',
-          code,
-        } = error as { stdout?: string; stderr?: string; code?: unknown };
-        return { out: stdout, err: stderr, code: typeof code === 'number' ? code : -1 };
-      }
+      const { stdout, stderr, status = -1 } = await tryTool([command, ...args], clientOptions);
+      return { out: stdout, err: stderr, code: status };
     },
     close: async () => {
       await nbd.close();

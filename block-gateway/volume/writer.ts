@@ -1,7 +1,4 @@
-/**
- * Volume writes update the open segment and the extent map in one synchronous step, or overwrite in
- * place (`write-group.ts`). Without a free buffer they wait.
- */
+/** Applies a write to the open segment and the extent map, in one synchronous step. */
 import { assert } from '#common';
 import type { Reservation } from '../nbd/exports.ts';
 import type { EngineContext } from './context.ts';

@@ -60,8 +60,7 @@ export class Attempts {
     const { tables } = this.options;
     const left = await findHead(tables, initial.id);
     mayReplace(left);
-    // `createdUs` must differ from the old head's and from other attempts', even if the clock was
-    // set back.
+    // `createdUs` must be unique among heads of this ID, even if the clock was set back.
     const laterUs = (left?.createdUs ?? 0) + 1 + (initial.createdUs % 1000);
     const mine = { ...initial, createdUs: Math.max(initial.createdUs, laterUs) };
     let head = mine;

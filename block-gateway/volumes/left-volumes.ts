@@ -1,7 +1,4 @@
-/**
- * Closes unused volumes whose head still names this gateway, after a crash or a failed close. Until
- * then, other gateways cannot open them.
- */
+/** Closes the volumes that a crash or failed close left open, which block other gateways. */
 import { isFailure, type Timer } from '#common';
 import type { EngineContext } from '../volume/context.ts';
 import type { VolumeHead } from '../volume/head/head.ts';

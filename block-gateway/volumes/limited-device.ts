@@ -1,7 +1,4 @@
-/**
- * One client's view of a volume, with QoS limits. Queued requests are cancelled when the connection
- * closes, because the client resends them.
- */
+/** One client's view of a volume, with QoS limits. A disconnect cancels queued requests. */
 import type { NbdDevice, Reservation } from '../nbd/exports.ts';
 import type { AllocationRun } from '../volume/segments/allocation.ts';
 import type { Volume } from '../volume/volume.ts';

@@ -151,10 +151,7 @@ export class OpenVolumes {
     }
   }
 
-  /**
-   * Runs work while the volume is closed here. Fails if a client has it open. Waits for the
-   * gateway's own work, and delays new opens.
-   */
+  /** Fails if a client has the volume open. Waits for other users, and delays new opens. */
   async whileClosed<T>(id: string, work: () => Promise<T>): Promise<T> {
     for (;;) {
       await this.closings.get(id);

@@ -1,7 +1,4 @@
-/**
- * Reads snapshots and points in time under a pin. Readers are recorded under the gateway's name, so
- * that a restart releases their pins.
- */
+/** Reads snapshots and points in time under pins, recorded so that a restart releases them. */
 import { type Random, randomUuid } from '#common';
 import type { EngineContext } from '../volume/context.ts';
 import { Fields, parseObject } from '../volume/fields.ts';

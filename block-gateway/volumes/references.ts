@@ -98,10 +98,7 @@ interface Walk {
   readonly epoch: number;
   readonly manifest: Manifest;
   readonly found: Visit;
-  /**
-   * Set for a volume that is being deleted, and for an ending or draft pin. Its checkpoints may be
-   * deleted already, including a parent's.
-   */
+  /** Set while a volume or pin is being deleted, or is a draft: checkpoints may be missing. */
   readonly isGoing?: boolean;
 }
 

@@ -208,17 +208,11 @@ export interface VolumeService {
   delete(id: string, options?: DeleteVolume): Promise<void>;
   /** Those of the volumes that have an NBD client other than a guest, or an iSCSI target. */
   connected(ids: readonly string[]): Promise<readonly string[]>;
-  /**
-   * Ends a replacement: `new` deletes the old content, and `old` restores it and deletes the new
-   * one. It has no effect on a replacement that is already settled.
-   */
+  /** Keeps the `new` or the `old` content and deletes the other. Only the first call counts. */
   settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;
   /** Takes effect immediately, also while attached. Fails with `shrink` for a smaller size. */
   extend(id: string, sizeBytes: number): Promise<VolumeInfo>;
-  /**
-   * Disconnects the volume's clients, since NBD reports the size only in the handshake. QEMU with
-   * `reconnect-delay` reconnects without losing requests.
-   */
+  /** Disconnects the volume's clients, since NBD reports the size only in the handshake. */
   reconnect(id: string): Promise<void>;
   /** Takes effect immediately, also while attached. Changing the project is a transfer. */
   change(id: string, change: ChangeVolume): Promise<VolumeInfo>;
@@ -240,10 +234,7 @@ export interface VolumeService {
   listSnapshots(volume: string): Promise<readonly SnapshotInfo[]>;
   /** Its clones are not affected. */
   deleteSnapshot(volume: string, snapshot: string): Promise<void>;
-  /**
-   * Reverts a volume that is not in use. All snapshots remain, including later ones. A retry with
-   * the `id` of a recent revert has no effect.
-   */
+  /** Needs an unused volume, and keeps all snapshots. A retry with the same `id` is harmless. */
   revert(
     volume: string,
     to: { readonly snapshot: string } | { readonly atMs: number },

@@ -5,6 +5,7 @@ import { isFailure, type Logger } from '#common';
 import { findHead } from '../volume/head/head-row.ts';
 import type { LogFile, LogFiles } from '../volume/log/log-files.ts';
 import type { KeptSegments } from '../volume/segments/kept-segments.ts';
+import { volumeIdText } from '../volume/words.ts';
 
 export interface StaleLogsOptions {
   readonly tables: Tables;
@@ -18,7 +19,7 @@ export async function releaseStaleLogs(options: StaleLogsOptions): Promise<void>
   const { tables, logFiles, kept, log } = options;
   for (const volume of new Set([...logFiles.claimants(), ...kept.claimants()])) {
     try {
-      const head = await findHead(tables, uuidOf(volume));
+      const head = await findHead(tables, volumeIdText(Buffer.from(volume, 'hex')));
       const run = head?.state === 'deleting' ? undefined : head?.tail.at(-1);
       for (const file of logFiles.claimsOf(volume)) {
         const isNeeded = run !== undefined && run.end === undefined && mayFollow(file, run);
@@ -39,8 +40,4 @@ function mayFollow(
 ): boolean {
   const { label } = file;
   return label !== undefined && label.epoch === run.epoch && label.number >= run.first;
-}
-
-function uuidOf(hex: string): string {
-  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
 }

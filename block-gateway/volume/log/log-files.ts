@@ -85,10 +85,7 @@ export class LogFiles {
     return whole.subarray(0, got);
   }
 
-  /**
-   * Undefined if no file is available. Unless `isPatient`, it waits for at most one new file, which
-   * another caller may take.
-   */
+  /** Undefined if no file is free. Unless `isPatient`, it waits for at most one new file. */
   async acquire(isPatient = false): Promise<LogFile | undefined> {
     while (this.free.length === 0) {
       const { made } = this;

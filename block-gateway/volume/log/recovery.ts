@@ -63,10 +63,7 @@ export interface Unfinished {
   readonly segments: RecoveredSegment[];
   /** Whether some came from shared memory, and may hold unflushed writes. */
   readonly isFromMemory: boolean;
-  /**
-   * Closes the previous run and adds this epoch's, idempotently. Apply it only once the segments
-   * are stored or checkpointed.
-   */
+  /** Starts this epoch's run, idempotently. The segments must be stored or checkpointed. */
   readonly withNewRun: (head: VolumeHead) => VolumeHead;
   /** Call once the head has the new run. */
   readonly cleanUp: () => Promise<void>;

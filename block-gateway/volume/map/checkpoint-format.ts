@@ -1,7 +1,4 @@
-/**
- * The checkpoint format (docs/formats/volume-checkpoint.md). Each part is a self-contained blob of
- * sections: first the segment table, then the extents of each region in order.
- */
+/** The checkpoint format (docs/formats/volume-checkpoint.md): segment rows, then extents. */
 
 import type { LineCipher } from '../line-cipher.ts';
 import type { SegmentName, SegmentTable } from '../segments/segments.ts';
@@ -158,20 +155,9 @@ export function decodeCheckpointPart(
   part: number,
   into: CheckpointTarget,
 ): void {
-  const payload = openPart(source, identity, part);
-  for (let at = 0; at < payload.length; ) {
-    if (at + sectionBytes > payload.length) throw corruptFormat('checkpoint-section', { part, at });
-    const kind = payload.readUInt32LE(at);
-    const count = payload.readUInt32LE(at + 4);
-    const region = payload.readUInt32LE(at + 8);
-    at += sectionBytes;
-    const length = count * (kind === segmentSection ? segmentRowBytes : extentBytes);
-    if (at + length > payload.length) throw corruptFormat('checkpoint-section', { part, at });
-    const section = payload.subarray(at, at + length);
-    if (kind === segmentSection) decodeSegmentRows(section, identity.volumeId, into);
-    else if (kind === extentSection) decodeExtents(section, region, into);
-    else throw corruptFormat('checkpoint-section-kind', { kind });
-    at += length;
+  for (const { kind, region, rows } of sectionsOf(openPart(source, identity, part), part)) {
+    if (kind === segmentSection) decodeSegmentRows(rows, identity.volumeId, into);
+    else decodeExtents(rows, region, into);
   }
 }
 
@@ -181,22 +167,29 @@ export function segmentBlobsOf(
   identity: CheckpointIdentity,
   part: number,
 ): string[] {
-  const payload = openPart(source, identity, part);
   const ids: string[] = [];
+  for (const { kind, rows } of sectionsOf(openPart(source, identity, part), part)) {
+    if (kind !== segmentSection) continue;
+    for (let at = 0; at < rows.length; at += segmentRowBytes)
+      ids.push(rows.toString('hex', at + 24, at + 40));
+  }
+  return ids;
+}
+
+function* sectionsOf(payload: Buffer, part: number) {
   for (let at = 0; at < payload.length; ) {
     if (at + sectionBytes > payload.length) throw corruptFormat('checkpoint-section', { part, at });
     const kind = payload.readUInt32LE(at);
     const count = payload.readUInt32LE(at + 4);
+    const region = payload.readUInt32LE(at + 8);
     at += sectionBytes;
     const length = count * (kind === segmentSection ? segmentRowBytes : extentBytes);
     if (at + length > payload.length) throw corruptFormat('checkpoint-section', { part, at });
-    if (kind === segmentSection)
-      for (let row = at; row < at + length; row += segmentRowBytes)
-        ids.push(payload.toString('hex', row + 24, row + 40));
-    else if (kind !== extentSection) throw corruptFormat('checkpoint-section-kind', { kind });
+    if (kind !== segmentSection && kind !== extentSection)
+      throw corruptFormat('checkpoint-section-kind', { kind });
+    yield { kind, region, rows: payload.subarray(at, at + length) };
     at += length;
   }
-  return ids;
 }
 
 function openPart(source: Buffer, identity: CheckpointIdentity, part: number): Buffer {

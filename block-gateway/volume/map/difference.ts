@@ -1,7 +1,4 @@
-/**
- * Compares two states of a volume by extent location. Data that garbage collection moved appears
- * changed; changed data never appears equal.
- */
+/** Compares two states by extent location, so data that was only moved appears changed too. */
 
 import type { VolumeState } from '../reading/reader.ts';
 import { sectorBytes } from '../units.ts';

@@ -11,10 +11,7 @@ export interface GroupCut {
   callOff(why: unknown): void;
 }
 
-/**
- * A barrier for crash-consistent snapshots of several volumes. All are cut in the same event loop
- * iteration, so no request comes between two cuts.
- */
+/** The barrier of a group snapshot, which cuts all volumes in one event loop iteration. */
 export class Meeting implements GroupCut {
   private readonly all = Promise.withResolvers<void>();
   private missing: number;

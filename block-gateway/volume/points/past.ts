@@ -55,10 +55,7 @@ export interface NewBase {
   readonly abandons?: Manifest;
 }
 
-/**
- * Replaces the head's base. With retention, the old base joins the history. Checkpoints that are no
- * longer referenced are retired.
- */
+/** Replaces the head's base. The old one joins the history, or its checkpoint is retired. */
 export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
   const { checkpoint: old, history: before = [], retired = [], abandoned = [], ...rest } = head;
   const { nowUs, manifest, abandons } = base;

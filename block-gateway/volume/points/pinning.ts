@@ -227,8 +227,7 @@ export class Pinning {
     let stray: Pin | undefined;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const present = await draftPin(tables, pin, stray);
-      // After a takeover, a different row is the new holder's. Otherwise it is an unprotected
-      // stray.
+      // After a takeover a different row is the new holder's. Otherwise it is a stray.
       await this.checkOurs();
       stray = isSamePin(present, pin) ? undefined : present;
       if (stray !== undefined || (await confirmPin(tables, pin)) === undefined) continue;

@@ -43,10 +43,7 @@ export class KeptSegments implements SegmentMemory {
   private isShort = false;
   /** Whether some segments are in private memory. */
   private isPartial: boolean;
-  /**
-   * Stages an in-place overwrite, which a kill could otherwise tear. Recovery reads it as the
-   * segment after the newest.
-   */
+  /** Stages an overwrite, which a kill could tear, as the segment after the newest. */
   readonly draft: KeptRecord | undefined;
 
   constructor(options: KeptSegmentsOptions) {

@@ -1,7 +1,4 @@
-/**
- * Compresses the cold data that garbage collection moves, per cache block, where that saves an
- * eighth. A sample of one sixteenth detects most incompressible data at a fifth of the cost.
- */
+/** Compresses the cold data that garbage collection moves, per cache block (see DESIGN.md). */
 import { promisify } from 'node:util';
 import { zstdCompress, zstdDecompressSync } from 'node:zlib';
 import { type EntryList, holdsData, isMoved } from '../map/entries.ts';

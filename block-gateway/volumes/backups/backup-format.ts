@@ -1,7 +1,4 @@
-/**
- * The backup format (docs/formats/volume-backup.md): self-contained objects of changed ranges, and
- * a manifest that lists them. An encrypted volume's data stays encrypted.
- */
+/** The backup format (docs/formats/volume-backup.md): objects of ranges, and a manifest. */
 
 import { Fields, headFailure, parseObject } from '../../volume/fields.ts';
 import { decodeEncryption, type HeadEncryption } from '../../volume/head/head.ts';

@@ -40,10 +40,7 @@ export interface BackupRequest {
   readonly id: string;
   readonly volume: string;
   readonly snapshot: string;
-  /**
-   * For an incremental backup: the previous one, whose snapshot must still exist. If it cannot be
-   * restored, a full backup is created instead.
-   */
+  /** The previous backup, whose snapshot must exist. If it is unusable, the backup is full. */
   readonly parent?: BackupRecord;
   /** Called with the reason if the backup is full despite `parent`. */
   readonly onFull?: (reason: string) => void;

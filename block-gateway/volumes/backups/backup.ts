@@ -1,7 +1,4 @@
-/**
- * Backs up the changes since the parent's snapshot, in objects of up to 8 MiB. The manifest is
- * written last. A retry with the same ID overwrites the same objects.
- */
+/** Writes a snapshot's changes as objects of up to 8 MiB, and then the manifest. */
 import { Failure } from '#common';
 import { Ciphers } from '../../volume/ciphers.ts';
 import type { EngineContext } from '../../volume/context.ts';

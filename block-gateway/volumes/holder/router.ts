@@ -31,10 +31,7 @@ export type HolderCall<T> = (holder: HolderCalls, head: VolumeHead) => Promise<T
 
 export interface Router {
   readonly writers: WriterPolicy;
-  /**
-   * Runs the call at the holder, or here without one. An unreachable holder loses the volume,
-   * unless `whenDown` is set to run instead.
-   */
+  /** Runs at the holder, or here. An unreachable holder is replaced, unless `whenDown` is set. */
   atHolder<T>(head: VolumeHead, call: HolderCall<T>, whenDown?: HolderCall<T>): Promise<T>;
   /** Opens the volume here. */
   open(head: VolumeHead): Promise<OpenVolume>;

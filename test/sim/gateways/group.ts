@@ -1,7 +1,4 @@
-/**
- * Two volumes with external clients, one of them multi-attached. They are the halves of one model,
- * so a group snapshot must match it at one instant.
- */
+/** Two volumes that are the halves of one model, to check group snapshots and multi-attach. */
 import type { KnownVolume } from '../volumes/known-volume.ts';
 import { sectorBytes, stampsIn } from '../volumes/stamps.ts';
 import { Client, clientSectors } from './client.ts';

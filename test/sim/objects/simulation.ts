@@ -1,7 +1,4 @@
-/**
- * The object simulation: the object service on two API nodes, with clients, changing container
- * settings and the cluster's faults. Each episode ends with recovery and checks.
- */
+/** The object simulation: the object service on two API nodes, under the cluster's faults. */
 import { createHash } from 'node:crypto';
 import { isFailure, type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';

@@ -1,7 +1,4 @@
-/**
- * The rebuild simulation: a large cluster loses a disk, a machine and a rack, and the production
- * ring changes and replicators restore redundancy, with replicas and with erasure coding.
- */
+/** The rebuild simulation: a large cluster loses a disk, a machine and a rack in turn. */
 import type { Code } from '#cluster';
 import { silentLogger, Undo } from '#common';
 import { viewOf } from '#membership/cluster-map';

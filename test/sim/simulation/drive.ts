@@ -15,8 +15,7 @@ export async function drive<T>(
   };
   promise.then(mark, mark);
   for (let steps = 0; ; steps++) {
-    // A tick drains promises at a tenth of the cost of an event loop iteration, so full iterations
-    // run only now and then.
+    // A tick drains promises at a tenth of the cost of a full event loop iteration.
     const isTurn = steps % stepsPerTurn === 0;
     await new Promise<void>((resolve) => {
       if (isTurn) setImmediate(resolve);

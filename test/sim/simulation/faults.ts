@@ -1,7 +1,4 @@
-/**
- * Injects overlapping faults, within what the cluster guarantees to survive: between two
- * recoveries, only one device may lose acknowledged data.
- */
+/** Injects overlapping faults. Between two recoveries, only one device may lose data. */
 import type { Random, VirtualClock } from '#common';
 import type { ApiNode } from './api-node.ts';
 import { fillFor } from './full-disks.ts';

@@ -1,7 +1,4 @@
-/**
- * The quorum simulation: three zones of three devices, each zone one machine (odd seeds) or one
- * region (even seeds). An acknowledged write must survive the loss of any zone.
- */
+/** The quorum simulation: an acknowledged write must survive the loss of a machine or region. */
 import { codeOfId, fragmentId } from '#cluster';
 import { buildClusterRing, parseRingSpec, type Ring } from '#ring';
 import type { Version } from '#wire';

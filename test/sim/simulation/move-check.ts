@@ -1,7 +1,4 @@
-/**
- * Checks new primaries as a move completes, before repair can hide a gap: each must have every row
- * that has not changed since the move began.
- */
+/** Checks that new primaries have their rows as a move completes, before repair can hide it. */
 import { KeyHasher } from '#cluster';
 import { isFailure } from '#common';
 import type { Ring } from '#ring';

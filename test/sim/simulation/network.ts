@@ -72,10 +72,7 @@ export class Network {
   weather: Weather = fair;
   /** The longest delay of a stuck message, which exceeds the lifetime of tombstones. */
   stuckMsMax = 5 * 3_600_000;
-  /**
-   * If set, every row write is replayed after at least this time. Tombstones are not, since they
-   * would hide the replays.
-   */
+  /** If set, all row writes but tombstones are replayed after at least this time. */
   writesAgainMs: number | undefined;
   /** Partitioned pairs of caller and callee. */
   readonly cuts = new Set<string>();

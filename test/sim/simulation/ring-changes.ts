@@ -1,7 +1,4 @@
-/**
- * A simulated operator who changes the ring during faults, and undoes some changes halfway. It runs
- * the production code of `membership/`, with the first API node as the controller.
- */
+/** A simulated operator who changes the ring during faults, and undoes some changes halfway. */
 import { type Random, silentLogger, Undo, type VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { Told } from '#membership/membership';

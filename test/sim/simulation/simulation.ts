@@ -1,7 +1,4 @@
-/**
- * The cluster simulation: machines, API nodes and clients on virtual time, from one seed. Periods
- * with and without faults alternate, and each ends with recovery and checks.
- */
+/** The cluster simulation: machines, API nodes and clients on virtual time, from one seed. */
 import { createHash } from 'node:crypto';
 import type { Code } from '#cluster';
 import { type Random, seededRandom, VirtualClock } from '#common';

@@ -1,7 +1,4 @@
-/**
- * An NBD client like QEMU with `reconnect-delay`: it reconnects, and resends unanswered and failed
- * requests.
- */
+/** An NBD client like QEMU with `reconnect-delay`, which resends requests after reconnecting. */
 import type { Socket } from 'node:net';
 import type { Random, VirtualClock } from '#common';
 import {

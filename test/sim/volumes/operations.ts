@@ -18,10 +18,7 @@ export interface OperationParts extends TenantParts {
 
 type Run = (volume: KnownVolume) => Promise<void>;
 
-/**
- * Each seed favors one of these groups, because many bugs need several related operations on one
- * volume. The empty group favors none.
- */
+/** Each seed favors one group, since many bugs need several related operations on a volume. */
 const habits: readonly (readonly string[])[] = [
   [],
   ['backup', 'revert'],

@@ -1,7 +1,4 @@
-/**
- * The volume simulation: gateways over a simulated cluster, with guests, volume operations and
- * faults. Each period of faults ends with recovery and checks.
- */
+/** The volume simulation: gateways with guests and operations, over a cluster with faults. */
 import { createHash } from 'node:crypto';
 import { volumeReferrers } from '#block-gateway';
 import { type Random, seededRandom, VirtualClock } from '#common';

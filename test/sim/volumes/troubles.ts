@@ -27,10 +27,7 @@ interface Tempo {
   readonly accidentEvery: number;
 }
 
-/**
- * Frequent faults keep long operations from completing. So half of the seeds have few, most of them
- * triggered by operations.
- */
+/** Frequent faults keep long operations from completing, so half of the seeds have few. */
 const tempos: readonly [Tempo, Tempo] = [
   { pauseMs: 20_000, troubleMs: 30_000, accidentEvery: 6 },
   { pauseMs: 90_000, troubleMs: 15_000, accidentEvery: 5 },
@@ -137,10 +134,7 @@ export class Troubles {
     });
   }
 
-  /**
-   * Drops the replies for one of the volume's rows. Half of the time it is the head, whose write
-   * commits an operation.
-   */
+  /** Drops the replies for one of the volume's rows, half of the time for its head. */
   private doubt({ name }: Gateway, volumeId: string): void {
     const { random, time } = this.parts;
     if (random.below(doubtEvery) > 0) return;
