@@ -1,9 +1,9 @@
 /** A real gateway over an in-memory cluster, for tests of the volume API. */
 import type { KeyStore } from '#block-gateway';
 import { checkChain, deleteBackup } from '#block-gateway/backups';
+import { snapshotBytes } from '#block-gateway/volume-bytes';
 import type { VolumeEngine } from '#cloud/volume';
 import { createMetrics, MemoryDisk, silentLogger, systemClock, systemRandom } from '#common';
-import { snapshotBytes } from '#server/interfaces/volume-bytes';
 import type { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { compressInTurn, smallSettings } from '../../block-gateway/testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';

@@ -1,2 +1,0 @@
-/** Moved. */
-export * from '#block-gateway/volume-bytes';
