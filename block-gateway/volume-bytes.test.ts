@@ -5,7 +5,7 @@ import { withoutHoles } from '#common/system/sparse';
 import { readVolume } from './volume-bytes.ts';
 import type { VolumesOfGateway } from './volumes/volumes.ts';
 
-test('any bytes of a volume are read, by sectors', async () => {
+test('reads unaligned ranges of a volume', async () => {
   const content = seededRandom(1).bytes(3 * 2 ** 20 + 512);
   const holeEnd = 2 * 2 ** 20 + 1_024;
   content.fill(0, 2 ** 20, holeEnd);

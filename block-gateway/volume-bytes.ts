@@ -1,4 +1,4 @@
-/** A volume that is only read, or a snapshot, as a stream of bytes. */
+/** Streams the bytes of a read-only volume or a snapshot. */
 
 import { Failure } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
@@ -9,13 +9,13 @@ const readBytes = 1024 * 1024;
 const sectorBytes = 512;
 
 export interface ReadPart {
-  /** The volume itself when left out: it must be read-only. */
+  /** Without a snapshot, the volume itself is read, and must be read-only. */
   readonly snapshot?: string;
   readonly offset: number;
   readonly length: number;
 }
 
-/** Any bytes of it, though volumes are read by sectors. Leaving the iteration lets go of it. */
+/** The range need not be aligned. Ending the iteration releases the pin. */
 export async function* readVolume(
   volumes: VolumesOfGateway,
   id: string,
@@ -43,7 +43,7 @@ export async function* readVolume(
   }
 }
 
-/** For a volume that is to share nothing with the one that the snapshot is of: its bytes are written again. */
+/** A source that copies the snapshot's data, so that the new volume shares none of it. */
 export async function snapshotBytes(
   volumes: VolumesOfGateway,
   id: string,
