@@ -5,7 +5,7 @@ import { Value } from 'typebox/value';
 import { Failure } from '#common';
 import { decodeRingFile, encodeRingFile, JointRing, type Ring, type RingView } from '#ring';
 import { type DataFolder, writePrivate } from './folder/data-folder.ts';
-import { savePrivate } from './record/save-private.ts';
+import { savePrivate } from './folder/save-private.ts';
 
 const Name = Type.String({ pattern: '^[a-z0-9-]{1,63}$' });
 

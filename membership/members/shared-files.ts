@@ -6,8 +6,8 @@ import { Failure, ifThere, isFailure, type Logger } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import { keepFiles } from '../folder/kept-files.ts';
+import { savePrivate } from '../folder/save-private.ts';
 import type { ClusterRecord } from '../record/cluster-record.ts';
-import { savePrivate } from '../record/save-private.ts';
 import type { CheckSettings } from './member-parts.ts';
 import { sharedDocuments, sharedKeys } from './shared-paths.ts';
 

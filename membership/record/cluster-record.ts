@@ -4,8 +4,8 @@ import { crc32 } from 'node:zlib';
 import { Failure, ifThere } from '#common';
 import type { MapFile } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
+import { savePrivate } from '../folder/save-private.ts';
 import type { RecordState } from './replicated-record.ts';
-import { savePrivate } from './save-private.ts';
 
 export interface MemberDevice {
   readonly id: number;
