@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random, randomUuid, systemCodeOf } from '#common';
-import { findMemberId } from '../record/member-id.ts';
 import type { DataFolder } from './data-folder.ts';
+import { findMemberId } from './member-id.ts';
 
 /**
  * Raised whenever an older program could not read what this one writes: it then refuses the folder before it touches anything. Others would find out late, when the

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { Failure, type Logger, systemClock } from '#common';
 import type { MembershipContext } from '../context.ts';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
+import { findMemberId } from '../folder/member-id.ts';
 import type { Membership } from '../membership.ts';
 import {
   type ClusterRecord,
@@ -12,7 +13,6 @@ import {
   votersOf,
   wasRemoved,
 } from '../record/cluster-record.ts';
-import { findMemberId } from '../record/member-id.ts';
 import {
   isNewer,
   isQuorum,
