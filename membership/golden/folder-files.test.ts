@@ -5,9 +5,9 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { decodeRingFile } from '#ring';
 import { loadMap } from '../cluster-map.ts';
+import { changeIn } from '../folder/change-file.ts';
 import { type DataFolder, dataFolder } from '../folder/data-folder.ts';
 import { keepFiles } from '../folder/kept-files.ts';
-import { changeIn } from '../ring/change-file.ts';
 
 function folderWith(golden: string, path: string): DataFolder {
   const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-golden-')));

@@ -23,8 +23,8 @@ import type { Replicator } from '#replicator';
 import { countWaves, decodeRingFile, encodeRingFile, nextWave, Ring } from '#ring';
 import type { ClusterMap } from '../cluster-map.ts';
 import { deviceName } from '../device-ids.ts';
+import type { ChangeFile, KeptChange } from '../folder/change-file.ts';
 import type { Membership } from '../membership.ts';
-import type { ChangeFile, KeptChange } from './change-file.ts';
 
 export interface RingChangeParts {
   readonly kept: KeptChange;

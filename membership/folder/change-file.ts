@@ -1,0 +1,54 @@
+/** `ring/change.json`: the current or last ring change. Together with the cluster map it determines the remaining steps. */
+import * as fs from 'node:fs';
+import { type Static, Type } from 'typebox';
+import { Value } from 'typebox/value';
+import { Failure } from '#common';
+import { type DataFolder, writePrivate } from './data-folder.ts';
+
+const ChangeFile = Type.Object({
+  version: Type.Literal(1),
+  state: Type.Union([
+    Type.Literal('running'),
+    Type.Literal('undoing'),
+    Type.Literal('done'),
+    Type.Literal('undone'),
+  ]),
+  /** Of a change that is being undone as well: it may be paused. */
+  paused: Type.Boolean(),
+  /** Ring files, base64: where it began and where it leads. */
+  from: Type.String(),
+  target: Type.String(),
+  startedAt: Type.String(),
+  endedAt: Type.Optional(Type.String()),
+  waves: Type.Integer({ minimum: 0 }),
+  wavesDone: Type.Integer({ minimum: 0 }),
+  /** Per wave, in place of the setting `cloud.waveMovesMax`. */
+  partitionsMax: Type.Optional(Type.Integer({ minimum: 1 })),
+  plannedBytes: Type.Number({ minimum: 0 }),
+  movedBytes: Type.Number({ minimum: 0 }),
+});
+export type ChangeFile = Static<typeof ChangeFile>;
+
+const pathIn = (folder: DataFolder) => folder.path('ring', 'change.json');
+
+/** Where a change is kept, so that a controller that dies goes on with it. */
+export interface KeptChange {
+  load(): ChangeFile | undefined;
+  save(change: ChangeFile): void;
+}
+
+export function changeIn(folder: DataFolder): KeptChange {
+  return {
+    load: () => loadChange(folder),
+    save: (change) => writePrivate(pathIn(folder), `${JSON.stringify(change, null, 2)}\n`),
+  };
+}
+
+function loadChange(folder: DataFolder): ChangeFile | undefined {
+  const path = pathIn(folder);
+  if (!fs.existsSync(path)) return undefined;
+  const document: unknown = JSON.parse(fs.readFileSync(path, 'utf8'));
+  if (Value.Check(ChangeFile, document)) return document;
+  const message = 'The ring change file is corrupt. Restore it from a backup';
+  throw new Failure('corrupt', 'change-damaged', message, { facts: { path } });
+}
