@@ -6,8 +6,8 @@ import { buildRing, decodeRingFile, encodeRingFile, parseRingSpec, type Ring } f
 import type { ClusterMap } from './cluster-map.ts';
 import { DeviceIds } from './device-ids.ts';
 import { type DataFolder, dataFolder } from './folder/data-folder.ts';
+import { writeDevicesInUse } from './folder/devices-in-use.ts';
 import { linkDevice } from './folder/link-device.ts';
-import { writeDevicesInUse } from './ring/devices-in-use.ts';
 import { targetOf } from './ring/ring-plan.ts';
 
 const clusterId = 'some-cluster';

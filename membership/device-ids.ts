@@ -5,7 +5,7 @@ import { decodeRingFile } from '#ring';
 import type { ClusterMap } from './cluster-map.ts';
 import { changeIn } from './folder/change-file.ts';
 import { type DataFolder, writePrivate } from './folder/data-folder.ts';
-import { readDevicesInUse } from './ring/devices-in-use.ts';
+import { readDevicesInUse } from './folder/devices-in-use.ts';
 
 /** For machines and disks that come at once: what one of them was given is in no map yet when the next one asks. */
 export class DeviceIds {

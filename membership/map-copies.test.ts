@@ -6,9 +6,9 @@ import { silentLogger } from '#common';
 import { buildRing, parseRingSpec } from '#ring';
 import { type ClusterMap, loadMap, saveMap } from './cluster-map.ts';
 import { type DataFolder, dataFolder } from './folder/data-folder.ts';
+import { readDevicesInUse, writeDevicesInUse } from './folder/devices-in-use.ts';
 import { restoredFiles } from './folder/kept-files.ts';
 import { copyMap, disksInUse, takeNewerMap } from './map-copies.ts';
-import { readDevicesInUse, writeDevicesInUse } from './ring/devices-in-use.ts';
 
 const clusterId = 'some-cluster';
 let folder: DataFolder;

@@ -10,8 +10,8 @@ import { joinPath, KeyedLocks, type Logger, messageOf, replaceWhole, systemDisk 
 import { unlessHung } from '#common/system/unless-hung';
 import { type ClusterMap, decodeMap, encodeMap, loadMap, MapFile, saveMap } from './cluster-map.ts';
 import type { DataFolder } from './folder/data-folder.ts';
+import { type DevicesInUse, readDevicesInUse, writeDevicesInUse } from './folder/devices-in-use.ts';
 import { keepDeviceFiles, noteRestored } from './folder/kept-files.ts';
-import { type DevicesInUse, readDevicesInUse, writeDevicesInUse } from './ring/devices-in-use.ts';
 
 const Copy = Type.Object({
   version: Type.Literal(1),

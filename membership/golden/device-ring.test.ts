@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 import { silentLogger } from '#common';
 import { loadMap } from '../cluster-map.ts';
 import { dataFolder } from '../folder/data-folder.ts';
+import { readDevicesInUse } from '../folder/devices-in-use.ts';
 import { takeNewerMap } from '../map-copies.ts';
-import { readDevicesInUse } from '../ring/devices-in-use.ts';
 
 test('version 1 is read', async () => {
   const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-device-ring-')));
