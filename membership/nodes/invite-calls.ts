@@ -3,8 +3,8 @@ import { networkInterfaces } from 'node:os';
 import { Failure, systemClock } from '#common';
 import type { MembershipHandlers } from '../call-table.ts';
 import { isWildcard } from '../ports.ts';
-import { Invitations } from '../record/invitations.ts';
 import { ensureClusterCa, fingerprintOf } from '../tls/certificates.ts';
+import { Invitations } from './invitations.ts';
 import { renderToken, tokenLifeUs } from './join-tokens.ts';
 import type { NodeCallsParts } from './node-calls.ts';
 

@@ -1,7 +1,7 @@
 /** The controller's side of `pileus join`. The machine enters the record as `joining`; it votes and gets data only after it has started. */
 import { Failure, systemClock } from '#common';
+import { Invitations } from '../../nodes/invitations.ts';
 import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';
-import { Invitations } from '../../record/invitations.ts';
 import { acceptsVersion, version } from '../../version.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { Applicant } from '../member-interfaces.ts';

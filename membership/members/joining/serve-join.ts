@@ -4,7 +4,7 @@ import { Value } from 'typebox/value';
 import { Failure, type Logger, systemClock } from '#common';
 import { serveCalls } from '#wire';
 import type { DataFolder } from '../../folder/data-folder.ts';
-import { Invitations } from '../../record/invitations.ts';
+import { Invitations } from '../../nodes/invitations.ts';
 import { Application, applicantAddress, type Welcome } from './application.ts';
 
 export interface JoinParts {

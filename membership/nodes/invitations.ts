@@ -4,7 +4,7 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, Failure, ifThere, type Random, randomHex } from '#common';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
-import { hashOf, tokenLifeUs } from '../nodes/join-tokens.ts';
+import { hashOf, tokenLifeUs } from './join-tokens.ts';
 
 const Stored = Type.Object({
   secretHash: Type.String(),
