@@ -1,8 +1,8 @@
 /** Metrics of the disks and background jobs that this process answers for. */
 import { type Clock, Counter, Gauge, type Metrics } from '#common';
 import type { DiskStatus, SmartStatus } from '#wire';
-import type { NodeJob } from '../nodes/peer-work.ts';
 import type { DeviceLine } from '../status/cloud-status.ts';
+import type { NodeJob } from '../status/peer-work.ts';
 
 type Labels = Readonly<Record<string, string>>;
 /** No value leaves the series out. */

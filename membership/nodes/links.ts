@@ -12,8 +12,8 @@ import { Failure, type Logger, messageOf, systemClock } from '#common';
 import { Asking, lastingFingerprint } from '#wire';
 import { type ClusterMap, encodeMap } from '../cluster-map.ts';
 import type { Membership, Told } from '../membership.ts';
+import { PeerWork } from '../status/peer-work.ts';
 import { abilities, ProgramIdentity, releaseMismatch, releaseOf, version } from '../version.ts';
-import { PeerWork } from './peer-work.ts';
 
 export const nodeAlpn = {
   node: 'pileus-node/1',

@@ -11,10 +11,10 @@ import {
 } from '#common';
 import { type CallHandler, nodeServerName, serveCalls, type TlsIdentity } from '#wire';
 import { type ClusterMap, decodeMap } from '../cluster-map.ts';
+import { workCalls } from '../status/peer-work.ts';
 import { abilities, ProgramIdentity, releaseMismatch, releaseOf, versionFor } from '../version.ts';
 import { nodeAlpn } from './links.ts';
 import { Outage } from './outage.ts';
-import { workCalls } from './peer-work.ts';
 
 export interface ClusterPort {
   readonly host: string;

@@ -4,9 +4,9 @@ import type { ShardState } from '#objects';
 import type { RegionLine } from '#replicator/regions/region-lines';
 import type { DeviceState, DiskHealth, DiskStatus } from '#wire';
 import type { PublishedEndpoints } from '../endpoints.ts';
-import type { NodeJob, NodeWork } from '../nodes/peer-work.ts';
 import type { RingProgress } from '../ring/ring-change.ts';
 import type { CapacityLine, MachineLine, RedundancyLine, RingRegionLine } from './machine-types.ts';
+import type { NodeJob, NodeWork } from './peer-work.ts';
 
 export interface ServiceLine {
   readonly name: string;

@@ -4,8 +4,8 @@ import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
 import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';
 import { type Membership, nodeName } from '../membership.ts';
-import type { NodeJob } from '../nodes/peer-work.ts';
 import type { DeviceCondition, DeviceLine } from './cloud-status.ts';
+import type { NodeJob } from './peer-work.ts';
 
 export interface DeviceParts {
   readonly membership: Pick<Membership, 'view' | 'devices' | 'nodeOf'>;

@@ -1,6 +1,6 @@
 /** Background work that keeps failing, as a line among the problems of `status`. */
 import { printable } from '#common';
-import type { NodeWork } from '../nodes/peer-work.ts';
+import type { NodeWork } from './peer-work.ts';
 
 export function workProblem(work: NodeWork): string {
   const { name, subject, node, since, failures, lastError, remedy } = work;

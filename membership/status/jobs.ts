@@ -1,7 +1,7 @@
 /** The background jobs of a process, as `status` lists them. */
 import { type JobStatus, mergeJobs, printable } from '#common';
 import { deviceName } from '../device-ids.ts';
-import { jobsReportedMax, type NodeJob } from '../nodes/peer-work.ts';
+import { jobsReportedMax, type NodeJob } from './peer-work.ts';
 
 const subjectLengthMax = 200;
 

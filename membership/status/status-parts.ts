@@ -1,8 +1,8 @@
 /** The parts of `status` that services and roles contribute. */
 
-import type { NodeJob } from '../nodes/peer-work.ts';
 import type { CloudStatus, MissingRequirement, ProcessLine, ServiceLine } from './cloud-status.ts';
 import type { MachineReport } from './machine-types.ts';
+import type { NodeJob } from './peer-work.ts';
 
 /** The control plane's part of `status`. */
 export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datapaths'> {

@@ -8,7 +8,7 @@ import { meterWork } from '#server/data-plane/work-metrics';
 import type { DeviceStatus, DiskStatus } from '#wire';
 import { World } from '../../replicator/devices/testing/world.ts';
 import { meterDisks } from '../disks/disk-metrics.ts';
-import type { NodeWork } from '../nodes/peer-work.ts';
+import type { NodeWork } from './peer-work.ts';
 import { joinStatus } from './status-parts.ts';
 import { type StatusParts, watchStatus } from './watch-status.ts';
 

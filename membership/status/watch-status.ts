@@ -8,7 +8,6 @@ import { findLostDevices } from '../disks/lost-devices.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';
 import type { Membership } from '../membership.ts';
 import type { Links } from '../nodes/links.ts';
-import type { NodeJob, NodeWork } from '../nodes/peer-work.ts';
 import { weightedDevices, widthProblems } from '../ring/code-width.ts';
 import type { RingProgress } from '../ring/ring-change.ts';
 import { version } from '../version.ts';
@@ -25,6 +24,7 @@ import {
 import { workProblem } from './failing-work.ts';
 import { machineProblems, placementProblems } from './machine-problems.ts';
 import { type MachineStatus, machineStatus } from './machine-status.ts';
+import type { NodeJob, NodeWork } from './peer-work.ts';
 import { downServices, outageText } from './service-problems.ts';
 import type { ControlStatus } from './status-parts.ts';
 
