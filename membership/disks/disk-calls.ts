@@ -20,8 +20,6 @@ import type { DataFolder } from '../folder/data-folder.ts';
 import { type Membership, nodeName, noSuchDevice } from '../membership.ts';
 import type { DeviceLine } from '../status/cloud-status.ts';
 import { deviceLines } from '../status/device-status.ts';
-import { checkRelink, examineFolder, type FolderFacts, relink } from './device-folder.ts';
-import { forgetMount } from './expected-mounts.ts';
 import {
   checkAcceptable,
   checkMayReplace,
@@ -29,7 +27,9 @@ import {
   getDevice,
   planLoss,
   type RingState,
-} from './lost-devices.ts';
+} from '../status/lost-devices.ts';
+import { checkRelink, examineFolder, type FolderFacts, relink } from './device-folder.ts';
+import { forgetMount } from './expected-mounts.ts';
 import type { OwnDevices } from './own-devices.ts';
 
 type ControllerCall = 'disk-check' | 'disk-changed';

@@ -4,7 +4,6 @@ import type { Cluster, Code } from '#cluster';
 import { checksumImplementations, isFailure, messageOf, systemClock, unlessLate } from '#common';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
-import { findLostDevices } from '../disks/lost-devices.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';
 import type { Membership } from '../membership.ts';
 import type { Links } from '../nodes/links.ts';
@@ -22,6 +21,7 @@ import {
   withRebuilds,
 } from './device-status.ts';
 import { workProblem } from './failing-work.ts';
+import { findLostDevices } from './lost-devices.ts';
 import { machineProblems, placementProblems } from './machine-problems.ts';
 import { type MachineStatus, machineStatus } from './machine-status.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';

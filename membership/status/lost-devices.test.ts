@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildRing, parseRingSpec } from '#ring';
-import type { DeviceLine } from '../status/cloud-status.ts';
+import type { DeviceLine } from './cloud-status.ts';
 import { checkMayReplace, checkMayStopDevice, findLostDevices, planLoss } from './lost-devices.ts';
 
 const lines = {

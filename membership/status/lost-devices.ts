@@ -4,9 +4,9 @@ import { Failure } from '#common';
 import type { RingView } from '#ring';
 import { noSuchDevice } from '../membership.ts';
 import { weightedDevices } from '../ring/code-width.ts';
-import type { DeviceLine, LossReport } from '../status/cloud-status.ts';
-import { acceptLossCommand } from '../status/device-problems.ts';
-import { exposureOf } from '../status/ring-exposure.ts';
+import type { DeviceLine, LossReport } from './cloud-status.ts';
+import { acceptLossCommand } from './device-problems.ts';
+import { exposureOf } from './ring-exposure.ts';
 
 export interface RingState {
   readonly view: RingView;
