@@ -15,9 +15,9 @@ import {
 } from 'node:tls';
 import { type Address, type Logger, messageOf, systemNet } from '#common';
 import { lastingFingerprint, type TlsIdentity } from '#wire';
+import type { HostSessions } from '../cluster-port.ts';
+import { alpn, memberServerName } from '../cluster-port.ts';
 import type { MemberSlot } from '../members/member-slot.ts';
-import type { HostSessions } from './protocols.ts';
-import { alpn, memberServerName } from './protocols.ts';
 
 export interface ListenerParts {
   readonly address: Address;

@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { MetadataQuestion } from '#cloud/network';
 import { type Logger, messageOf } from '#common';
-import { metadataPath } from './protocols.ts';
+import { metadataPath } from '../cluster-port.ts';
 
 export function metadataRelay(connect: () => Promise<Duplex>, log: Logger) {
   return (guest: MetadataQuestion, request: IncomingMessage, response: ServerResponse): void => {

@@ -7,11 +7,11 @@ import type { Networks } from '#cloud/network';
 import { Failure, isFailure, joinStreams, messageOf, systemClock } from '#common';
 import type { Compute, ComputeHost } from '#compute-hooks';
 import { Asking } from '#wire';
+import { alpn, type HostConnection, type KnownHost, metadataPath } from '../cluster-port.ts';
 import type { MembershipContext } from '../context.ts';
 import { PeerWork } from '../status/peer-work.ts';
 import { lastUnnumberedRelease, ProgramIdentity, releaseMismatch, releaseOf } from '../version.ts';
 import type { MemberHost, MemberHosts } from './members/member-hosts.ts';
-import { alpn, type HostConnection, type KnownHost, metadataPath } from './protocols.ts';
 import { hostTag } from './registry.ts';
 
 export interface SessionParts {

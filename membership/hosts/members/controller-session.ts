@@ -2,9 +2,9 @@
 import type { Duplex } from 'node:stream';
 import { Failure, messageOf, systemClock, type Timer } from '#common';
 import { type CallHandler, serveCalls } from '#wire';
+import { alpn } from '../../cluster-port.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { type Greeting, readGreeting } from '../greeting.ts';
-import { alpn } from '../protocols.ts';
 
 type Calls = Readonly<Record<string, CallHandler>>;
 

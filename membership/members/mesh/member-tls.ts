@@ -3,9 +3,9 @@ import { connect, createSecureContext, type SecureContext, type TLSSocket } from
 import { Failure, messageOf, systemClock } from '#common';
 import type { CertificateAndKey, TlsIdentity } from '#wire';
 import { readLine } from '#wire/rpc/read-line';
+import { alpn, memberServerName } from '../../cluster-port.ts';
 import type { MembershipContext } from '../../context.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
-import { alpn, memberServerName } from '../../hosts/protocols.ts';
 import { addressOf } from '../../ports.ts';
 import { ensureCertificate, ensureClusterCa } from '../../tls/certificates.ts';
 import type { Member } from '../member-interfaces.ts';
