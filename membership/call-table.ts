@@ -13,7 +13,7 @@ import {
   takes,
 } from '#wire/operator/call-table';
 import type { Progress } from '#wire/operator/protocol';
-import type { UpgradeReport } from './maintenance/planned-work.ts';
+import type { UpgradeReport } from './record/planned-work.ts';
 import type { RingProgress } from './ring/ring-change.ts';
 import { RingChangeRequest, type RingPlan } from './ring/ring-plan.ts';
 import type { LossReport } from './status/cloud-status.ts';

@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { Gate, Gauge, repeat, systemClock } from '#common';
 import type { MemberRole } from '../members/member-interfaces.ts';
+import { findOutOfService } from '../record/planned-work.ts';
 import { joinStatus } from '../status/status-parts.ts';
 import { AutomaticDrain } from './drain/automatic-drain.ts';
 import { Maintenance } from './maintenance.ts';
-import { findOutOfService } from './planned-work.ts';
 import { RollingUpgrade } from './upgrade/rolling-upgrade.ts';
 import { stageUpgrade } from './upgrade/stage-upgrade.ts';
 import { offerAgent } from './upgrade/upgrade-agent.ts';

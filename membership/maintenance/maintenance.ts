@@ -2,16 +2,16 @@
 import { Failure, systemClock } from '#common';
 import type { MembershipArguments, MembershipResult } from '../call-table.ts';
 import type { MemberContext } from '../members/member-interfaces.ts';
-import { getMachine } from '../status/machine-problems.ts';
-import type { MaintenanceLine } from '../status/machine-types.ts';
-import type { ControlStatus } from '../status/status-parts.ts';
-import { asPending, handOver, whyNeeded } from './handover.ts';
 import {
   findMaintenance,
   type MaintenanceEntry,
   maintenanceKey,
   refuseOtherWork,
-} from './planned-work.ts';
+} from '../record/planned-work.ts';
+import { getMachine } from '../status/machine-problems.ts';
+import type { MaintenanceLine } from '../status/machine-types.ts';
+import type { ControlStatus } from '../status/status-parts.ts';
+import { asPending, handOver, whyNeeded } from './handover.ts';
 
 export class Maintenance {
   private readonly member: MemberContext;

@@ -6,7 +6,6 @@
  */
 import assert from 'node:assert/strict';
 import { Failure, messageOf, startWorker, systemClock, Undo } from '#common';
-import { findOutOfService } from '#membership/maintenance/planned-work';
 import { watchClusterWork } from '#membership/members/controller/cluster-work';
 import { ControllerClient } from '#membership/members/controller/controller-client';
 import { memberCalls } from '#membership/members/controller/member-calls';
@@ -28,6 +27,7 @@ import type { MemberHooks } from '#membership/members/member-slot';
 import { openMemberStorage, type ServeDevices } from '#membership/members/member-storage';
 import { ensureMemberCertificate } from '#membership/members/mesh/member-tls';
 import { openSharedState } from '#membership/members/shared-state';
+import { findOutOfService } from '#membership/record/planned-work';
 import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';

@@ -10,8 +10,8 @@ import {
   ProcessGuard,
 } from '#compute-hooks/member';
 import { guestsFolder } from '../../folder/data-folder.ts';
-import { findMaintenance } from '../../maintenance/planned-work.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
+import { findMaintenance } from '../../record/planned-work.ts';
 
 interface LeaseCalls extends Pick<LeaseHolder, 'readmit'> {
   renewed(id: string, lease: Lease): Promise<void>;

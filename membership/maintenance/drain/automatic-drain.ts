@@ -12,10 +12,10 @@ import type { ClusterNode } from '../../cluster-map.ts';
 import { deviceName } from '../../device-ids.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { hasQuorum } from '../../members/voters.ts';
+import { findOutOfService } from '../../record/planned-work.ts';
 import type { DeviceLine } from '../../status/cloud-status.ts';
 import type { DrainLine } from '../../status/machine-types.ts';
 import type { ControlStatus } from '../../status/status-parts.ts';
-import { findOutOfService } from '../planned-work.ts';
 import {
   type DeviceSpace,
   findCodeObstacle,

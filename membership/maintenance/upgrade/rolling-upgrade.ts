@@ -1,8 +1,6 @@
 /** Runs the steps of a rolling upgrade on the controller, and stores each in the cluster record for the next one. */
 import { Failure, systemClock } from '#common';
 import type { MemberContext } from '../../members/member-interfaces.ts';
-import type { ControlStatus } from '../../status/status-parts.ts';
-import { asPending, handOver, whyNeeded } from '../handover.ts';
 import {
   findUpgrade,
   refuseOtherWork,
@@ -10,7 +8,9 @@ import {
   type UpgradeReport,
   type UpgradeRequest,
   upgradeKey,
-} from '../planned-work.ts';
+} from '../../record/planned-work.ts';
+import type { ControlStatus } from '../../status/status-parts.ts';
+import { asPending, handOver, whyNeeded } from '../handover.ts';
 import { cannotUpgrade } from './installation.ts';
 import { agentOf } from './upgrade-agent.ts';
 import { planUpgrade, runStep, type UpgradeCluster } from './upgrade-steps.ts';

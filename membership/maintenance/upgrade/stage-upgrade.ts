@@ -10,7 +10,7 @@ import {
   type Release,
   refuseOtherWork,
   type UpgradeRequest,
-} from '../planned-work.ts';
+} from '../../record/planned-work.ts';
 import { cannotUpgrade } from './installation.ts';
 import { agentOf, digestOf, ownInstallation } from './upgrade-agent.ts';
 

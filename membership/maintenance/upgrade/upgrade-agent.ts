@@ -6,8 +6,8 @@ import { pipeline } from 'node:stream/promises';
 import { messageOf } from '#common';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import type { Program } from '../../members/member-parts.ts';
+import type { Release } from '../../record/planned-work.ts';
 import { acceptsVersion, version } from '../../version.ts';
-import type { Release } from '../planned-work.ts';
 import { cannotUpgrade, Installation } from './installation.ts';
 
 export interface InstallState {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { UpgradeEntry } from '../planned-work.ts';
+import type { UpgradeEntry } from '../../record/planned-work.ts';
 import { planUpgrade, runStep, type UpgradeCluster } from './upgrade-steps.ts';
 
 const request = { attempt: '1', target: 'new', release: null, allowDowntime: false, timeoutS: 1 };

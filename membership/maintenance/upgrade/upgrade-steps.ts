@@ -7,8 +7,9 @@
  *  4. restart: after steps 1 and 2 are confirmed again, it starts the installed program.
  *  5. verify: it has caught up, and the cloud has no new problem.
  */
+
+import type { UpgradeEntry, UpgradeRequest } from '../../record/planned-work.ts';
 import type { CloudStatus } from '../../status/cloud-status.ts';
-import type { UpgradeEntry, UpgradeRequest } from '../planned-work.ts';
 import type { UpgradeAgent } from './upgrade-agent.ts';
 
 type Health = Pick<CloudStatus, 'healthy' | 'problems'> & {

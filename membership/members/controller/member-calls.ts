@@ -10,7 +10,6 @@ import type {
 } from '../../call-table.ts';
 import { deviceName } from '../../device-ids.ts';
 import { checkPlace, linkDevice } from '../../folder/link-device.ts';
-import { findMaintenance } from '../../maintenance/planned-work.ts';
 import { addressOf } from '../../ports.ts';
 import {
   type MemberDevice,
@@ -18,6 +17,7 @@ import {
   withMember,
   withoutMembers,
 } from '../../record/cluster-record.ts';
+import { findMaintenance } from '../../record/planned-work.ts';
 import { newDevice, ringChangeRunning, withDevices } from '../../ring/ring-calls.ts';
 import { findUnhealthy } from '../../ring/unhealthy-devices.ts';
 import { version } from '../../version.ts';

@@ -1,0 +1,83 @@
+/** Maintenance and rolling upgrades as the cluster record stores them (docs/formats/cluster-record.md). */
+import { Failure } from '#common/failure';
+import type { SharedState } from '../members/member-interfaces.ts';
+import type { MachineKind } from '../status/machine-types.ts';
+
+export interface MaintenanceEntry {
+  readonly machine: string;
+  readonly kind: MachineKind;
+  readonly state: 'entering' | 'active';
+  readonly since: string;
+  readonly reason: string | null;
+  readonly leaveServers: boolean;
+}
+
+export interface Release {
+  readonly kind: 'git' | 'debian' | 'npm';
+  /** A commit, or the SHA-256 of a package. */
+  readonly id: string;
+}
+
+export type UpgradeStep = 'check' | 'handover' | 'install' | 'restart' | 'verify';
+
+export interface UpgradeRequest {
+  /** Random, and new each time that the command is typed. */
+  readonly attempt: string;
+  /** A digest of the program and the settings. A failed upgrade continues only towards the same target. */
+  readonly target: string;
+  /** Null restarts the program that is installed. */
+  readonly release: Release | null;
+  readonly allowDowntime: boolean;
+  readonly timeoutS: number;
+}
+
+export interface UpgradeEntry extends UpgradeRequest {
+  readonly state: 'running' | 'failed' | 'done';
+  readonly done: readonly string[];
+  /** `step` applies to the first. */
+  readonly remaining: readonly string[];
+  readonly step: UpgradeStep;
+  /** When the step began. Stored, so that a controller that keeps restarting still times out. */
+  readonly sinceUs?: number;
+  /** That member's launch ID before its restart. */
+  readonly launch?: string;
+  /** The cloud's problems before the upgrade, which do not stop it. */
+  readonly knownProblems: readonly string[];
+  readonly failure?: string;
+}
+
+export interface UpgradeReport
+  extends Pick<UpgradeEntry, 'state' | 'done' | 'remaining' | 'step' | 'release'> {
+  readonly text: string;
+}
+
+type Values = Pick<SharedState, 'get'>;
+
+export const maintenanceKey = 'maintenance';
+export const upgradeKey = 'rolling-upgrade';
+
+// The record has a checksum, and only this module writes these values.
+export const findMaintenance = (shared: Values): MaintenanceEntry | undefined =>
+  shared.get(maintenanceKey) as MaintenanceEntry | undefined;
+export const findUpgrade = (shared: Values): UpgradeEntry | undefined =>
+  shared.get(upgradeKey) as UpgradeEntry | undefined;
+
+/** The machine that is about to stop, or has. It gives up the virtual IP, fails the load balancer's health check, and is not drained. */
+export function findOutOfService(shared: Values): string | undefined {
+  const upgrade = findUpgrade(shared);
+  if (upgrade?.state !== 'running') return findMaintenance(shared)?.machine;
+  return ['check', 'verify'].includes(upgrade.step) ? undefined : upgrade.remaining[0];
+}
+
+/** Invariant: at most one machine is out of service, so the forecast for a single loss decides whether it may be. */
+export function refuseOtherWork(shared: Values): void {
+  const { machine } = findMaintenance(shared) ?? {};
+  if (machine !== undefined) {
+    const message = `Machine ${machine} is in maintenance. End that first: pileus maintenance end ${machine}`;
+    throw new Failure('conflict', 'in-maintenance', message);
+  }
+  if (findUpgrade(shared)?.state !== 'running') return;
+  const message =
+    'A rolling upgrade or restart is in progress. Wait for it, or run pileus upgrade --abort';
+  throw new Failure('conflict', 'upgrade-running', message);
+}
