@@ -14,8 +14,6 @@ import type { MemberContext } from '../../members/member-interfaces.ts';
 import { hasQuorum } from '../../members/voters.ts';
 import { findOutOfService } from '../../record/planned-work.ts';
 import type { DeviceLine } from '../../status/cloud-status.ts';
-import type { DrainLine } from '../../status/machine-types.ts';
-import type { ControlStatus } from '../../status/status-parts.ts';
 import {
   type DeviceSpace,
   findCodeObstacle,
@@ -23,7 +21,9 @@ import {
   findSpaceObstacle,
   reweigh,
   type Weights,
-} from './drain-obstacles.ts';
+} from '../../status/drain-obstacles.ts';
+import type { DrainLine } from '../../status/machine-types.ts';
+import type { ControlStatus } from '../../status/status-parts.ts';
 import { type DrainMachine, type DrainPlan, planDrain } from './plan-drain.ts';
 
 interface SpaceCalls {

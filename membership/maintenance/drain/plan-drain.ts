@@ -1,6 +1,7 @@
 /** Decides which machine is drained, which gets its weights back, and what `status` says of each. Pure. */
+
+import type { Weights } from '../../status/drain-obstacles.ts';
 import type { DrainLine } from '../../status/machine-types.ts';
-import type { Weights } from './drain-obstacles.ts';
 
 export interface DrainDevice {
   readonly id: number;

@@ -2,8 +2,8 @@
 import { isFailure, systemClock, unlessLate } from '#common';
 import type { Ring } from '#ring';
 import { deviceName } from '../../device-ids.ts';
-import { type DeviceSpace, findSpaceObstacle } from '../../maintenance/drain/drain-obstacles.ts';
 import { type Membership, nodeName } from '../../membership.ts';
+import { type DeviceSpace, findSpaceObstacle } from '../../status/drain-obstacles.ts';
 
 const answerMsMax = 3_000;
 

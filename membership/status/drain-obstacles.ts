@@ -8,8 +8,8 @@ import {
   type RingDevice,
   redundantDomainsMin,
 } from '#ring';
-import type { DeviceLine } from '../../status/cloud-status.ts';
-import { exposureOf } from '../../status/ring-exposure.ts';
+import type { DeviceLine } from './cloud-status.ts';
+import { exposureOf } from './ring-exposure.ts';
 
 /** By ring ID. */
 export type Weights = Readonly<Record<number, number>>;
