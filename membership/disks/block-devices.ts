@@ -6,7 +6,7 @@ import { promises as fs } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { systemCodeOf } from '#common';
 import type { Drive } from '#wire';
-import type { Mount } from './mount-table.ts';
+import type { Mount } from '../folder/mount-table.ts';
 
 export interface BlockDevices {
   readonly blockDevice?: string;

@@ -2,8 +2,8 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { findMount } from '../folder/mount-table.ts';
 import { findBlockDevices } from './block-devices.ts';
-import { findMount } from './mount-table.ts';
 import { runSmartctl, withSmart } from './smart.ts';
 
 const root = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'pileus-sysfs-')));

@@ -1,8 +1,8 @@
 /** The facts about one file system. They are collected in the background, and read from memory. */
 import type { Clock, Logger, Timer } from '#common';
 import type { DiskFacts } from '#storage-node';
+import type { Mount } from '../folder/mount-table.ts';
 import { findBlockDevices } from './block-devices.ts';
-import type { Mount } from './mount-table.ts';
 import { findSmartctl, runSmartctl, withSmart } from './smart.ts';
 
 export interface InventoryParts {

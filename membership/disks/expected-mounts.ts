@@ -5,8 +5,8 @@
 import * as fs from 'node:fs/promises';
 import { Failure, replaceWhole, systemDisk } from '#common';
 import type { DataFolder } from '../folder/data-folder.ts';
+import { contains, findMount } from '../folder/mount-table.ts';
 import { ifReadable } from './block-devices.ts';
-import { contains, findMount } from './mount-table.ts';
 
 const recordOf = (folder: DataFolder, name: string) => folder.path('ring', 'mount-points', name);
 
