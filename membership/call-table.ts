@@ -13,11 +13,14 @@ import {
   takes,
 } from '#wire/operator/call-table';
 import type { Progress } from '#wire/operator/protocol';
-import type { UpgradeReport } from './record/planned-work.ts';
-import type { RingProgress } from './ring/ring-change.ts';
-import { RingChangeRequest, type RingPlan } from './ring/ring-plan.ts';
-import type { LossReport } from './status/cloud-status.ts';
-import type { MaintenanceLine } from './status/machine-types.ts';
+import {
+  type LossReport,
+  type MaintenanceLine,
+  RingChangeRequest,
+  type RingPlan,
+  type RingProgress,
+  type UpgradeReport,
+} from './call-types.ts';
 
 type Table = typeof membershipCallTable;
 export type MembershipHandlers<Prefix extends string = ''> = HandlersOf<Table, Prefix>;

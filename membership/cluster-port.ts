@@ -11,7 +11,8 @@
  *   pileus-member-join/1   a machine with a member's token
  */
 import type { Duplex } from 'node:stream';
-import { nodeAlpn } from './nodes/links.ts';
+import type { ConnectionOptions } from 'node:tls';
+import { nodeServerName } from '#wire';
 
 export const alpn = {
   host: 'pileus-host/1',
@@ -20,7 +21,9 @@ export const alpn = {
   http: 'http/1.1',
   member: 'pileus-member/1',
   memberJoin: 'pileus-member-join/1',
-  ...nodeAlpn,
+  node: 'pileus-node/1',
+  join: 'pileus-join/1',
+  renew: 'pileus-renew/1',
 } as const;
 
 /** Under this server name the port shows the member's own certificate. */
@@ -46,4 +49,13 @@ export interface HostSessions {
   /** The compute host that was last given the certificate with this fingerprint. */
   findHost(fingerprint: string): Promise<KnownHost | undefined>;
   takeHost(connection: HostConnection, socket: Duplex): void;
+}
+
+export interface ClusterPort {
+  readonly host: string;
+  readonly port: number;
+}
+
+export function tlsTo({ host, port }: ClusterPort, authority: string): ConnectionOptions {
+  return { host, port, ca: authority, servername: nodeServerName, minVersion: 'TLSv1.3' };
 }

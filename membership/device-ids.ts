@@ -7,6 +7,8 @@ import { changeIn } from './folder/change-file.ts';
 import { type DataFolder, writePrivate } from './folder/data-folder.ts';
 import { readDevicesInUse } from './folder/devices-in-use.ts';
 
+export { deviceName } from './folder/device-name.ts';
+
 /** For machines and disks that come at once: what one of them was given is in no map yet when the next one asks. */
 export class DeviceIds {
   private readonly folder: DataFolder;
@@ -46,8 +48,4 @@ function traces(folder: DataFolder): number[] {
       Number(/^d([1-9][0-9]{0,4})$/.exec(name)?.[1] ?? 0),
     ),
   ];
-}
-
-export function deviceName(id: number): string {
-  return `d${id + 1}`;
 }

@@ -15,8 +15,8 @@ import { type Clock, Failure, KeyedLocks, type Logger, systemClock, unlessLate }
 import type { Replicator } from '#replicator';
 import type { Progress } from '#wire/operator/protocol';
 import type { MembershipArguments, MembershipHandlers, MembershipResult } from '../call-table.ts';
-import { deviceName } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
+import { deviceName } from '../folder/device-name.ts';
 import { type Membership, nodeName, noSuchDevice } from '../membership.ts';
 import type { DeviceLine } from '../status/cloud-status.ts';
 import { deviceLines } from '../status/device-status.ts';

@@ -2,8 +2,8 @@
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Failure, ifThere } from '#common';
-import { deviceName } from '../device-ids.ts';
 import { type DataFolder, syncFolder } from './data-folder.ts';
+import { deviceName } from './device-name.ts';
 import { isMounted } from './mounts.ts';
 
 export interface NewPlace {

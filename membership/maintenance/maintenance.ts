@@ -1,6 +1,7 @@
 /** Maintenance of one machine. Each pass follows from the cluster record alone, so the next controller continues it. */
 import { Failure, systemClock } from '#common';
 import type { MembershipArguments, MembershipResult } from '../call-table.ts';
+import type { MaintenanceLine } from '../call-types.ts';
 import type { MemberContext } from '../members/member-interfaces.ts';
 import {
   findMaintenance,
@@ -9,7 +10,6 @@ import {
   refuseOtherWork,
 } from '../record/planned-work.ts';
 import { getMachine } from '../status/machine-problems.ts';
-import type { MaintenanceLine } from '../status/machine-types.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
 import { asPending, handOver, whyNeeded } from './handover.ts';
 

@@ -12,14 +12,13 @@ import { Value } from 'typebox/value';
 import { stringify } from 'yaml';
 import { Failure, messageOf, silentLogger, systemClock } from '#common';
 import { serveCalls } from '#wire';
-import { deviceName } from '../device-ids.ts';
+import { alpn, tlsTo } from '../cluster-port.ts';
 import { dataFolder, writePrivate } from '../folder/data-folder.ts';
+import { deviceName } from '../folder/device-name.ts';
 import { linkDevice } from '../folder/link-device.ts';
 import { fingerprintOf } from '../tls/certificates.ts';
 import { version } from '../version.ts';
 import { type Invitation, parseToken } from './join-tokens.ts';
-import { nodeAlpn } from './links.ts';
-import { tlsTo } from './node-link.ts';
 
 export interface JoinOptions {
   readonly data: string;
@@ -49,7 +48,7 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
     throw new Failure('conflict', 'joined-already', message);
   }
   const controller = { host, port };
-  const socket = await connectTrusted({ ...controller, authority }, nodeAlpn.join);
+  const socket = await connectTrusted({ ...controller, authority }, alpn.join);
   const ownHost = options.host ?? socket.localAddress;
   let refused: string | undefined;
   const calls = {

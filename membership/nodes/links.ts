@@ -15,12 +15,6 @@ import type { Membership, Told } from '../membership.ts';
 import { PeerWork } from '../status/peer-work.ts';
 import { abilities, ProgramIdentity, releaseMismatch, releaseOf, version } from '../version.ts';
 
-export const nodeAlpn = {
-  node: 'pileus-node/1',
-  join: 'pileus-join/1',
-  renew: 'pileus-renew/1',
-} as const;
-
 const Hello = Type.Object({
   name: Type.String({ minLength: 1, maxLength: 63 }),
   role: Type.Union([Type.Literal('storage'), Type.Literal('front')]),

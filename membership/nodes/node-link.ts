@@ -1,5 +1,5 @@
 /** A node's connection to the controller, which reconnects indefinitely and receives cluster maps. */
-import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Value } from 'typebox/value';
 import {
   type Failure,
@@ -9,17 +9,14 @@ import {
   type Undo,
   type WorkHealth,
 } from '#common';
-import { type CallHandler, nodeServerName, serveCalls, type TlsIdentity } from '#wire';
+import { type CallHandler, serveCalls, type TlsIdentity } from '#wire';
 import { type ClusterMap, decodeMap } from '../cluster-map.ts';
+import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
 import { workCalls } from '../status/peer-work.ts';
 import { abilities, ProgramIdentity, releaseMismatch, releaseOf, versionFor } from '../version.ts';
-import { nodeAlpn } from './links.ts';
 import { Outage } from './outage.ts';
 
-export interface ClusterPort {
-  readonly host: string;
-  readonly port: number;
-}
+export { type ClusterPort, tlsTo } from '../cluster-port.ts';
 
 export interface NodeLinkParts {
   readonly name: string;
@@ -97,10 +94,6 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
   }
 }
 
-export function tlsTo({ host, port }: ClusterPort, authority: string): ConnectionOptions {
-  return { host, port, ca: authority, servername: nodeServerName, minVersion: 'TLSv1.3' };
-}
-
 function joined(
   controller: ClusterPort,
   tls: TlsIdentity,
@@ -111,7 +104,7 @@ function joined(
       ...tlsTo(controller, tls.authority),
       cert: tls.certificate,
       key: tls.key,
-      ALPNProtocols: [nodeAlpn.node],
+      ALPNProtocols: [alpn.node],
     });
     const giveUp = () => socket.destroy(new Error('closing'));
     signal.addEventListener('abort', giveUp, { once: true });

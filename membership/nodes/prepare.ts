@@ -5,8 +5,8 @@ import { stringify } from 'yaml';
 import { Failure, type Random, randomUuid, systemClock } from '#common';
 import { buildClusterRing, encodeRingFile, parseRingSpec } from '#ring';
 import { createAuthority, issueCertificate } from '#wire';
-import { deviceName } from '../device-ids.ts';
 import { randomSecret, writePrivate } from '../folder/data-folder.ts';
+import { deviceName } from '../folder/device-name.ts';
 import { portOf } from '../ports.ts';
 import { nodeSocketName } from './node-socket.ts';
 

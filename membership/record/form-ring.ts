@@ -1,8 +1,9 @@
 /** The ring that a set of members should have. Of two machines the first keeps a majority of every partition, so the second may fail. */
 
 import { buildClusterRing, machineOf, type Ring, type RingDevice } from '#ring';
-import { deviceName } from '../device-ids.ts';
+import { deviceName } from '../folder/device-name.ts';
 import { weightedDevices } from '../ring/code-width.ts';
+import { memberOverload } from '../ring/ring-plan.ts';
 import type { MemberEntry } from './cluster-record.ts';
 
 export interface FormOptions {
@@ -20,9 +21,6 @@ export interface FormOptions {
 
 const replicasMin = 3;
 const gib = 2 ** 30;
-/** Spreading over zones comes before balance. */
-export const memberOverload = 10;
-
 /** Undefined if these machines have too few devices for all replicas, or for a spare that may fail. */
 export function formRing(options: FormOptions): Ring | undefined {
   const { ring, goal, members, leaving } = options;

@@ -1,7 +1,9 @@
 /** Maintenance and rolling upgrades as the cluster record stores them (docs/formats/cluster-record.md). */
 import { Failure } from '#common/failure';
-import type { SharedState } from '../members/member-interfaces.ts';
+import type { Release, UpgradeStep } from '../call-types.ts';
 import type { MachineKind } from '../status/machine-types.ts';
+
+export type { UpgradeReport } from '../call-types.ts';
 
 export interface MaintenanceEntry {
   readonly machine: string;
@@ -11,14 +13,6 @@ export interface MaintenanceEntry {
   readonly reason: string | null;
   readonly leaveServers: boolean;
 }
-
-export interface Release {
-  readonly kind: 'git' | 'debian' | 'npm';
-  /** A commit, or the SHA-256 of a package. */
-  readonly id: string;
-}
-
-export type UpgradeStep = 'check' | 'handover' | 'install' | 'restart' | 'verify';
 
 export interface UpgradeRequest {
   /** Random, and new each time that the command is typed. */
@@ -46,12 +40,9 @@ export interface UpgradeEntry extends UpgradeRequest {
   readonly failure?: string;
 }
 
-export interface UpgradeReport
-  extends Pick<UpgradeEntry, 'state' | 'done' | 'remaining' | 'step' | 'release'> {
-  readonly text: string;
+interface Values {
+  get(key: string): unknown;
 }
-
-type Values = Pick<SharedState, 'get'>;
 
 export const maintenanceKey = 'maintenance';
 export const upgradeKey = 'rolling-upgrade';

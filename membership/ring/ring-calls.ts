@@ -4,14 +4,15 @@ import type { Replicator } from '#replicator';
 import { machineOf, Ring, type RingDevice } from '#ring';
 import type { DeviceService } from '#wire';
 import type { MembershipArguments, MembershipHandlers } from '../call-table.ts';
+import type { RingChangeRequest } from '../call-types.ts';
 import type { DeviceIds } from '../device-ids.ts';
-import { deviceName } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
+import { deviceName } from '../folder/device-name.ts';
 import { checkPlace, linkDevice } from '../folder/link-device.ts';
 import { type Membership, nodeName } from '../membership.ts';
 import { checkShrink, policiesLost, weightedDevices } from './code-width.ts';
 import type { RingChange } from './ring-change.ts';
-import { planRing, type RingChangeRequest, targetOf } from './ring-plan.ts';
+import { planRing, targetOf } from './ring-plan.ts';
 import { findUnhealthy } from './unhealthy-devices.ts';
 
 export interface RingCallsParts {

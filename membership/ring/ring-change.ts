@@ -21,10 +21,13 @@ import {
 } from '#common';
 import type { Replicator } from '#replicator';
 import { countWaves, decodeRingFile, encodeRingFile, nextWave, Ring } from '#ring';
+import type { RingProgress } from '../call-types.ts';
 import type { ClusterMap } from '../cluster-map.ts';
-import { deviceName } from '../device-ids.ts';
 import type { ChangeFile, KeptChange } from '../folder/change-file.ts';
+import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
+
+export type { RingProgress } from '../call-types.ts';
 
 export interface RingChangeParts {
   readonly kept: KeptChange;
@@ -32,22 +35,6 @@ export interface RingChangeParts {
   readonly replicator: Replicator;
   readonly partitionsMax: number;
   readonly log: Logger;
-}
-
-export interface RingProgress {
-  readonly state: ChangeFile['state'] | 'none' | 'paused';
-  readonly epoch: number;
-  readonly wave: number;
-  readonly waves: number;
-  /** Of the wave that runs. */
-  readonly settled: number;
-  readonly partitions: number;
-  readonly moved_bytes: number;
-  readonly planned_bytes: number;
-  readonly started_at: string | null;
-  readonly ended_at: string | null;
-  readonly waits_for: readonly string[];
-  readonly last_error: string | null;
 }
 
 interface PlannedChange {

@@ -1,5 +1,3 @@
-/** Turns a requested ring change into a target ring and a plan of moves. */
-import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
 import type { Replicator } from '#replicator';
 import {
@@ -11,63 +9,13 @@ import {
   type Ring,
   type RingDevice,
 } from '#ring';
-import { memberOverload } from '../record/form-ring.ts';
+import type { RingChangeRequest, RingPlan } from '../call-types.ts';
 import type { UnhealthyDevices } from './unhealthy-devices.ts';
 
-const DeviceName = Type.String({ pattern: '^d[1-9][0-9]{0,4}$' });
+export type { RingChangeRequest, RingPlan } from '../call-types.ts';
 
-export const RingChangeRequest = Type.Object({
-  /** By device name; 0 drains it. */
-  weights: Type.Record(DeviceName, Type.Number({ minimum: 0, maximum: 1e9 })),
-  /** Are to be gone from the ring, drained or not. */
-  remove: Type.Array(DeviceName, { maxItems: 1000 }),
-  replicas: Type.Optional(Type.Number({ minimum: 1, maximum: 16 })),
-  overload: Type.Optional(Type.Number({ minimum: 0, maximum: 10 })),
-  bytesPerSecond: Type.Optional(Type.Integer({ minimum: 1 })),
-});
-export type RingChangeRequest = Static<typeof RingChangeRequest>;
-
-export interface PlannedDevice {
-  readonly device: string;
-  readonly node: string;
-  readonly region: number;
-  readonly zone: number;
-  readonly weight: number;
-  readonly share_before: number;
-  readonly share_after: number;
-  readonly arriving_bytes: number;
-  readonly leaving_bytes: number;
-}
-
-export interface RingPlan {
-  readonly replicas_moved: number;
-  readonly partitions_touched: number;
-  readonly partitions: number;
-  readonly bytes: number;
-  readonly bytes_per_second: number;
-  readonly seconds: number;
-  readonly waves: number;
-  readonly balance_before: number;
-  readonly balance_after: number;
-  readonly devices: readonly PlannedDevice[];
-  /** Bytes between nodes, as they are copied. */
-  readonly links: readonly { readonly from: string; readonly to: string; readonly bytes: number }[];
-  readonly exposure: {
-    /** Replicas of one partition in motion at a time. */
-    readonly in_motion_max: number;
-    /** While a partition moves it has one owner more, and needs so many of them. */
-    readonly majority_while_moving: number;
-    readonly owners_while_moving: number;
-    /** Partitions with fewer copies than they should have until the change is done: their device is away or goes at once. */
-    readonly short_of_copies: number;
-    /** Devices that do not answer or are being refilled, and why. */
-    readonly unwell: readonly string[];
-    /** Machines that cannot be stopped once it is done, since so many partitions would have no majority without them. */
-    readonly needed: readonly { readonly node: string; readonly partitions: number }[];
-    /** Erasure policies that need more devices than remain. They hold no blobs yet. */
-    readonly policies_unusable: readonly string[];
-  };
-}
+/** Spreading over zones comes before balance. */
+export const memberOverload = 10;
 
 export interface PlanParts {
   readonly ring: Ring;

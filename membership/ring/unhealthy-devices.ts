@@ -1,7 +1,7 @@
 /** Devices that cannot count towards a quorum, each with a reason for error messages. */
 import { messageOf } from '#common';
 import type { DeviceService } from '#wire';
-import { deviceName } from '../device-ids.ts';
+import { deviceName } from '../folder/device-name.ts';
 
 /** By ring id. */
 export type UnhealthyDevices = ReadonlyMap<number, string>;

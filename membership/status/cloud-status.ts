@@ -3,10 +3,12 @@
 import type { ShardState } from '#objects';
 import type { RegionLine } from '#replicator/regions/region-lines';
 import type { DeviceState, DiskHealth, DiskStatus } from '#wire';
+import type { RingProgress } from '../call-types.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';
-import type { RingProgress } from '../ring/ring-change.ts';
 import type { CapacityLine, MachineLine, RedundancyLine, RingRegionLine } from './machine-types.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
+
+export type { LossReport } from '../call-types.ts';
 
 export interface ServiceLine {
   readonly name: string;
@@ -76,20 +78,6 @@ export interface DeviceLine {
   readonly disk?: DiskStatus;
   /** In place of `disk` when the device does not answer: what it last reported to this process. */
   readonly lastDisk?: DiskStatus;
-}
-
-/** What `pileus disk accept-loss` gives up. */
-export interface LossReport {
-  readonly devices: readonly string[];
-  /** Of the ring. */
-  readonly partitions: number;
-  /** With a majority of their replicas on `devices`. */
-  readonly partitionsAtRisk: number;
-  /** Of those, the partitions that have no other replica. */
-  readonly partitionsLost: number;
-  /** Codes such as `4+2`, of which objects may have lost too many fragments. */
-  readonly erasureCodes: readonly string[];
-  readonly accepted: boolean;
 }
 
 /** How whole the copies are. */

@@ -1,6 +1,6 @@
 /** The background jobs of a process, as `status` lists them. */
 import { type JobStatus, mergeJobs, printable } from '#common';
-import { deviceName } from '../device-ids.ts';
+import { deviceName } from '../folder/device-name.ts';
 import { jobsReportedMax, type NodeJob } from './peer-work.ts';
 
 const subjectLengthMax = 200;

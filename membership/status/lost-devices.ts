@@ -2,9 +2,10 @@
 import type { Code } from '#cluster';
 import { Failure } from '#common';
 import type { RingView } from '#ring';
+import type { LossReport } from '../call-types.ts';
 import { noSuchDevice } from '../membership.ts';
 import { weightedDevices } from '../ring/code-width.ts';
-import type { DeviceLine, LossReport } from './cloud-status.ts';
+import type { DeviceLine } from './cloud-status.ts';
 import { acceptLossCommand } from './device-problems.ts';
 import { exposureOf } from './ring-exposure.ts';
 

@@ -1,4 +1,7 @@
 /** The machines of a cloud as `status --json` and the control API show them. */
+import type { MaintenanceLine } from '../call-types.ts';
+
+export type { MaintenanceLine } from '../call-types.ts';
 
 /** `member` runs every role; the others were added with `node add` or `host add`. */
 export type MachineKind = 'member' | 'storage' | 'compute';
@@ -18,15 +21,6 @@ export interface LossForecast {
   /** No consequence is worse than `degraded`. */
   readonly survives: boolean;
   readonly consequences: readonly Consequence[];
-}
-
-export interface MaintenanceLine {
-  /** `active`: the machine may be stopped. */
-  readonly state: 'entering' | 'active';
-  readonly since: string;
-  readonly reason: string | null;
-  /** What it waits for while it is entering. */
-  readonly pending: readonly string[];
 }
 
 /** The automatic drain of a machine that is down, or was. */

@@ -2,8 +2,8 @@
 import * as fs from 'node:fs';
 import { systemClock, unlessLate } from '#common';
 import type { DeviceService } from '#wire';
-import { deviceName } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
+import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
 
 const statMsMax = 300;

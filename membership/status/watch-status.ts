@@ -4,11 +4,10 @@ import type { Cluster, Code } from '#cluster';
 import { checksumImplementations, isFailure, messageOf, systemClock, unlessLate } from '#common';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
+import type { RingProgress } from '../call-types.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';
 import type { Membership } from '../membership.ts';
-import type { Links } from '../nodes/links.ts';
 import { weightedDevices, widthProblems } from '../ring/code-width.ts';
-import type { RingProgress } from '../ring/ring-change.ts';
 import { version } from '../version.ts';
 import { capacityOf } from './capacity.ts';
 import type { CloudStatus, CopiesLine, DeviceLine, ProcessLine } from './cloud-status.ts';
@@ -37,7 +36,7 @@ export interface StatusParts {
   readonly endpoints: PublishedEndpoints;
   readonly replicator: Replicator;
   readonly shards: Pick<ContainerShards, 'moving'>;
-  readonly links: Pick<Links, 'problems'>;
+  readonly links: { problems(): readonly string[] };
   readonly policies: readonly CodingPolicy[];
   failingWork(): Promise<readonly NodeWork[]>;
   /** Without those of other members, which report theirs through `control`. */

@@ -14,9 +14,8 @@ import {
   type Undo,
 } from '#common';
 import { type CertificateAndKey, renewCertificate, type TlsIdentity } from '#wire';
+import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
 import { writePrivate } from '../folder/data-folder.ts';
-import { nodeAlpn } from '../nodes/links.ts';
-import { type ClusterPort, tlsTo } from '../nodes/node-link.ts';
 import { isAuthorityDue, isDue, keepRenewed } from './certificates.ts';
 
 export interface NodeCertificateParts {
@@ -106,7 +105,7 @@ async function ask(controller: ClusterPort, tls: TlsIdentity): Promise<string> {
     ...tlsTo(controller, tls.authority),
     cert: tls.certificate,
     key: tls.key,
-    ALPNProtocols: [nodeAlpn.renew],
+    ALPNProtocols: [alpn.renew],
   });
   socket.setTimeout(answerMsMax, () => socket.destroy(new Error('the controller did not answer')));
   const answer = await text(socket);

@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ifReachable, systemClock } from '#common';
 import type { Ring } from '#ring';
 import type { ClusterNode } from '../../cluster-map.ts';
-import { deviceName } from '../../device-ids.ts';
+import { deviceName } from '../../folder/device-name.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { hasQuorum } from '../../members/voters.ts';
 import { findOutOfService } from '../../record/planned-work.ts';

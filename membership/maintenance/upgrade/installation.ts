@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Failure } from '#common';
 import { operatorEnvironment } from '#common/system/environment';
-import type { Release } from '../../record/planned-work.ts';
+import type { Release } from '../../call-types.ts';
 
 const commandMsMax = 900_000;
 const outputBytesMax = 16 * 1024 ** 2;

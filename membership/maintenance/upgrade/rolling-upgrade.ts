@@ -1,11 +1,11 @@
 /** Runs the steps of a rolling upgrade on the controller, and stores each in the cluster record for the next one. */
 import { Failure, systemClock } from '#common';
+import type { UpgradeReport } from '../../call-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import {
   findUpgrade,
   refuseOtherWork,
   type UpgradeEntry,
-  type UpgradeReport,
   type UpgradeRequest,
   upgradeKey,
 } from '../../record/planned-work.ts';

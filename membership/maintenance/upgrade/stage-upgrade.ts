@@ -4,13 +4,9 @@ import * as fs from 'node:fs';
 import { ifThere, messageOf, randomHex } from '#common';
 import type { Progress } from '#wire/operator/protocol';
 import type { MembershipArguments } from '../../call-table.ts';
+import type { Release } from '../../call-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
-import {
-  findUpgrade,
-  type Release,
-  refuseOtherWork,
-  type UpgradeRequest,
-} from '../../record/planned-work.ts';
+import { findUpgrade, refuseOtherWork, type UpgradeRequest } from '../../record/planned-work.ts';
 import { cannotUpgrade } from './installation.ts';
 import { agentOf, digestOf, ownInstallation } from './upgrade-agent.ts';
 

@@ -4,9 +4,9 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { messageOf } from '#common';
+import type { Release } from '../../call-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import type { Program } from '../../members/member-parts.ts';
-import type { Release } from '../../record/planned-work.ts';
 import { acceptsVersion, version } from '../../version.ts';
 import { cannotUpgrade, Installation } from './installation.ts';
 

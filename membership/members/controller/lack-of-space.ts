@@ -1,7 +1,7 @@
 /** Whether the remaining members can hold a departing one's data. A wave that fills a device cannot end, and would also keep a replacement from being filled. */
 import { isFailure, systemClock, unlessLate } from '#common';
 import type { Ring } from '#ring';
-import { deviceName } from '../../device-ids.ts';
+import { deviceName } from '../../folder/device-name.ts';
 import { type Membership, nodeName } from '../../membership.ts';
 import { type DeviceSpace, findSpaceObstacle } from '../../status/drain-obstacles.ts';
 

@@ -8,7 +8,7 @@ import type {
   MembershipResult,
   NodeLine,
 } from '../../call-table.ts';
-import { deviceName } from '../../device-ids.ts';
+import { deviceName } from '../../folder/device-name.ts';
 import { checkPlace, linkDevice } from '../../folder/link-device.ts';
 import { addressOf } from '../../ports.ts';
 import {

@@ -2,7 +2,7 @@
 import type { Code } from '#cluster';
 import { parseCodingPolicies } from '#objects';
 import type { Ring } from '#ring';
-import type { RingProgress } from '../../ring/ring-change.ts';
+import type { RingProgress } from '../../call-types.ts';
 import type { DeviceLine } from '../../status/cloud-status.ts';
 import { deviceLines } from '../../status/device-status.ts';
 import { codesInUse } from '../../status/watch-status.ts';

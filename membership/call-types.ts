@@ -1,0 +1,116 @@
+/** The arguments and results of the operator calls. Their field names are public. */
+import { type Static, Type } from 'typebox';
+import type { ChangeFile } from './folder/change-file.ts';
+
+const DeviceName = Type.String({ pattern: '^d[1-9][0-9]{0,4}$' });
+
+export const RingChangeRequest = Type.Object({
+  /** By device name; 0 drains it. */
+  weights: Type.Record(DeviceName, Type.Number({ minimum: 0, maximum: 1e9 })),
+  /** Are to be gone from the ring, drained or not. */
+  remove: Type.Array(DeviceName, { maxItems: 1000 }),
+  replicas: Type.Optional(Type.Number({ minimum: 1, maximum: 16 })),
+  overload: Type.Optional(Type.Number({ minimum: 0, maximum: 10 })),
+  bytesPerSecond: Type.Optional(Type.Integer({ minimum: 1 })),
+});
+
+export type RingChangeRequest = Static<typeof RingChangeRequest>;
+
+export interface PlannedDevice {
+  readonly device: string;
+  readonly node: string;
+  readonly region: number;
+  readonly zone: number;
+  readonly weight: number;
+  readonly share_before: number;
+  readonly share_after: number;
+  readonly arriving_bytes: number;
+  readonly leaving_bytes: number;
+}
+
+export interface RingPlan {
+  readonly replicas_moved: number;
+  readonly partitions_touched: number;
+  readonly partitions: number;
+  readonly bytes: number;
+  readonly bytes_per_second: number;
+  readonly seconds: number;
+  readonly waves: number;
+  readonly balance_before: number;
+  readonly balance_after: number;
+  readonly devices: readonly PlannedDevice[];
+  /** Bytes between nodes, as they are copied. */
+  readonly links: readonly { readonly from: string; readonly to: string; readonly bytes: number }[];
+  readonly exposure: {
+    /** Replicas of one partition in motion at a time. */
+    readonly in_motion_max: number;
+    /** While a partition moves it has one owner more, and needs so many of them. */
+    readonly majority_while_moving: number;
+    readonly owners_while_moving: number;
+    /** Partitions with fewer copies than they should have until the change is done: their device is away or goes at once. */
+    readonly short_of_copies: number;
+    /** Devices that do not answer or are being refilled, and why. */
+    readonly unwell: readonly string[];
+    /** Machines that cannot be stopped once it is done, since so many partitions would have no majority without them. */
+    readonly needed: readonly { readonly node: string; readonly partitions: number }[];
+    /** Erasure policies that need more devices than remain. They hold no blobs yet. */
+    readonly policies_unusable: readonly string[];
+  };
+}
+
+export interface RingProgress {
+  readonly state: ChangeFile['state'] | 'none' | 'paused';
+  readonly epoch: number;
+  readonly wave: number;
+  readonly waves: number;
+  /** Of the wave that runs. */
+  readonly settled: number;
+  readonly partitions: number;
+  readonly moved_bytes: number;
+  readonly planned_bytes: number;
+  readonly started_at: string | null;
+  readonly ended_at: string | null;
+  readonly waits_for: readonly string[];
+  readonly last_error: string | null;
+}
+
+/** What `pileus disk accept-loss` gives up. */
+export interface LossReport {
+  readonly devices: readonly string[];
+  /** Of the ring. */
+  readonly partitions: number;
+  /** With a majority of their replicas on `devices`. */
+  readonly partitionsAtRisk: number;
+  /** Of those, the partitions that have no other replica. */
+  readonly partitionsLost: number;
+  /** Codes such as `4+2`, of which objects may have lost too many fragments. */
+  readonly erasureCodes: readonly string[];
+  readonly accepted: boolean;
+}
+
+export interface MaintenanceLine {
+  /** `active`: the machine may be stopped. */
+  readonly state: 'entering' | 'active';
+  readonly since: string;
+  readonly reason: string | null;
+  /** What it waits for while it is entering. */
+  readonly pending: readonly string[];
+}
+
+export interface Release {
+  readonly kind: 'git' | 'debian' | 'npm';
+  /** A commit, or the SHA-256 of a package. */
+  readonly id: string;
+}
+
+export type UpgradeStep = 'check' | 'handover' | 'install' | 'restart' | 'verify';
+
+export interface UpgradeReport {
+  readonly state: 'running' | 'failed' | 'done';
+  readonly done: readonly string[];
+  /** `step` applies to the first of them. */
+  readonly remaining: readonly string[];
+  readonly step: UpgradeStep;
+  readonly release: Release | null;
+  readonly text: string;
+}
