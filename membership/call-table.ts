@@ -95,6 +95,25 @@ export const membershipCallTable = {
   'upgrade-abort': takes({}).returns<void>(),
 };
 
+/** The data plane's calls that need the controller. Its other calls work on any member. */
+export const controllerCalls: ReadonlySet<string> = new Set<keyof Table>([
+  'ring-plan',
+  'ring-apply',
+  'ring-status',
+  'ring-pause',
+  'ring-resume',
+  'ring-undo',
+  'ring-add-device',
+  'disk-accept-loss',
+  'disk-check',
+  'disk-changed',
+  'node-add',
+  'node-list',
+  'node-remove',
+  'node-may-stop',
+  'member-invite',
+]);
+
 export interface NodeLine {
   readonly name: string;
   readonly host: string;

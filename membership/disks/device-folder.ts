@@ -1,7 +1,9 @@
 /** Examines and repoints `devices/dN` while the cloud runs. A disk may hang, so every call on it has a deadline. */
 import * as fs from 'node:fs/promises';
-import { Failure, messageOf, systemClock, systemCodeOf, unlessLate } from '#common';
+import { type Clock, Failure, messageOf, systemCodeOf, unlessLate } from '#common';
 import { type DataFolder, syncFolder } from '../folder/data-folder.ts';
+import { findMount, mountTablePath } from '../folder/mount-table.ts';
+import { isMounted } from '../folder/mounts.ts';
 
 const answerMsMax = 5000;
 
@@ -12,8 +14,8 @@ export interface FolderFacts {
   readonly holds: 'nothing' | 'device' | 'other files';
 }
 
-export async function examineFolder(path: string): Promise<FolderFacts> {
-  const found = await unlessLate(systemClock, answerMsMax, read(path)).catch((cause: unknown) => {
+export async function examineFolder(path: string, clock: Clock): Promise<FolderFacts> {
+  const found = await unlessLate(clock, answerMsMax, read(path)).catch((cause: unknown) => {
     const message =
       systemCodeOf(cause) === 'ENOENT'
         ? `The folder ${path} does not exist. Create it, and mount the disk there`
@@ -31,22 +33,9 @@ async function read(given: string): Promise<FolderFacts> {
   const holds = names.includes('device.json') ? 'device' : 'other files';
   return {
     path,
-    mountPoint: await mountPointOf(path),
+    mountPoint: findMount(await fs.readFile(mountTablePath, 'utf8'), path)?.mountPoint ?? '/',
     holds: names.length > 0 ? holds : 'nothing',
   };
-}
-
-/** `path` has no symbolic links. */
-async function mountPointOf(path: string): Promise<string> {
-  const holding = (await mountPoints()).filter((one) => `${path}/`.startsWith(`${one}/`));
-  return holding.toSorted((one, other) => other.length - one.length)[0] ?? '/';
-}
-
-async function mountPoints(): Promise<string[]> {
-  const unescaped = (field: string) =>
-    field.replace(/\\([0-7]{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8)));
-  const lines = (await fs.readFile('/proc/self/mounts', 'utf8')).split('\n').filter(Boolean);
-  return lines.map((line) => unescaped(line.split(' ')[1] ?? ''));
 }
 
 /** Fails if `devices/dN` cannot become a link to `target`. */
@@ -56,7 +45,7 @@ export async function checkRelink(folder: DataFolder, name: string, target: stri
     const message = `${target} is inside ${devices}. Mount the disk on ${devices}/${name} itself, or outside that folder`;
     throw new Failure('invalid', 'bad-arguments', message);
   }
-  if (!(await mountPoints()).includes(`${devices}/${name}`)) return;
+  if (!isMounted(`${devices}/${name}`)) return;
   const message = `The old disk is mounted on ${devices}/${name}. Run \`pileus disk stop ${name}\`, unmount it with \`umount --lazy\`, and repeat this command`;
   throw new Failure('conflict', 'folder-not-empty', message);
 }

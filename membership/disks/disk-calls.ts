@@ -11,7 +11,7 @@
  * After a crash, the next start opens whatever `devices/dN` holds.
  */
 import type { Code } from '#cluster';
-import { type Clock, Failure, KeyedLocks, type Logger, systemClock, unlessLate } from '#common';
+import { type Clock, Failure, KeyedLocks, type Logger, unlessLate } from '#common';
 import type { Replicator } from '#replicator';
 import type { Progress } from '#wire/operator/protocol';
 import type { MembershipArguments, MembershipHandlers, MembershipResult } from '../call-table.ts';
@@ -104,13 +104,13 @@ function getOwn({ membership, ownDevices }: DiskCallsParts, name: string): Own {
 }
 
 async function close(
-  { log, askController }: DiskCallsParts,
+  { clock, log, askController }: DiskCallsParts,
   { id, name, devices }: Own,
 ): Promise<void> {
   log.warn({ device: name }, 'stopping the device for the operator');
   const closed = devices.close(id).then(() => true);
   await askController('disk-changed', {});
-  if (await unlessLate(systemClock, closeMsMax, closed)) return;
+  if (await unlessLate(clock, closeMsMax, closed)) return;
   // A call that returns late could create or delete files on the next disk.
   const message = `${name} is out of service, but calls to its disk still hang. Unplug the disk so that they fail, then repeat this command`;
   throw new Failure('busy', 'disk-hung', message);
@@ -121,7 +121,7 @@ async function start(parts: DiskCallsParts, own: Own): Promise<MembershipResult<
   const line = (await deviceLines(parts, (one) => one === id)).get(id);
   const isRunning = line?.state === 'ok' || line?.state === 'full' || line?.opening === true;
   if (isRunning) return { device: name };
-  const { holds, path } = await examineFolder(parts.folder.path('devices', name));
+  const { holds, path } = await examineFolder(parts.folder.path('devices', name), parts.clock);
   // Opening it would give up the old disk.
   if (holds !== 'device') {
     const message = `${path} does not hold device ${name}. Mount its disk there, or use an empty disk with \`pileus disk replace ${name}\``;
@@ -141,7 +141,7 @@ async function replace(
   const { folder, membership, clock, log } = parts;
   const { name } = own;
   const link = folder.path('devices', name);
-  const target = await examineFolder(wish.path ?? link);
+  const target = await examineFolder(wish.path ?? link, parts.clock);
   checkEmpty(target, name);
   const isMoved = wish.path !== undefined && wish.path !== link;
   if (isMoved) await checkRelink(folder, name, target.path);
@@ -187,7 +187,7 @@ async function checkUnshared(
     const at = (disk ?? lastDisk)?.mountPoint;
     if (at !== undefined) mounts.set(device, at);
   }
-  mounts.set('the data folder', (await examineFolder(folder.root)).mountPoint);
+  mounts.set('the data folder', (await examineFolder(folder.root, clock)).mountPoint);
   const usersOf = (at: string) => [...mounts].flatMap(([user, one]) => (one === at ? user : []));
   const sharers = usersOf(mountPoint).filter((user) => user !== name);
   const former = mounts.get(name);

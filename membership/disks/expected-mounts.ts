@@ -5,7 +5,7 @@
 import * as fs from 'node:fs/promises';
 import { Failure, replaceWhole, systemDisk } from '#common';
 import type { DataFolder } from '../folder/data-folder.ts';
-import { contains, findMount } from '../folder/mount-table.ts';
+import { contains, findMount, mountTablePath } from '../folder/mount-table.ts';
 import { ifReadable } from './block-devices.ts';
 
 const recordOf = (folder: DataFolder, name: string) => folder.path('ring', 'mount-points', name);
@@ -15,7 +15,7 @@ const readRecord = (folder: DataFolder, name: string) =>
 
 async function locate(given: string): Promise<{ path: string; mountPoint: string } | undefined> {
   const path = await ifReadable(fs.realpath(given));
-  const table = await ifReadable(fs.readFile('/proc/self/mountinfo', 'utf8'));
+  const table = await ifReadable(fs.readFile(mountTablePath, 'utf8'));
   const mount = path === undefined ? undefined : findMount(table ?? '', path);
   return path === undefined || mount === undefined ? undefined : { path, ...mount };
 }

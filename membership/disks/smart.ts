@@ -1,10 +1,9 @@
 /** Asks `smartctl` (smartmontools 7 or later) for the health of a drive. */
 
-import { execFile } from 'node:child_process';
 import { promises as fs } from 'node:fs';
 import { join } from 'node:path';
 import { operatorPath } from '#common/system/environment';
-import { toolEnvironment } from '#common/system/tools';
+import { tryTool } from '#common/system/tools';
 import type { Drive, SmartStatus } from '#wire';
 import { ifReadable } from './block-devices.ts';
 
@@ -23,13 +22,10 @@ export async function findSmartctl(): Promise<string | undefined> {
  * Leaves a drive in standby alone. Resolves only when the program has ended, which on a hung drive
  * may be long after it was killed, so that a caller's checks cannot pile up.
  */
-export function runSmartctl(program: string, { path }: Drive): Promise<string> {
+export async function runSmartctl(program: string, { path }: Drive): Promise<string> {
   const flags = ['--json', '--nocheck=standby', '--info', '--health', '--attributes'];
-  const options = { env: toolEnvironment, timeout: timeoutMs, killSignal: 'SIGKILL' } as const;
-  return new Promise((resolve) => {
-    // The exit status is a mask of findings, which the output has too.
-    execFile(program, [...flags, path], options, (_error, stdout) => resolve(stdout)).unref();
-  });
+  // The exit status is a mask of findings, which the output has too.
+  return (await tryTool([program, ...flags, path], { timeoutMs })).stdout;
 }
 
 /** A report without a verdict, as from a drive in standby, leaves the last one in place. */

@@ -4,13 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { isFailure } from '#common';
-import {
-  claimRunning,
-  dataFolder,
-  findRunning,
-  releaseRunning,
-  startTimeOf,
-} from './data-folder.ts';
+import { startTimeOf } from '#common/system/processes';
+import { claimRunning, dataFolder, findRunning, releaseRunning } from './data-folder.ts';
 
 test('who asks for the running process while it ends is told that there is none', async () => {
   const root = fs.mkdtempSync(join(tmpdir(), 'pileus-running-'));

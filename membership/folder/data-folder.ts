@@ -12,11 +12,13 @@
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
 import { join, resolve } from 'node:path';
-import { systemClock } from '#common/clock';
 import { Failure, systemCodeOf } from '#common/failure';
-import { ifThere } from '#common/if-there';
 import { type Random, randomHex } from '#common/random';
+import { findProcess, startTimeOf } from '#common/system/processes';
 import { tryLockFolder, unlockFolder } from './folder-lock.ts';
+import { machineClock } from './machine-clock.ts';
+
+export { startTimeOf } from '#common/system/processes';
 
 export interface DataFolder {
   readonly root: string;
@@ -79,15 +81,7 @@ export const guestsFolders = (folder: DataFolder): string[] =>
 
 /** The process id of the cloud that runs on this folder in this PID namespace, or undefined. */
 export function findRunning(folder: DataFolder): number | undefined {
-  // The process removes it when it ends.
-  const written = ifThere(() => fs.readFileSync(folder.path('run', 'pid'), 'utf8'));
-  if (written === undefined) return undefined;
-  const [pid, started] = written.trim().split(' ');
-  const number = Number(pid);
-  // Half a file, which a loss of power left, names nobody; and 0 would be everybody in the caller's group.
-  if (!Number.isInteger(number) || number < 1 || started === undefined) return undefined;
-  // A process id may have been given to another program since: its start time tells them apart.
-  return started === startTimeOf(number) ? number : undefined;
+  return findProcess(folder.path('run', 'pid'));
 }
 
 /** Another process that runs on the folder, or is starting there. */
@@ -108,7 +102,7 @@ export async function lockUnlessOccupied(
   folder: DataFolder,
   own = process.pid,
 ): Promise<Occupant | undefined> {
-  const endMs = systemClock.monotonicMs() + lockWaitMsMax;
+  const endMs = machineClock.monotonicMs() + lockWaitMsMax;
   let isElsewhere = false;
   while (otherRunning(folder, own) === undefined) {
     if (isElsewhere) return 'elsewhere';
@@ -120,8 +114,8 @@ export async function lockUnlessOccupied(
     const isFree = isLocked && sockets.every((state) => state === 'closed');
     if (isFree && otherRunning(folder, own) === undefined) return undefined;
     unlockFolder(folder.root);
-    isElsewhere = sockets.includes('answers') || systemClock.monotonicMs() > endMs;
-    await systemClock.sleep(20);
+    isElsewhere = sockets.includes('answers') || machineClock.monotonicMs() > endMs;
+    await machineClock.sleep(20);
   }
   return 'here';
 }
@@ -185,16 +179,4 @@ export function releaseRunning(folder: DataFolder, own = process.pid): void {
     for (const name of ['data-plane.pid', 'control-plane.pid', 'control.sock', 'pid'])
       fs.rmSync(folder.path('run', name), { force: true });
   unlockFolder(folder.root);
-}
-
-/** Field 22 of /proc/PID/stat, in clock ticks since boot; undefined when there is no such process. */
-export function startTimeOf(pid: number): string | undefined {
-  try {
-    const stat = fs.readFileSync(`/proc/${pid}/stat`, 'utf8');
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return fields[0] === 'Z' ? undefined : fields[19];
-  } catch (error) {
-    if (['ENOENT', 'ESRCH'].includes(systemCodeOf(error) ?? '')) return undefined;
-    throw error;
-  }
 }

@@ -5,16 +5,10 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
-import {
-  type Clock,
-  type Logger,
-  type RunningWorker,
-  startWorker,
-  systemClock,
-  systemCodeOf,
-} from '#common';
+import { type Clock, type Logger, type RunningWorker, startWorker, systemCodeOf } from '#common';
 import { unlessHung } from '#common/system/unless-hung';
 import { type DataFolder, writePrivate } from './data-folder.ts';
+import { machineClock } from './machine-clock.ts';
 
 const magic = 'pileus-kept 1';
 const keptBytesMax = 16 * 1024 * 1024;
@@ -58,7 +52,7 @@ const isOurs = (folder: DataFolder): boolean =>
   ['pileus.json', 'ring/map.json'].some((name) => fs.existsSync(folder.path(name)));
 
 export function noteRestored(folder: DataFolder, names: readonly string[]): void {
-  const now = new Date(systemClock.nowUs() / 1000).toISOString();
+  const now = new Date(machineClock.nowUs() / 1000).toISOString();
   const lines = names.map((name) => `${now} ${name}`);
   const known = [...restoredFiles(folder), ...lines].slice(-restoredMax);
   fs.mkdirSync(folder.path('kept'), { recursive: true, mode: 0o700 });
@@ -112,7 +106,7 @@ function keepFile(folder: DataFolder, name: string, found: Version | undefined):
 }
 
 function isSettled({ changed }: Version): boolean {
-  return systemClock.nowUs() / 1000 - Number(BigInt(changed) / 1_000_000n) > settledMs;
+  return machineClock.nowUs() / 1000 - Number(BigInt(changed) / 1_000_000n) > settledMs;
 }
 
 /** Undefined for what is gone, no file, or too large to be one of those. */

@@ -8,17 +8,18 @@ export interface Mount {
   readonly source: string;
 }
 
+export const mountTablePath = '/proc/self/mountinfo';
+
+export const parseMounts = (table: string): Mount[] => table.split('\n').flatMap(parseLine);
+
 /** `path` has no symbolic links. A mount hides the earlier ones at and below its mount point. */
 export function findMount(table: string, path: string): Mount | undefined {
-  return table
-    .split('\n')
-    .flatMap(parseLine)
-    .findLast(({ mountPoint }, at, mounts) => {
-      if (mountPoint !== '/') return contains(mountPoint, path);
-      // After `pivot_root` the root is listed anywhere, so it never hides a mount.
-      const isOther = (one: Mount) => one.mountPoint !== '/' && contains(one.mountPoint, path);
-      return !mounts.slice(0, at).some(isOther);
-    });
+  return parseMounts(table).findLast(({ mountPoint }, at, mounts) => {
+    if (mountPoint !== '/') return contains(mountPoint, path);
+    // After `pivot_root` the root is listed anywhere, so it never hides a mount.
+    const isOther = (one: Mount) => one.mountPoint !== '/' && contains(one.mountPoint, path);
+    return !mounts.slice(0, at).some(isOther);
+  });
 }
 
 export const contains = (folder: string, path: string): boolean =>

@@ -1,13 +1,10 @@
-/** This host's mount points. */
+/** This machine's mounts. */
 import * as fs from 'node:fs';
+import { type Mount, mountTablePath, parseMounts } from './mount-table.ts';
 
-/** Device, place, and what follows them in `/proc/mounts`. */
-export const mountsOf = (): string[][] =>
-  fs
-    .readFileSync('/proc/mounts', 'utf8')
-    .split('\n')
-    .map((line) => line.split(' '));
+export const listMounts = (): Mount[] => parseMounts(fs.readFileSync(mountTablePath, 'utf8'));
 
-export function isMounted(place: string): boolean {
-  return mountsOf().some(([, at]) => at === place);
-}
+export const isMounted = (path: string): boolean =>
+  listMounts().some(({ mountPoint }) => mountPoint === path);
+
+export const mountsOf = (): string[][] => listMounts().map((one) => [one.source, one.mountPoint]);

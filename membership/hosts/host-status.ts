@@ -1,5 +1,12 @@
 /** The compute hosts' part of `status`: servers that wait on a fenced host, and what the loss of each host would do to its servers. */
-import { type Logger, reportFailure, reportSuccess, systemClock } from '#common';
+import {
+  type Clock,
+  type Logger,
+  reportFailure,
+  reportSuccess,
+  systemClock,
+  unlessLate,
+} from '#common';
 import type { Compute, HostForecast, Members } from '#compute-hooks';
 import type { Consequence, MachineReport } from '../status/machine-types.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
@@ -7,6 +14,7 @@ import type { MemberHosts } from './members/member-hosts.ts';
 import type { HostSessions } from './sessions.ts';
 
 export interface HostStatusParts {
+  readonly clock?: Clock;
   readonly members: Members;
   readonly memberHosts: MemberHosts | undefined;
   readonly compute: Compute;
@@ -52,7 +60,7 @@ export function watchHosts(parts: HostStatusParts): () => Promise<Partial<Contro
   };
 }
 
-function cachedForecasts({ compute, log }: HostStatusParts) {
+function cachedForecasts({ compute, log, clock = systemClock }: HostStatusParts) {
   const work = { name: 'evacuation forecast' };
   let known: readonly HostForecast[] = [];
   let dueMs = 0;
@@ -64,11 +72,11 @@ function cachedForecasts({ compute, log }: HostStatusParts) {
     } catch (error) {
       reportFailure(log, work, error);
     }
-    dueMs = startMs + Math.min(60_000, (systemClock.monotonicMs() - startMs) * restRatio);
+    dueMs = startMs + Math.min(60_000, (clock.monotonicMs() - startMs) * restRatio);
   };
   return async (): Promise<readonly HostForecast[]> => {
-    const nowMs = systemClock.monotonicMs();
-    if (nowMs >= dueMs) await Promise.race([refresh(nowMs), systemClock.sleep(forecastWaitMs)]);
+    const nowMs = clock.monotonicMs();
+    if (nowMs >= dueMs) await unlessLate(clock, forecastWaitMs, refresh(nowMs));
     return known;
   };
 }

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { hostname } from 'node:os';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure, systemClock } from '#common';
+import { type Clock, Failure, systemClock } from '#common';
 import type { Member, Members } from '#compute-hooks';
 import type { DataFolder } from '../folder/data-folder.ts';
 
@@ -16,7 +16,11 @@ const List = Type.Object({
 });
 
 /** Takes over the list that earlier versions kept in a file beside the database. */
-export async function takeOverList(folder: DataFolder, members: Members): Promise<void> {
+export async function takeOverList(
+  folder: DataFolder,
+  members: Members,
+  clock: Clock = systemClock,
+): Promise<void> {
   const path = folder.path('hosts.json');
   if (!fs.existsSync(path)) return;
   const document: unknown = JSON.parse(fs.readFileSync(path, 'utf8'));
@@ -29,7 +33,7 @@ export async function takeOverList(folder: DataFolder, members: Members): Promis
         facts: { path },
       },
     );
-  for (const host of document.hosts) await members.put(systemClock.nowUs(), () => host);
+  for (const host of document.hosts) await members.put(clock.nowUs(), () => host);
   fs.rmSync(path);
 }
 

@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Networks } from '#cloud/network';
-import { Failure, isFailure, joinStreams, messageOf, systemClock } from '#common';
+import { Failure, isFailure, joinStreams, messageOf, pollUntil } from '#common';
 import type { Compute, ComputeHost } from '#compute-hooks';
 import { Asking } from '#wire';
 import { alpn, type HostConnection, type KnownHost, metadataPath } from '../cluster-port.ts';
@@ -50,7 +50,7 @@ export class HostSessions {
 
   constructor(parts: SessionParts) {
     this.parts = parts;
-    this.work = new PeerWork(systemClock, parts.context.log);
+    this.work = new PeerWork(parts.context.clock, parts.context.log);
     this.metadata = createHttpServer((request, response) => {
       const [, network = '', address = ''] = [
         '',
@@ -112,7 +112,7 @@ export class HostSessions {
     const { RemoteHypervisor, directMigration } = await import('#compute-hooks');
     // One that comes again before it was noticed that it had gone takes its own place.
     this.joined.get(name)?.leave();
-    const asking = new Asking(socket, { clock: systemClock });
+    const asking = new Asking(socket, { clock: this.parts.context.clock });
     const hello = await asking.call('hello', {
       ...(await members?.greeting()),
       ...(own && { identity: { name, tunnel, tag: own.tag } }),
@@ -140,7 +140,7 @@ export class HostSessions {
       gateway: own && (() => networks.hostAddress()),
     });
     void asking.ended.then(leaveNetwork);
-    const hypervisor = new RemoteHypervisor(asking, { clock: systemClock, log: context.log });
+    const hypervisor = new RemoteHypervisor(asking, { clock: context.clock, log: context.log });
     const network = networks.hosts.get(name);
     const leaveCompute = await compute.join({
       name,
@@ -157,7 +157,7 @@ export class HostSessions {
     const member = {
       asking,
       isMember: own !== undefined,
-      sinceUs: systemClock.nowUs(),
+      sinceUs: this.parts.context.clock.nowUs(),
       leave: () => {
         if (this.joined.get(name) === member) this.joined.delete(name);
         leaveCompute();
@@ -195,12 +195,8 @@ export class HostSessions {
     const { members } = this.parts;
     const reachable = (await members?.controller.hosts?.reachable()) ?? [];
     const expected = ((await members?.list()) ?? []).filter(({ id }) => reachable.includes(id));
-    const untilMs = systemClock.monotonicMs() + membersWaitMs;
-    while (
-      expected.some(({ name }) => !this.joined.has(name)) &&
-      systemClock.monotonicMs() < untilMs
-    )
-      await systemClock.sleep(50);
+    const polling = { clock: this.parts.context.clock, everyMs: 50, limitMs: membersWaitMs };
+    await pollUntil(polling, () => expected.every(({ name }) => this.joined.has(name)));
   }
 
   refusals(): readonly string[] {

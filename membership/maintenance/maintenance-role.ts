@@ -1,6 +1,6 @@
 /** The member role behind `pileus maintenance`, `upgrade` and `restart`, and the automatic drain. */
 import { once } from 'node:events';
-import { Gate, Gauge, repeat, systemClock } from '#common';
+import { Gate, Gauge, repeat } from '#common';
 import type { MemberRole } from '../members/member-interfaces.ts';
 import { findOutOfService } from '../record/planned-work.ts';
 import { joinStatus } from '../status/status-parts.ts';
@@ -42,16 +42,16 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
       : {},
   );
 
-  const { log } = context;
+  const { clock, log } = context;
   const pass = async () => {
     if (leadership.isLeading()) await maintenance.pass();
     if (leadership.isLeading()) await upgrade.pass();
   };
   const run = (signal: AbortSignal) => unlessStopped(turn.within(pass), signal);
-  repeat({ clock: systemClock, name: 'maintenance', everyMs: 1_000, log, run }, opened);
+  repeat({ clock, name: 'maintenance', everyMs: 1_000, log, run }, opened);
   repeat(
     {
-      clock: systemClock,
+      clock,
       name: 'automatic drain',
       everyMs: 2_000,
       log,

@@ -1,5 +1,5 @@
 /** Maintenance of one machine. Each pass follows from the cluster record alone, so the next controller continues it. */
-import { Failure, systemClock } from '#common';
+import { Failure } from '#common';
 import type { MembershipArguments, MembershipResult } from '../call-table.ts';
 import type { MaintenanceLine } from '../call-types.ts';
 import type { MemberContext } from '../members/member-interfaces.ts';
@@ -31,7 +31,7 @@ export class Maintenance {
       machine: name,
       kind,
       state: 'entering',
-      since: known?.since ?? new Date(systemClock.nowUs() / 1000).toISOString(),
+      since: known?.since ?? new Date(member.context.clock.nowUs() / 1000).toISOString(),
       reason: wanted.reason ?? known?.reason ?? null,
       leaveServers: leaveServers || state === 'down',
     };

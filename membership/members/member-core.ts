@@ -1,15 +1,10 @@
-/** What a member has before any role opens: its record, the connections to the others, and the heartbeats that keep record and identity current. */
-import * as fs from 'node:fs';
-import { Failure, type Logger, systemClock } from '#common';
-import type { MembershipContext } from '../context.ts';
-import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
-import { findMemberId } from '../folder/member-id.ts';
+import { type Clock, type Logger, pollUntil } from '#common';
+import type { MembershipSettings } from '../context.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
 import type { Membership } from '../membership.ts';
 import {
   type ClusterRecord,
-  loadRecord,
   type MemberEntry,
-  saveRecord,
   votersOf,
   wasRemoved,
 } from '../record/cluster-record.ts';
@@ -20,34 +15,23 @@ import {
   ReplicatedRecord,
 } from '../record/replicated-record.ts';
 import { abilities, version } from '../version.ts';
+import { type FileEdit, type FileReplica, withEdits } from './file-replica.ts';
 import { inTime, type MemberIdentity, openIdentity } from './identity/open-identity.ts';
 import { Listeners } from './listeners.ts';
 import type { CheckSettings } from './member-parts.ts';
-import type { MemberCertificate } from './mesh/member-tls.ts';
+import { type MemberStore, openMemberStore, removedText } from './member-store.ts';
 import { Mesh, memberOf } from './mesh/mesh.ts';
 import type { Heartbeat } from './mesh/peer.ts';
-import { type FileEdit, SharedFiles, withEdits } from './shared-files.ts';
+import type { MeshTransport } from './mesh/transport.ts';
 
 export interface CoreParts {
-  readonly folder: DataFolder;
-  readonly context: MembershipContext;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly settings: Pick<MembershipSettings['cloud'], 'memberTimeoutMs' | 'waveMovesMax'>;
   readonly membership: Membership;
-  readonly certificate: MemberCertificate;
-  readonly checkSettings: CheckSettings;
+  readonly store: MemberStore;
+  readonly transport: MeshTransport;
   identityChanged(): Promise<void>;
-}
-
-export const removedText =
-  'This machine was removed from its cluster. To use it again, stop it, empty its data folder and devices, and run `pileus join`';
-
-const removedMark = (folder: DataFolder) => folder.path('ring', 'removed');
-
-/** This machine's entry in the record on its disk. */
-export function loadOwnEntry(folder: DataFolder): MemberEntry {
-  const id = findMemberId(folder);
-  const entry = loadRecord(folder).committed.value.members.find((one) => one.id === id);
-  if (entry !== undefined && !fs.existsSync(removedMark(folder))) return entry;
-  throw new Failure('conflict', 'member-removed', removedText);
 }
 
 /** Before a start reads any key: one that is missing comes from the record, and is not generated again. */
@@ -56,60 +40,62 @@ export function prepareMember(
   log: Logger,
   checkSettings: CheckSettings,
 ): MemberEntry {
-  const entry = loadOwnEntry(folder);
-  new SharedFiles(folder, log, checkSettings).scan(loadRecord(folder).committed.value.files, {
-    isController: false,
-  });
-  return entry;
+  const store = openMemberStore(folder, log, checkSettings);
+  store.files.scan(store.loadRecord().committed.value.files, { isController: false });
+  return store.self;
 }
 
 export class MemberCore {
-  readonly folder: DataFolder;
-  readonly context: MembershipContext;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly settings: CoreParts['settings'];
   readonly membership: Membership;
   readonly record: ReplicatedRecord<ClusterRecord>;
   readonly mesh: Mesh;
-  readonly files: SharedFiles;
+  readonly files: FileReplica;
   readonly identity: MemberIdentity;
   /** Of the record and the leadership. */
   readonly changes: Listeners;
   readonly closing = new AbortController();
-  certificate: MemberCertificate;
+  /** When this process started. */
+  readonly startedUs: number;
+  private readonly store: MemberStore;
   /** Members whose last heartbeat showed an older record, and that were not sent this one. */
   private readonly behind = new Set<string>();
   private wasExpelled = false;
 
   constructor(parts: CoreParts) {
-    const { folder, context } = parts;
-    const { log, settings } = context;
-    const self = memberOf(loadOwnEntry(folder));
-    this.folder = folder;
-    this.context = context;
+    const { clock, log, settings, store, transport } = parts;
+    const self = memberOf(store.self);
+    this.clock = clock;
+    this.log = log;
+    this.settings = settings;
     this.membership = parts.membership;
-    this.certificate = parts.certificate;
-    this.files = new SharedFiles(folder, log, parts.checkSettings);
+    this.store = store;
+    this.files = store.files;
+    this.startedUs = clock.nowUs() - clock.monotonicMs() * 1000;
     this.changes = new Listeners(log);
     this.mesh = new Mesh({
       self,
       log,
-      clock: systemClock,
-      timeoutMs: settings.cloud.memberTimeoutMs,
-      secureContext: () => this.certificate.secureContext,
+      clock,
+      timeoutMs: settings.memberTimeoutMs,
+      transport,
       wasRemoved: (id) => wasRemoved(this.record.value, id),
       answer: (asker) => this.answer(asker),
       heard: (member, heartbeat, sentMs) => this.heard(member, heartbeat, sentMs),
     });
     this.record = new ReplicatedRecord<ClusterRecord>({
       self: self.name,
-      state: loadRecord(folder),
+      state: store.loadRecord(),
       votersOf,
       membersOf: ({ members }) => members.map(({ name }) => name),
       peer: (name) => this.mesh.of(name, 'record'),
-      catchUp: (member) => inTime(this.identity.replica.catchUpWith(member)),
+      catchUp: (member) => inTime(clock, this.identity.replica.catchUpWith(member)),
       save: async (state) => {
         // The files first: after a crash in between, the record is learned again.
         await this.files.apply(this.record.value.files, state.committed.value.files);
-        await saveRecord(folder, state);
+        await store.saveRecord(state);
       },
       changed: () => {
         this.mesh.update(this.record.value.members);
@@ -117,7 +103,14 @@ export class MemberCore {
       },
     });
     const { mesh, record } = this;
-    this.identity = openIdentity({ folder, mesh, record, log, changed: parts.identityChanged });
+    this.identity = openIdentity({
+      storage: store.identity,
+      clock,
+      mesh,
+      record,
+      log,
+      changed: parts.identityChanged,
+    });
     mesh.offer<RecordCalls<ClusterRecord>>('record', record.calls);
     mesh.update(record.value.members);
   }
@@ -163,12 +156,12 @@ export class MemberCore {
 
   /** False if `isDone` does not hold within `limitMs`, or the member closes first. */
   async waitUntil(isDone: () => boolean | Promise<boolean>, limitMs: number): Promise<boolean> {
-    const endMs = systemClock.monotonicMs() + limitMs;
-    while (!(await isDone())) {
-      if (systemClock.monotonicMs() >= endMs || this.closing.signal.aborted) return false;
-      await systemClock.sleep(100);
-    }
-    return true;
+    const polling = { clock: this.clock, everyMs: 100, limitMs };
+    const outcome = await pollUntil(polling, async () => {
+      if (await isDone()) return 'done';
+      return this.closing.signal.aborted && 'closed';
+    });
+    return outcome === 'done';
   }
 
   private answer(asker: string | undefined): Heartbeat {
@@ -202,13 +195,13 @@ export class MemberCore {
 
   private expel(): void {
     this.wasExpelled = true;
-    this.context.log.error(removedText);
+    this.log.error(removedText);
     this.record.resign();
     this.mesh.close();
     try {
-      writePrivate(removedMark(this.folder), '');
+      this.store.markRemoved();
     } catch (err) {
-      this.context.log.error({ err }, 'cannot mark the data folder as removed');
+      this.log.error({ err }, 'cannot mark the data folder as removed');
     }
   }
 }

@@ -3,8 +3,8 @@
  * it adopts it when the record has it, and refuses clients of older maps once the controller has seen all members adopt it.
  */
 import * as fs from 'node:fs';
-import { systemClock, unlessLate } from '#common';
-import type { DeviceService, RingEpochs, TlsIdentity } from '#wire';
+import { unlessLate } from '#common';
+import type { DeviceService, RingEpochs } from '#wire';
 import { decodeMap, encodeMap } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
@@ -24,7 +24,6 @@ interface MapCalls {
 export type ServeDevices = (served: {
   readonly devices: ReadonlyMap<number, DeviceService>;
   readonly address: { readonly host: string; readonly port: number };
-  readonly tls: TlsIdentity;
   readonly ringEpochs: RingEpochs;
 }) => Promise<() => Promise<unknown>>;
 
@@ -36,14 +35,12 @@ export async function openMemberStorage(
   nodes: Told,
   serve: ServeDevices,
 ): Promise<void> {
-  const { membership, mesh, record } = core;
-  const { log } = core.context;
+  const { membership, mesh, record, clock, log } = core;
   const epochs = { current: membership.map.epoch, least: membership.map.epoch };
   const address = addressOf(mesh.self, 'storage');
   const served = {
     devices: membership.local,
     address,
-    tls: core.certificate.tls,
     ringEpochs: epochs,
   };
   const endStale = await serve(served);
@@ -76,9 +73,7 @@ export async function openMemberStorage(
   });
   const members: Told = {
     tell: async ({ epoch }) => {
-      await mesh.gather('map', (peer: MapCalls) =>
-        unlessLate(systemClock, adoptMsMax, peer.adopt()),
-      );
+      await mesh.gather('map', (peer: MapCalls) => unlessLate(clock, adoptMsMax, peer.adopt()));
       const [fenced] = await Promise.all([
         mesh.gather('map', (peer: MapCalls) => peer.fence(epoch)),
         fence(epoch),

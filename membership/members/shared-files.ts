@@ -1,161 +1,48 @@
-/** Keeps the files of `shared-paths.ts` equal to those in the cluster record, and finds the local edits that the record should get. */
-import { X509Certificate } from 'node:crypto';
+/** The shared files in a member's data folder. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { Failure, ifThere, isFailure, type Logger } from '#common';
+import { ifThere, isFailure, type Logger } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import { keepFiles } from '../folder/kept-files.ts';
 import { savePrivate } from '../folder/save-private.ts';
-import type { ClusterRecord } from '../record/cluster-record.ts';
+import { FileReplica, type LocalFiles } from './file-replica.ts';
 import type { CheckSettings } from './member-parts.ts';
-import { sharedDocuments, sharedKeys } from './shared-paths.ts';
 
-type Files = ClusterRecord['files'];
-
-/** Contents are base64; undefined stands for no file. */
-export interface FileEdit {
-  readonly path: string;
-  readonly before: string | undefined;
-  readonly after: string | undefined;
-}
-
-/** Only the controller writes these. */
-const controllerFiles = /^ring\/(change\.json|joining\.json|invitations\.json|next-device)$/;
 const folders = ['', 'secrets/', 'ring/', 'monitors/'];
-const documentBytesMax = 1024 * 1024;
-const filesMax = 10_000;
+const anyYaml = { code: 'bad-settings', hasSecrets: true, read: () => undefined };
 
-const matches = (patterns: readonly RegExp[], path: string) =>
-  patterns.some((pattern) => pattern.test(path));
-const isShared = (path: string) =>
-  matches([controllerFiles, ...sharedKeys, ...sharedDocuments], path) &&
-  !/\.(new|conflict)$/.test(path);
-
-export class SharedFiles {
-  /** Why local edits were not distributed. */
-  refusals: readonly string[] = [];
-  private readonly folder: DataFolder;
-  private readonly log: Logger;
-  /** What this member proposed: when that comes back in the record, the file may have been written again. */
-  private readonly proposed = new Map<string, string | undefined>();
-
-  private readonly checkSettings: CheckSettings;
-
+export class SharedFiles extends FileReplica {
   constructor(folder: DataFolder, log: Logger, checkSettings: CheckSettings) {
-    this.checkSettings = checkSettings;
-    this.folder = folder;
-    this.log = log;
+    super(filesIn(folder, checkSettings), log);
   }
+}
 
-  /** Writes what changed between two records. An operator's edit that loses is kept as `NAME.conflict`. */
-  async apply(before: Files, after: Files): Promise<void> {
-    for (const path of Object.keys({ ...before, ...after })) {
-      if (before[path] === after[path] || !isShared(path)) continue;
-      const isOwn = this.proposed.has(path) && this.proposed.get(path) === after[path];
-      this.proposed.delete(path);
-      const local = this.read(path);
-      if (isOwn || local === after[path]) continue;
-      if (local !== before[path]) this.setAside(path, local);
-      const content = after[path];
-      if (content === undefined) this.write(path, content);
-      else await savePrivate(this.folder.path(path), Buffer.from(content, 'base64'));
-    }
-  }
-
-  /** Returns the edits to propose, and restores the files that this member may not change. */
-  scan(files: Files, { isController }: { readonly isController: boolean }): FileEdit[] {
-    const edits: FileEdit[] = [];
-    const refusals: string[] = [];
-    for (const path of new Set([...Object.keys(files), ...this.list()].filter(isShared))) {
-      const edit = { path, before: files[path], after: this.read(path) };
-      if (edit.before === edit.after) continue;
-      // A file that rotted is not an edit.
-      if (path.startsWith('secrets/') && keepFiles(this.folder).includes(path)) continue;
-      if (!isAllowed(edit, isController)) {
-        this.setAside(path, edit.after);
-        this.write(path, edit.before);
-        continue;
+function filesIn(folder: DataFolder, checkSettings: CheckSettings): LocalFiles {
+  return {
+    list: () =>
+      folders.flatMap((prefix) => {
+        const entries = ifThere(() => fs.readdirSync(folder.path(prefix), { withFileTypes: true }));
+        return (entries ?? []).flatMap((one) => (one.isDirectory() ? [] : `${prefix}${one.name}`));
+      }),
+    read: (path) => ifThere(() => fs.readFileSync(folder.path(path), 'base64')),
+    write: (name, content) => {
+      const path = folder.path(name);
+      fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+      if (content === undefined) fs.rmSync(path, { force: true });
+      else writePrivate(path, Buffer.from(content, 'base64'));
+    },
+    save: (path, content) => savePrivate(folder.path(path), Buffer.from(content, 'base64')),
+    repair: (path) => path.startsWith('secrets/') && keepFiles(folder).includes(path),
+    findError: (path) => {
+      try {
+        if (path.endsWith('.yaml')) readYamlFile(folder.path(path), anyYaml);
+        if (path === 'settings.yaml') checkSettings(folder);
+        return undefined;
+      } catch (error) {
+        if (!isFailure(error)) throw error;
+        return error.message;
       }
-      const refusal = this.refusalOf(edit);
-      if (refusal === undefined) edits.push(edit);
-      else refusals.push(`${path} is not distributed to the other members: ${refusal}`);
-    }
-    for (const { path, after } of edits) this.proposed.set(path, after);
-    this.refusals = refusals;
-    return edits;
-  }
-
-  /** A broken file would keep every member from starting. */
-  private refusalOf({ path, after }: FileEdit): string | undefined {
-    if (after === undefined || controllerFiles.test(path)) return undefined;
-    if (Buffer.byteLength(after, 'base64') > documentBytesMax) return 'it is larger than 1 MiB';
-    try {
-      const anyYaml = { code: 'bad-settings', hasSecrets: true, read: () => undefined };
-      if (path.endsWith('.yaml')) readYamlFile(this.folder.path(path), anyYaml);
-      if (path === 'settings.yaml') this.checkSettings(this.folder);
-      return undefined;
-    } catch (error) {
-      if (!isFailure(error)) throw error;
-      return error.message;
-    }
-  }
-
-  private setAside(path: string, content: string | undefined): void {
-    if (content === undefined || controllerFiles.test(path)) return;
-    this.write(`${path}.conflict`, content);
-    this.log.warn(`${path} was replaced by the cluster's; the local one is ${path}.conflict`);
-  }
-
-  private list(): string[] {
-    return folders.flatMap((prefix) => {
-      const found = ifThere(() =>
-        fs.readdirSync(this.folder.path(prefix), { withFileTypes: true }),
-      );
-      return (found ?? []).flatMap((one) => (one.isDirectory() ? [] : `${prefix}${one.name}`));
-    });
-  }
-
-  private read(path: string): string | undefined {
-    return ifThere(() => fs.readFileSync(this.folder.path(path), 'base64'));
-  }
-
-  private write(name: string, content: string | undefined): void {
-    const path = this.folder.path(name);
-    fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    if (content === undefined) fs.rmSync(path, { force: true });
-    else writePrivate(path, Buffer.from(content, 'base64'));
-  }
-}
-
-function isAllowed({ path, before, after }: FileEdit, isController: boolean): boolean {
-  if (controllerFiles.test(path)) return isController;
-  if (matches(sharedKeys, path)) return before === undefined;
-  if (path === 'secrets/authority.pem' && before !== undefined) return isRenewal(before, after);
-  return after !== undefined || !path.startsWith('secrets/');
-}
-
-function isRenewal(before: string, after = ''): boolean {
-  const parse = (content: string) => new X509Certificate(Buffer.from(content, 'base64'));
-  try {
-    const [old, renewed] = [parse(before), parse(after)];
-    return renewed.ca && renewed.verify(old.publicKey);
-  } catch {
-    // It is not a certificate.
-    return false;
-  }
-}
-
-/** An edit of a file that has changed since is dropped. Returns the same record if nothing changes. */
-export function withEdits(record: ClusterRecord, edits: readonly FileEdit[]): ClusterRecord {
-  const current = edits.filter(({ path, before }) => record.files[path] === before);
-  if (current.length === 0) return record;
-  const files = { ...record.files };
-  for (const { path, after } of current) {
-    if (after === undefined) delete files[path];
-    else files[path] = after;
-  }
-  if (Object.keys(files).length <= filesMax) return { ...record, files };
-  const message = `Members share at most ${filesMax} files. Remove some from monitors/`;
-  throw new Failure('invalid', 'too-many-files', message);
+    },
+  };
 }

@@ -1,9 +1,9 @@
 /** `SharedState`, over the cluster record. */
 import { Failure } from '#common';
 import type { ControllerClient } from './controller/controller-client.ts';
+import { type FileEdit, withEdits } from './file-replica.ts';
 import type { MemberCore } from './member-core.ts';
 import type { SharedState } from './member-interfaces.ts';
-import { type FileEdit, withEdits } from './shared-files.ts';
 
 interface SharedCalls {
   set(key: string, json: string | undefined): Promise<void>;

@@ -2,7 +2,7 @@
  * Storage nodes reject an API node that missed a ring change. A starting API node therefore waits for the controller's map first.
  * Maps that arrive during startup are deferred until it ends, since its components would miss them.
  */
-import type { Clock } from '#common';
+import { type Clock, unlessLate } from '#common';
 import type { ClusterMap } from '../cluster-map.ts';
 
 /** A controller that takes connections and says nothing, or whose machine is gone, is not waited for any longer. */
@@ -21,10 +21,7 @@ export class ApiNodeStartup {
 
   /** Resolves when it may open: by the map in force, or by the one that it knows when nobody tells. */
   async begin(clock: Clock): Promise<void> {
-    const waiting = new AbortController();
-    const tooLong = clock.sleep(controllerMsMax, waiting.signal).catch(() => undefined);
-    await Promise.race([this.heard.promise, tooLong]);
-    waiting.abort();
+    await unlessLate(clock, controllerMsMax, this.heard.promise);
     this.isOpening = true;
     await this.adopting;
   }

@@ -1,9 +1,9 @@
 /** The call behind `pileus invite`. It only stores a token: a single machine becomes a member when one is used. */
 import { networkInterfaces } from 'node:os';
-import { Failure, systemClock } from '#common';
+import { Failure } from '#common';
 import type { MembershipHandlers } from '../call-table.ts';
 import { isWildcard } from '../ports.ts';
-import { ensureClusterCa, fingerprintOf } from '../tls/certificates.ts';
+import { ensureCa, fingerprintOf } from '../tls/certificates.ts';
 import { Invitations } from './invitations.ts';
 import { renderToken, tokenLifeUs } from './join-tokens.ts';
 import type { NodeCallsParts } from './node-calls.ts';
@@ -16,11 +16,11 @@ export function inviteCalls(parts: NodeCallsParts): MembershipHandlers<'member-i
   return {
     'member-invite': async ({ machines = 2, host = ownHost() }) => {
       const authority = fingerprintOf(
-        (await ensureClusterCa(folder, random, clusterId)).certificate,
+        (await ensureCa(folder, { clock: membership.clock, random, clusterId })).certificate,
       );
-      const secret = new Invitations(folder, systemClock).create(machines, random);
+      const secret = new Invitations(folder, membership.clock).create(machines, random);
       const token = renderToken('member', { host, port: address.port, authority, secret });
-      const expires = new Date((systemClock.nowUs() + tokenLifeUs) / 1000).toISOString();
+      const expires = new Date((membership.clock.nowUs() + tokenLifeUs) / 1000).toISOString();
       return { token, host, machines, expires };
     },
   };

@@ -10,12 +10,13 @@ import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'n
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { stringify } from 'yaml';
-import { Failure, messageOf, silentLogger, systemClock } from '#common';
+import { Failure, messageOf, silentLogger } from '#common';
 import { serveCalls } from '#wire';
 import { alpn, tlsTo } from '../cluster-port.ts';
 import { dataFolder, writePrivate } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { linkDevice } from '../folder/link-device.ts';
+import { machineClock } from '../folder/machine-clock.ts';
 import { fingerprintOf } from '../tls/certificates.ts';
 import { version } from '../version.ts';
 import { type Invitation, parseToken } from './join-tokens.ts';
@@ -82,7 +83,7 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
       return {};
     },
   };
-  await serveCalls(socket, calls, { clock: systemClock, log: silentLogger }).ended;
+  await serveCalls(socket, calls, { clock: machineClock, log: silentLogger }).ended;
   if (refused !== undefined) throw new Failure('denied', 'not-admitted', refused);
   if (!fs.existsSync(file)) {
     const message = 'The controller ended the connection; see its log';
@@ -118,7 +119,7 @@ function connected(options: ConnectionOptions, protocol: string): Promise<TLSSoc
       minVersion: 'TLSv1.3',
       ALPNProtocols: [protocol],
     });
-    const limit = systemClock.after(connectMsMax, () =>
+    const limit = machineClock.after(connectMsMax, () =>
       socket.destroy(new Error(`no answer from ${options.host}:${options.port}`)),
     );
     socket.once('secureConnect', () => {

@@ -18,7 +18,10 @@ const previous = { version: '0.1.0', abilities: abilities.filter((name) => name 
 function controller() {
   const map = { clusterId: 'some-cluster', epoch: 1, ring, nodes: [{ name: 'disks' }] };
   const change = async () => void map.epoch++;
-  const links = new Links({ map, change } as unknown as Membership, silentLogger);
+  const links = new Links(
+    { map, change, clock: systemClock } as unknown as Membership,
+    silentLogger,
+  );
   const connect = async (name: string, role: string, program: object) => {
     const [ours, theirs] = duplexPair();
     const hello = async () => ({ name, role, ...program });
@@ -60,7 +63,7 @@ test('a node of the previous release is accepted, and gets no repair work', asyn
 
 test('a node that knows a newer map than the controller is a problem, and what to do is said', async () => {
   const map = { clusterId: 'some-cluster', epoch: 3, ring, nodes: [] };
-  const links = new Links({ map } as unknown as Membership, silentLogger);
+  const links = new Links({ map, clock: systemClock } as unknown as Membership, silentLogger);
   const parts = { clock: systemClock, log: silentLogger };
   for (const [name, epoch] of [
     ['even', 3],

@@ -8,7 +8,7 @@
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure, type Logger, messageOf, systemClock } from '#common';
+import { Failure, type Logger, messageOf } from '#common';
 import { Asking, lastingFingerprint } from '#wire';
 import { type ClusterMap, encodeMap } from '../cluster-map.ts';
 import type { Membership, Told } from '../membership.ts';
@@ -55,14 +55,14 @@ export class Links implements Told {
   constructor(membership: Membership, log: Logger) {
     this.membership = membership;
     this.log = log;
-    this.work = new PeerWork(systemClock, log);
+    this.work = new PeerWork(membership.clock, log);
   }
 
   /** One of ours has connected. */
   async welcome(socket: TLSSocket): Promise<void> {
     // The node tries the next member.
     if (this.membership.isMember && this.membership.isFollower) return void socket.destroy();
-    const asking = new Asking(socket, { clock: systemClock });
+    const asking = new Asking(socket, { clock: this.membership.clock });
     const hello = await asking.call('hello', { version, abilities });
     if (!Value.Check(Hello, hello)) {
       const message =
@@ -78,7 +78,7 @@ export class Links implements Told {
     }
     this.refused.delete(name);
     this.links.get(name)?.asking.close();
-    const sinceUs = systemClock.nowUs();
+    const sinceUs = this.membership.clock.nowUs();
     const link: Link = { abilities: [], ...hello, sinceUs, asking, epoch: 0 };
     this.links.set(name, link);
     this.reported.set(name, link.abilities);

@@ -3,7 +3,7 @@
 import type { TLSSocket } from 'node:tls';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure, type Random, systemClock } from '#common';
+import { Failure, type Random } from '#common';
 import { Asking, issueCertificate } from '#wire';
 import type { MembershipHandlers, NodeLine } from '../call-table.ts';
 import type { ClusterNode } from '../cluster-map.ts';
@@ -15,7 +15,7 @@ import { newDevice, withDevices } from '../ring/ring-calls.ts';
 import type { RingChange } from '../ring/ring-change.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import { checkMayStop } from '../status/machine-problems.ts';
-import { ensureClusterCa, fingerprintOf } from '../tls/certificates.ts';
+import { ensureCa, fingerprintOf } from '../tls/certificates.ts';
 import { acceptsVersion, version } from '../version.ts';
 import { JoinTokens } from './join-tokens.ts';
 import type { Links } from './links.ts';
@@ -46,7 +46,7 @@ const Joining = Type.Object({
 
 export function nodeCalls(parts: NodeCallsParts): MembershipHandlers<'node-'> {
   const { folder, membership, links, random, clusterId, address } = parts;
-  const tokens = new JoinTokens(folder, { clock: systemClock, random });
+  const tokens = new JoinTokens(folder, { clock: membership.clock, random });
   const nodeCalled = (name: string): ClusterNode => {
     const node = membership.map.nodes.find((one) => one.name === name);
     if (node !== undefined) return node;
@@ -66,7 +66,7 @@ export function nodeCalls(parts: NodeCallsParts): MembershipHandlers<'node-'> {
           `A node named ${name} already exists. Choose another name`,
         );
       const authority = fingerprintOf(
-        (await ensureClusterCa(folder, random, clusterId)).certificate,
+        (await ensureCa(folder, { clock: membership.clock, random, clusterId })).certificate,
       );
       return { token: tokens.make({ name, zone, region }, { ...address, authority }) };
     },
@@ -113,7 +113,7 @@ function lineOf({ name, host, port, devices }: ClusterNode, { links }: NodeCalls
 /** The machine's end serves `joining` and `welcome`; the token is used up before anything is given for it. */
 export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<void> {
   const { folder, random, clusterId, membership, change } = parts;
-  const asking = new Asking(socket, { clock: systemClock });
+  const asking = new Asking(socket, { clock: membership.clock });
   const joining = await asking.call('joining', {});
   if (!Value.Check(Joining, joining))
     throw new Failure(
@@ -133,7 +133,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   if (membership.isFollower)
     return refuse('The controller has moved. Create another token with pileus node add');
   if (change.isRunning) return refuse('A ring change is in progress. Join after it has finished');
-  const tokens = new JoinTokens(folder, { clock: systemClock, random });
+  const tokens = new JoinTokens(folder, { clock: membership.clock, random });
   const invited = tokens.use(joining.secret);
   if (invited === undefined)
     return refuse(
@@ -142,11 +142,11 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   const { name, zone, region = 1 } = invited;
   if (membership.map.nodes.some((one) => one.name === name))
     return refuse(`Another machine has already joined as ${name}. Create a token for another name`);
-  const authority = await ensureClusterCa(folder, random, clusterId);
+  const authority = await ensureCa(folder, { clock: membership.clock, random, clusterId });
   const issued = await issueCertificate({
     authority,
     random,
-    clock: systemClock,
+    clock: membership.clock,
     name,
     hosts: [host],
   });

@@ -1,5 +1,5 @@
 /** How an API node reaches storage nodes: by the node protocol, over TLS or a unix socket of this machine. */
-import { systemClock, type Undo } from '#common';
+import type { Undo } from '#common';
 import { connectNode, type NodeClient, type TlsIdentity } from '#wire';
 import type { ClusterNode } from '../cluster-map.ts';
 import type { MembershipContext } from '../context.ts';
@@ -15,12 +15,12 @@ export async function openControllerCertificate(
 ): Promise<TlsIdentity> {
   const renew = () =>
     ensureCertificate(folder, { file: 'controller', name: 'controller' }, context);
-  return keepRenewed(await renew(), { renew, log: context.log }, opened);
+  return keepRenewed(await renew(), { ...context, renew }, opened);
 }
 
 export function connectNodes(
   { tls, salt }: { readonly tls: TlsIdentity; readonly salt: Buffer | undefined },
-  { settings, random, log, clusterId, name }: MembershipContext,
+  { settings, clock, random, log, clusterId, name }: MembershipContext,
 ): (node: ClusterNode, ringEpoch: number) => NodeClient {
   return ({ socket, host, port, devices }, ringEpoch) =>
     connectNode({
@@ -34,7 +34,7 @@ export function connectNodes(
       cluster: clusterId,
       client: name,
       settings: settings.wire,
-      clock: systemClock,
+      clock,
       random,
       log,
     });

@@ -2,6 +2,7 @@
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Value } from 'typebox/value';
 import {
+  type Clock,
   type Failure,
   type JobStatus,
   type Logger,
@@ -19,6 +20,7 @@ import { Outage } from './outage.ts';
 export { type ClusterPort, tlsTo } from '../cluster-port.ts';
 
 export interface NodeLinkParts {
+  readonly clock?: Clock;
   readonly name: string;
   readonly role: 'storage' | 'front';
   /** Tried in turn: a member that is not the controller closes the connection. */
@@ -51,7 +53,7 @@ export function stayLinked(parts: NodeLinkParts, opened: Undo): void {
 }
 
 async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
-  const { name, role, log } = parts;
+  const { name, role, log, clock = systemClock } = parts;
   let mismatch: Failure | undefined;
   const calls = {
     hello: async (args: unknown) => {
@@ -76,8 +78,8 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
     const controller = controllers[turn % controllers.length];
     if (controller === undefined) return;
     try {
-      const socket = await joined(controller, parts.tls, signal);
-      const serving = serveCalls(socket, calls, { clock: systemClock, log });
+      const socket = await joined(controller, { tls: parts.tls, clock }, signal);
+      const serving = serveCalls(socket, calls, { clock, log });
       const end = () => serving.close();
       signal.addEventListener('abort', end, { once: true });
       await serving.ended;
@@ -90,13 +92,13 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
       log.error(mismatch.message);
       return parts.refused(mismatch);
     }
-    await systemClock.sleep(againMs, signal).catch(() => undefined);
+    await clock.sleep(againMs, signal).catch(() => undefined);
   }
 }
 
 function joined(
   controller: ClusterPort,
-  tls: TlsIdentity,
+  { tls, clock }: { tls: TlsIdentity; clock: Clock },
   signal: AbortSignal,
 ): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
@@ -108,7 +110,7 @@ function joined(
     });
     const giveUp = () => socket.destroy(new Error('closing'));
     signal.addEventListener('abort', giveUp, { once: true });
-    const limit = systemClock.after(connectMsMax, () => socket.destroy(new Error('timed out')));
+    const limit = clock.after(connectMsMax, () => socket.destroy(new Error('timed out')));
     const settled = () => {
       limit.cancel();
       signal.removeEventListener('abort', giveUp);

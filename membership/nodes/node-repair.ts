@@ -1,5 +1,5 @@
 /** The replicator of a storage node. It scrubs and heals the node's devices and runs the controller's tasks; it never coordinates. */
-import { Failure, systemClock, Undo } from '#common';
+import { Failure, Undo } from '#common';
 import { createReplicator, type RepairService, type Replicator } from '#replicator';
 import type { CallHandler, DeviceService } from '#wire';
 import type { ClusterMap } from '../cluster-map.ts';
@@ -63,7 +63,7 @@ export class NodeRepair {
       log,
       member: name,
       local: new Map(devices),
-      clock: systemClock,
+      clock: this.parts.context.clock,
       // The node has stored it.
       keep: () => undefined,
     });
@@ -74,7 +74,7 @@ export class NodeRepair {
       ring: membership.view,
       devices: membership.devices,
       epoch: map.epoch,
-      clock: systemClock,
+      clock: this.parts.context.clock,
       settings: settings.replicator,
       // A folder named `replicator` marks the data folder of a cloud or an API node.
       cursors: await openCursors(folder.path('scrub')),

@@ -2,11 +2,12 @@
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { stringify } from 'yaml';
-import { Failure, type Random, randomUuid, systemClock } from '#common';
+import { Failure, type Random, randomUuid } from '#common';
 import { buildClusterRing, encodeRingFile, parseRingSpec } from '#ring';
 import { createAuthority, issueCertificate } from '#wire';
 import { randomSecret, writePrivate } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
+import { machineClock } from '../folder/machine-clock.ts';
 import { portOf } from '../ports.ts';
 import { nodeSocketName } from './node-socket.ts';
 
@@ -130,7 +131,7 @@ interface CertificatesFor {
 
 async function writeCertificates(parts: CertificatesFor, random: Random): Promise<void> {
   const { folder, cluster, named } = parts;
-  const authority = await createAuthority({ cluster, clock: systemClock, random });
+  const authority = await createAuthority({ cluster, clock: machineClock, random });
   // The controller lets in who has a certificate of this CA, and gives new ones.
   fs.mkdirSync(join(folder, 'front', 'secrets'), { recursive: true, mode: 0o700 });
   for (const place of ['secrets', 'front/secrets']) {
@@ -142,7 +143,7 @@ async function writeCertificates(parts: CertificatesFor, random: Random): Promis
       authority,
       name,
       hosts: [host],
-      clock: systemClock,
+      clock: machineClock,
       random,
     });
     writePrivate(join(folder, 'secrets', `${name}.pem`), issued.certificate);

@@ -32,7 +32,7 @@ export type { RingProgress } from '../call-types.ts';
 export interface RingChangeParts {
   readonly kept: KeptChange;
   readonly membership: Membership;
-  readonly replicator: Replicator;
+  readonly replicator: Pick<Replicator, 'status' | 'follow' | 'bringFences' | 'holds'>;
   readonly partitionsMax: number;
   readonly log: Logger;
 }

@@ -1,5 +1,5 @@
 /** The devices' lines of `status`. No device can delay them beyond a deadline. */
-import { isFailure, messageOf, printable, systemClock, unlessLate } from '#common';
+import { type Clock, isFailure, messageOf, printable, unlessLate } from '#common';
 import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
 import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';
@@ -8,7 +8,7 @@ import type { DeviceCondition, DeviceLine } from './cloud-status.ts';
 import type { NodeJob } from './peer-work.ts';
 
 export interface DeviceParts {
-  readonly membership: Pick<Membership, 'view' | 'devices' | 'nodeOf'>;
+  readonly membership: Pick<Membership, 'clock' | 'view' | 'devices' | 'nodeOf'>;
   readonly replicator: Pick<Replicator, 'status'>;
 }
 
@@ -40,7 +40,7 @@ export async function deviceLines(
   lastDisks.set(membership, known);
   const repair = replicator.status();
   const lineOf = async ({ id, device: name, region, zone, weight }: RingDevice) => {
-    const found = await examine(id, membership.devices.get(id), repair);
+    const found = await examine(id, membership, repair);
     if (found.disk !== undefined) known.set(id, found.disk);
     const lastDisk = found.disk === undefined ? known.get(id) : undefined;
     const place = { name, node: nodeName(membership, id), region, zone, weight };
@@ -53,11 +53,12 @@ export async function deviceLines(
 
 async function examine(
   id: number,
-  device: DeviceService | undefined,
+  { devices, clock }: DeviceParts['membership'],
   { done, partitions, catchingUp }: Repair,
 ): Promise<Found> {
+  const device = devices.get(id);
   try {
-    const status = await askStatus(device);
+    const status = await askStatus(device, clock);
     if (status === undefined)
       return device !== undefined && device.contact === undefined
         ? { ...failed, error: `it has not answered for ${localWaitMs / 1000} s` }
@@ -90,11 +91,14 @@ async function examine(
   }
 }
 
-async function askStatus(device: DeviceService | undefined): Promise<DeviceStatus | undefined> {
+async function askStatus(
+  device: DeviceService | undefined,
+  clock: Clock,
+): Promise<DeviceStatus | undefined> {
   if (device === undefined) return undefined;
-  if (device.contact === undefined) return unlessLate(systemClock, localWaitMs, device.status());
+  if (device.contact === undefined) return unlessLate(clock, localWaitMs, device.status());
   // A refused connection fails at once, with its reason.
-  return unlessLate(systemClock, device.contact.isResponsive ? remoteWaitMs : 0, device.status());
+  return unlessLate(clock, device.contact.isResponsive ? remoteWaitMs : 0, device.status());
 }
 
 function conditionOf(device: Found): DeviceCondition {

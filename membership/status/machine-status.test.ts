@@ -1,6 +1,7 @@
 /** What `status` and `may-stop` say about a cluster of storage nodes. */
 
 import { expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '#common';
 import { until } from '#common/testing/until';
 import { parseCodingPolicies } from '#objects';
 import { buildClusterRing, buildRing, parseRingSpec } from '#ring';
@@ -64,7 +65,13 @@ async function clusterOf({
     policies: parseCodingPolicies(policies),
     failingWork: async () => [],
     jobs: async () => [],
-    membership: { map: { ring, nodes }, view: ring, devices: world.devices, nodeOf },
+    membership: {
+      clock: systemClock,
+      map: { ring, nodes },
+      view: ring,
+      devices: world.devices,
+      nodeOf,
+    },
     ring: () => ({}),
     shards: { moving: async () => [] },
     links: { problems: () => [] },

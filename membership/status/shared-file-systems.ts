@@ -1,6 +1,6 @@
 /** Finds this machine's devices that share a file system. */
 import * as fs from 'node:fs';
-import { systemClock, unlessLate } from '#common';
+import { unlessLate } from '#common';
 import type { DeviceService } from '#wire';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
@@ -11,7 +11,7 @@ const statMsMax = 300;
 /** Each device is examined once after it opens, so that a disk that hangs blocks at most one thread. */
 export function watchFileSystems(
   folder: DataFolder,
-  membership: Pick<Membership, 'local'>,
+  membership: Pick<Membership, 'clock' | 'local'>,
 ): () => Promise<string[][]> {
   const known = new WeakMap<DeviceService, Promise<number | undefined>>();
   const fileSystemOf = ([id, device]: readonly [number, DeviceService]) => {
@@ -23,7 +23,7 @@ export function watchFileSystems(
         () => void known.delete(device),
       );
     known.set(device, found);
-    return unlessLate(systemClock, statMsMax, found);
+    return unlessLate(membership.clock, statMsMax, found);
   };
   return async () => {
     const names = [...membership.local.keys()].map(deviceName);

@@ -45,7 +45,7 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4, replicas = 2) {
     policies: [],
     failingWork: async () => failing,
     jobs: async () => [],
-    membership: { map, view: ring, devices: services, nodeOf: () => undefined },
+    membership: { clock: systemClock, map, view: ring, devices: services, nodeOf: () => undefined },
     ring: () => ({}),
     shards: { moving: async () => [] },
     links: { problems: () => [] },

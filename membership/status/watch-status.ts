@@ -1,7 +1,7 @@
 /** Collects the cloud's status from its devices, the replicator and the control plane. */
 
 import type { Cluster, Code } from '#cluster';
-import { checksumImplementations, isFailure, messageOf, systemClock, unlessLate } from '#common';
+import { checksumImplementations, isFailure, messageOf, unlessLate } from '#common';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
 import type { RingProgress } from '../call-types.ts';
@@ -28,7 +28,7 @@ import { downServices, outageText } from './service-problems.ts';
 import type { ControlStatus } from './status-parts.ts';
 
 export interface StatusParts {
-  readonly membership: Pick<Membership, 'map' | 'view' | 'devices' | 'nodeOf' | 'member'>;
+  readonly membership: Pick<Membership, 'clock' | 'map' | 'view' | 'devices' | 'nodeOf' | 'member'>;
   /** This machine's address. */
   readonly host: string;
   ring(): RingProgress;
@@ -55,8 +55,9 @@ const failingWorkShown = 20;
 
 /** Returns how to ask. */
 export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
-  const startedMs = systemClock.monotonicMs();
-  const self = { host: parts.host, sinceUs: systemClock.nowUs() };
+  const { clock } = parts.membership;
+  const startedMs = clock.monotonicMs();
+  const self = { host: parts.host, sinceUs: clock.nowUs() };
   return async () => {
     const { membership, policies } = parts;
     const [lines, control, allFailing, containers, ownJobs] = await Promise.all([
@@ -130,7 +131,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       repaired,
       mended: repaired,
       notes: [...control.notes, ...parts.notes()],
-      uptimeSeconds: Math.round((systemClock.monotonicMs() - startedMs) / 100) / 10,
+      uptimeSeconds: Math.round((clock.monotonicMs() - startedMs) / 100) / 10,
       pid: parts.supervisor?.pid ?? process.pid,
       processes: [ownLine(control, parts.supervisor), ...control.processes],
       version,
@@ -168,7 +169,7 @@ async function movingContainers({
   try {
     const waitMs = membership.map.nodes.length === 0 ? localWaitMs : remoteWaitMs;
     return (
-      (await unlessLate(systemClock, waitMs, shards.moving())) ??
+      (await unlessLate(membership.clock, waitMs, shards.moving())) ??
       'the replicas did not respond in time'
     );
   } catch (error) {

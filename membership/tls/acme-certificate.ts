@@ -12,12 +12,14 @@ import { isIP } from 'node:net';
 import { type Static, Type } from 'typebox';
 import { type ApiSettings, publicNamesOf } from '#cloud/api/settings';
 import {
+  backoffMs,
   type Clock,
   Failure,
   ifThere,
   isFailure,
   type Logger,
   messageOf,
+  type Net,
   reportFailure,
   reportSuccess,
   systemNet,
@@ -29,6 +31,7 @@ import type { Place } from '../ports.ts';
 import { findPair, writePair } from './certificates.ts';
 
 export interface AcmeCertificateParts {
+  readonly net?: Net;
   readonly folder: DataFolder;
   readonly place: Place;
   readonly settings: ApiSettings;
@@ -52,7 +55,7 @@ const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 const retryAfterMsMax = 7 * 24 * hourMs;
 /** 2, 4, 8 … minutes: five attempts in the first hour, which is Let's Encrypt's limit of failed validations. */
-const backoffMs = (count: number): number => Math.min(2 ** count * minuteMs, hourMs);
+const backoff = { firstMs: minuteMs, maxMs: hourMs };
 
 const renewal = {
   name: 'certificate renewal',
@@ -148,7 +151,7 @@ export class AcmeCertificate {
     const attempt = {
       ...last,
       count,
-      retryAtMs: this.nowMs + backoffMs(count),
+      retryAtMs: this.nowMs + backoffMs(count, backoff),
       error: 'A restart interrupted the order',
     };
     this.save(attempt);
@@ -164,7 +167,7 @@ export class AcmeCertificate {
       log.info({ names: this.names, validTo }, 'obtained a TLS certificate by ACME');
       return pair;
     } catch (cause) {
-      const delayMs = Math.max(backoffMs(count), retryAfterOf(cause) ?? 0);
+      const delayMs = Math.max(backoffMs(count, backoff), retryAfterOf(cause) ?? 0);
       const failed = {
         ...attempt,
         retryAtMs: this.nowMs + Math.min(delayMs, retryAfterMsMax),
@@ -194,7 +197,7 @@ export class AcmeCertificate {
     const replaces = renewed && (await certificateId(renewed.certificate));
     const order = await client.authorize(
       this.names,
-      serveAt(place.host, settings.acmePort),
+      serveAt(this.parts.net ?? systemNet, place.host, settings.acmePort),
       replaces,
     );
     const { csr, key } = await requestCertificate(this.names);
@@ -333,14 +336,14 @@ async function certificateId(pem: string): Promise<string | undefined> {
 
 /** Listens only while the CA validates. */
 const serveAt =
-  (host: string, port: number): ServeChallenge =>
+  (net: Net, host: string, port: number): ServeChallenge =>
   async (token, content, work) => {
     const server = createServer((request, response) => {
       const isChallenge = request.url === `/.well-known/acme-challenge/${token}`;
       response.writeHead(isChallenge ? 200 : 404, { 'content-type': 'text/plain' });
       response.end(isChallenge ? content : 'Not found\n');
     });
-    await systemNet.listen(server, { host, port });
+    await net.listen(server, { host, port });
     try {
       await work();
     } finally {

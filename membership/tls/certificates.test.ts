@@ -3,14 +3,14 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { systemClock as clock, systemRandom as random } from '#common';
+import { systemClock as clock, systemRandom as random, systemClock } from '#common';
 import { createAuthority, issueCertificate, lastingFingerprint, renewCertificate } from '#wire';
 import { dataFolder } from '../folder/data-folder.ts';
 import {
   ensureCertificate,
   fingerprintOf,
-  isAuthorityDue,
-  isDue,
+  isCaRenewalDue,
+  isRenewalDue,
   writePair,
 } from './certificates.ts';
 
@@ -24,9 +24,16 @@ test('an expiring CA and certificate are renewed, and old and new ones accept ea
   const old = await issueCertificate({ authority, name: 'n', hosts: ['10.0.0.1', '::1'], ...soon });
   writePair(folder, 'own', old);
   const ensure = () =>
-    ensureCertificate(folder, { file: 'own', name: 'n' }, { random, clusterId: cluster });
+    ensureCertificate(
+      folder,
+      { file: 'own', name: 'n' },
+      { clock: systemClock, random, clusterId: cluster },
+    );
   const renewed = await ensure();
-  expect([isDue(renewed.certificate), isAuthorityDue(renewed.authority)]).toEqual([false, false]);
+  expect([
+    isRenewalDue(renewed.certificate, systemClock),
+    isCaRenewalDue(renewed.authority, systemClock),
+  ]).toEqual([false, false]);
   for (const own of [old, renewed].map(({ certificate }) => new X509Certificate(certificate)))
     for (const ca of [authority.certificate, renewed.authority].map(
       (pem) => new X509Certificate(pem),

@@ -1,7 +1,15 @@
 /** The cluster CA and the certificates in `secrets` that this machine signs for itself. They are made when first needed, and renewed with the same key. */
 import { createHash, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
-import { type Logger, type Random, startWorker, systemClock, type Undo } from '#common';
+import {
+  type Clock,
+  type Logger,
+  type ProcessContext,
+  type Random,
+  startWorker,
+  systemClock,
+  type Undo,
+} from '#common';
 import {
   type CertificateAndKey,
   createAuthority,
@@ -24,33 +32,33 @@ const renewDays = 365;
 const authorityRenewDays = 3 * 365;
 const checkEveryMs = 3_600_000;
 
-export const isDue = (certificate: string, days = renewDays): boolean =>
-  new X509Certificate(certificate).validToDate.getTime() - systemClock.nowUs() / 1000 <
-  days * 86_400_000;
+/** What the signing of a certificate needs. */
+export type SigningContext = Pick<ProcessContext, 'clock' | 'random' | 'clusterId'>;
 
-export const isAuthorityDue = (certificate: string): boolean =>
-  isDue(certificate, authorityRenewDays);
+export const isRenewalDue = (certificate: string, clock: Clock, days = renewDays): boolean =>
+  new X509Certificate(certificate).validToDate.getTime() - clock.nowUs() / 1000 < days * 86_400_000;
 
-/** Of the NBD server and the cluster port. */
-export function nbdCertificates(
+export const isCaRenewalDue = (certificate: string, clock: Clock): boolean =>
+  isRenewalDue(certificate, clock, authorityRenewDays);
+
+/** For the NBD server and the cluster port. */
+export function ensureNbdCertificate(
   folder: DataFolder,
-  random: Random,
-  clusterId: string,
+  context: SigningContext,
 ): Promise<TlsIdentity> {
   const hosts = ['localhost', '127.0.0.1', '::1'];
-  return ensureCertificate(folder, { file: 'nbd', name: 'nbd', hosts }, { random, clusterId });
+  return ensureCertificate(folder, { file: 'nbd', name: 'nbd', hosts }, context);
 }
 
-export async function ensureClusterCa(
+export async function ensureCa(
   folder: DataFolder,
-  random: Random,
-  cluster: string,
+  { clock, random, clusterId: cluster }: SigningContext,
 ): Promise<CertificateAndKey> {
-  const common = { clock: systemClock, random };
+  const common = { clock, random };
   const known = findPair(folder, 'authority');
   if (known === undefined)
     return writePair(folder, 'authority', await createAuthority({ cluster, ...common }));
-  if (!isAuthorityDue(known.certificate)) return known;
+  if (!isCaRenewalDue(known.certificate, clock)) return known;
   const certificate = await renewCertificate(known.certificate, { authority: known, ...common });
   return writePair(folder, 'authority', { ...known, certificate });
 }
@@ -58,14 +66,14 @@ export async function ensureClusterCa(
 export async function ensureCertificate(
   folder: DataFolder,
   { file, ...subject }: OwnCertificate,
-  { random, clusterId }: { readonly random: Random; readonly clusterId: string },
+  { clock, random, clusterId }: SigningContext,
 ): Promise<TlsIdentity> {
-  const authority = await ensureClusterCa(folder, random, clusterId);
-  const signer = { authority, clock: systemClock, random };
+  const authority = await ensureCa(folder, { clock, random, clusterId });
+  const signer = { authority, clock, random };
   let pair =
     findPair(folder, file) ??
     writePair(folder, file, await issueCertificate({ ...signer, ...subject }));
-  if (isDue(pair.certificate)) {
+  if (isRenewalDue(pair.certificate, clock)) {
     const certificate = await renewCertificate(pair.certificate, signer);
     pair = writePair(folder, file, { ...pair, certificate });
   }
@@ -75,14 +83,18 @@ export async function ensureCertificate(
 /** Updates `tls` in place, now and every hour. Listeners and clients read it for each new connection. */
 export function keepRenewed(
   tls: TlsIdentity,
-  { renew, log }: { renew(): Promise<TlsIdentity>; readonly log: Logger },
+  {
+    renew,
+    log,
+    clock = systemClock,
+  }: { renew(): Promise<TlsIdentity>; readonly log: Logger; readonly clock?: Clock },
   opened: Undo,
 ): TlsIdentity {
   const step = async () => {
     Object.assign(tls, await renew());
     return 'idle' as const;
   };
-  const options = { clock: systemClock, log, restRatio: 0, idleMs: checkEveryMs };
+  const options = { clock, log, restRatio: 0, idleMs: checkEveryMs };
   const worker = startWorker({ name: 'certificate renewal', step }, options);
   opened.add(() => worker.stop());
   return tls;
@@ -111,3 +123,9 @@ export function writePair(
 export function fingerprintOf(certificate: string | Buffer): string {
   return createHash('sha256').update(new X509Certificate(certificate).raw).digest('hex');
 }
+
+export const isDue = (certificate: string) => isRenewalDue(certificate, systemClock);
+export const ensureClusterCa = (folder: DataFolder, random: Random, clusterId: string) =>
+  ensureCa(folder, { clock: systemClock, random, clusterId });
+export const nbdCertificates = (folder: DataFolder, random: Random, clusterId: string) =>
+  ensureNbdCertificate(folder, { clock: systemClock, random, clusterId });

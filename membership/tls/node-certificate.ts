@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import {
+  type Clock,
   Failure,
   ifThere,
   type Logger,
@@ -16,9 +17,10 @@ import {
 import { type CertificateAndKey, renewCertificate, type TlsIdentity } from '#wire';
 import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
 import { writePrivate } from '../folder/data-folder.ts';
-import { isAuthorityDue, isDue, keepRenewed } from './certificates.ts';
+import { isCaRenewalDue, isRenewalDue, keepRenewed } from './certificates.ts';
 
 export interface NodeCertificateParts {
+  readonly clock?: Clock;
   /** The folder with `authority.pem`, `NAME.pem` and `NAME.key`. */
   readonly secrets: string;
   readonly name: string;
@@ -59,34 +61,34 @@ export function openNodeCertificate(
   opened: Undo,
   tls = readNodeCertificate(parts),
 ): TlsIdentity {
-  const { secrets, name, log } = parts;
+  const { secrets, name, log, clock = systemClock } = parts;
   const renew = async () => {
-    if (!isDue(tls.certificate)) return tls;
+    if (!isRenewalDue(tls.certificate, clock)) return tls;
     const { certificate, authority } = JSON.parse(await renewalFor(tls, parts));
     if (authority !== tls.authority) writePrivate(join(secrets, 'authority.pem'), authority);
     writePrivate(join(secrets, `${name}.pem`), certificate);
     log.info({ until: new X509Certificate(certificate).validTo }, 'renewed the certificate');
     return readNodeCertificate(parts);
   };
-  return keepRenewed(tls, { renew, log }, opened);
+  return keepRenewed(tls, { renew, log, clock }, opened);
 }
 
 /** The cluster port's answer. */
-export async function renewalOf(
+export async function renewalResponse(
   old: string,
   authority: CertificateAndKey,
-  random: Random,
+  { clock, random }: { readonly clock: Clock; readonly random: Random },
 ): Promise<string> {
-  const certificate = await renewCertificate(old, { authority, random, clock: systemClock });
+  const certificate = await renewCertificate(old, { authority, random, clock });
   return JSON.stringify({ certificate, authority: authority.certificate });
 }
 
 async function renewalFor(tls: TlsIdentity, parts: NodeCertificateParts): Promise<string> {
-  const { secrets, random } = parts;
+  const { secrets, random, clock = systemClock } = parts;
   // `prepare` gives every process the CA's key.
   const key = ifThere(() => fs.readFileSync(join(secrets, 'authority.key'), 'utf8'));
-  if (key !== undefined && !isAuthorityDue(tls.authority))
-    return renewalOf(tls.certificate, { certificate: tls.authority, key }, random);
+  if (key !== undefined && !isCaRenewalDue(tls.authority, clock))
+    return renewalResponse(tls.certificate, { certificate: tls.authority, key }, { clock, random });
   let why = 'no controller is known';
   for (const controller of parts.controllers()) {
     try {
@@ -118,3 +120,6 @@ async function ask(controller: ClusterPort, tls: TlsIdentity): Promise<string> {
   if (isOwn && own.verify(publicKey) && ca.ca && ca.verify(publicKey)) return answer;
   throw new Error("the answer was not signed by the cluster's CA");
 }
+
+export const renewalOf = (old: string, authority: CertificateAndKey, random: Random) =>
+  renewalResponse(old, authority, { clock: systemClock, random });

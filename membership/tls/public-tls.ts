@@ -14,15 +14,15 @@ import {
   reportFailure,
   reportSuccess,
   ServerTls,
-  systemClock,
   type Timer,
   type Undo,
+  unlessLate,
 } from '#common';
 import { type CertificateAndKey, issueCertificate } from '#wire';
 import type { MembershipContext } from '../context.ts';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import type { Place } from '../ports.ts';
-import { ensureClusterCa, findPair, writePair } from './certificates.ts';
+import { ensureCa, findPair, writePair } from './certificates.ts';
 
 export interface PublicTls extends CertificateAndKey {
   /** The CA that clients must trust, if it is the cluster's own. */
@@ -71,7 +71,7 @@ export async function openPublicTls(
   const look = (): Promise<PublicTls> => publicTls(parts, context);
   const { key, certificate, authority } = await look();
   const tls = new ServerTls({ key, cert: certificate });
-  followCertificate({ tls, look, clock: systemClock, log: context.log }, opened);
+  followCertificate({ tls, look, clock: context.clock, log: context.log }, opened);
   const remedy = 'Put a renewed certificate in api.certificateFile';
   const refresh = async () => {
     const found = await look();
@@ -92,16 +92,17 @@ async function openAcme(
   opened: Undo,
 ): Promise<ListenersTls> {
   const { AcmeCertificate } = await import('./acme-certificate.ts');
-  const common = { clock: systemClock, log: context.log };
-  const acme = new AcmeCertificate({ ...parts, ...common, settings: context.settings.api });
+  const common = { clock: context.clock, log: context.log };
+  const acme = new AcmeCertificate({
+    ...parts,
+    ...common,
+    net: context.net,
+    settings: context.settings.api,
+  });
   opened.add(() => acme.close());
   // It logs and reports its own failures.
   const renew = (): Promise<unknown> => Promise.allSettled([acme.find()]);
-  if (acme.stored() === undefined)
-    await Promise.race([
-      renew(),
-      new Promise<void>((done) => systemClock.after(firstOrderMsMax, done)),
-    ]);
+  if (acme.stored() === undefined) await unlessLate(context.clock, firstOrderMsMax, renew());
   const first: PublicTls = acme.stored() ?? (await publicTls(parts, context));
   const tls = new ServerTls({ key: first.key, cert: first.certificate });
   const look = async (): Promise<PublicTls> => {
@@ -190,8 +191,8 @@ async function publicTls(
   if (certificateFile !== '') return ownCertificate(certificateFile, keyFile);
   if (prepared !== undefined) return prepared;
   fs.mkdirSync(folder.path('secrets'), { recursive: true, mode: 0o700 });
-  const parts = { clock: systemClock, random: context.random };
-  const authority = await ensureClusterCa(folder, context.random, context.clusterId);
+  const parts = { clock: context.clock, random: context.random };
+  const authority = await ensureCa(folder, context);
   const names = [
     place.host,
     sharedAddress?.() ?? place.host,
@@ -199,7 +200,7 @@ async function publicTls(
   ];
   const hosts = [...new Set([...names, '127.0.0.1', '::1', 'localhost', hostname()])];
   const known = findPair(folder, 'public');
-  if (known !== undefined && serves(known, authority, names))
+  if (known !== undefined && serves(known, { authority, names }, context.clock))
     return { ...known, authority: authority.certificate };
   const issued = await issueCertificate({ authority, name: 'pileus', hosts, ...parts });
   writePair(folder, 'public', issued);
@@ -253,11 +254,11 @@ export function clientCa(
 
 function serves(
   pair: CertificateAndKey,
-  authority: CertificateAndKey,
-  names: readonly string[],
+  { authority, names }: { authority: CertificateAndKey; names: readonly string[] },
+  clock: Clock,
 ): boolean {
   const certificate = new X509Certificate(pair.certificate);
-  const leftMs = certificate.validToDate.getTime() - systemClock.nowUs() / 1000;
+  const leftMs = certificate.validToDate.getTime() - clock.nowUs() / 1000;
   const covers = (name: string): boolean =>
     (isIP(name) === 0 ? certificate.checkHost(name) : certificate.checkIP(name)) !== undefined;
   return (

@@ -1,16 +1,20 @@
 /** The data plane as the control plane of a member sees it: identity goes to all members, and traffic comes from all. */
 
+import type { CallRouter } from '#membership/members/controller/call-router';
 import type { MemberCore } from '#membership/members/member-core';
 import { TrafficCounts } from '#proxy/traffic';
-import type { DataPlane } from '../interfaces/plane-interfaces.ts';
-import type { CallRouter } from './call-router.ts';
+import type { ControlCalls, DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { MemberAccess } from './member-access.ts';
 
 type DataCalls = Pick<DataPlane, 'takeTraffic'> & Pick<DataPlane['hosts'], 'dismiss'>;
 
 export function controllerData(
   data: DataPlane,
-  { core, router, access }: { core: MemberCore; router: CallRouter; access: MemberAccess },
+  {
+    core,
+    router,
+    access,
+  }: { core: MemberCore; router: CallRouter<ControlCalls>; access: MemberAccess },
 ): () => DataPlane {
   const { mesh, identity } = core;
   mesh.offer<DataCalls>('data', { takeTraffic: data.takeTraffic, dismiss: data.hosts.dismiss });

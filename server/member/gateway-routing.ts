@@ -8,9 +8,9 @@ import {
 } from '#block-gateway';
 import { Failure } from '#common';
 import type { Member, MemberRole, Peers } from '#membership/members/member-interfaces';
+import { refuseRemovalWithLocalVolumes } from '#membership/members/roles/member-removal';
 import type { Consequence } from '#membership/status/machine-types';
 import { gatewayName } from '../data-plane/volumes/gateway.ts';
-import { refuseRemovalWithLocalVolumes } from './member-removal.ts';
 import type { RoleMember } from './role-member.ts';
 
 const service = 'volumes';

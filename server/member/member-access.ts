@@ -2,10 +2,13 @@
 import * as fs from 'node:fs';
 import type { AdminCredentials } from '#cloud/identity';
 import { isFailure } from '#common';
+import type { MembershipContext } from '#membership/context';
 import type { Endpoints, Only } from '#membership/endpoints';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { ControllerClient } from '#membership/members/controller/controller-client';
 import type { MemberCore } from '#membership/members/member-core';
-import type { SharedAddress } from '#membership/members/member-interfaces';
+import type { SharedState } from '#membership/members/member-interfaces';
+import { findSharedAddress } from '#membership/members/shared-address';
 import { clientCa } from '#membership/tls/public-tls';
 import { writeClientFiles } from '../interfaces/client-files.ts';
 import { endpointsAt, publishedEndpoints } from '../interfaces/endpoints.ts';
@@ -15,7 +18,9 @@ import type { CloudInfo } from '../operator/answers.ts';
 export interface AccessParts {
   readonly core: MemberCore;
   readonly controller: ControllerClient;
-  readonly address: SharedAddress;
+  readonly folder: DataFolder;
+  readonly context: MembershipContext;
+  readonly shared: SharedState;
   readonly only: Only;
   readonly pid: number;
   /** The CA of the public listeners, if it is the cluster's. */
@@ -33,15 +38,17 @@ export class MemberAccess {
   }
 
   endpoints(): Endpoints {
-    const { core, address } = this.parts;
-    const { api } = core.context.settings;
-    return endpointsAt(core.mesh.self, { ...api, publicHost: address.get() ?? api.publicHost });
+    const { core, context, shared } = this.parts;
+    const { api } = context.settings;
+    return endpointsAt(core.mesh.self, {
+      ...api,
+      publicHost: findSharedAddress(shared) ?? api.publicHost,
+    });
   }
 
   /** Also brings the files for clients up to date. */
   async info(): Promise<CloudInfo> {
-    const { core, only, pid, authority } = this.parts;
-    const { folder, context } = core;
+    const { core, folder, context, only, pid, authority } = this.parts;
     const { admin, s3 } = (await this.inForce()) ?? this.stored();
     const endpoints = publishedEndpoints(this.endpoints(), only);
     const ca = clientCa(folder, context.settings.api, authority);
@@ -53,8 +60,11 @@ export class MemberAccess {
 
   /** Rewrites the files after a change of the address or the password. */
   async follow(): Promise<void> {
-    const { core, address } = this.parts;
-    const source = [address.get(), core.record.value.files['secrets/admin.json']].join();
+    const { core, shared } = this.parts;
+    const source = [
+      findSharedAddress(shared),
+      core.record.value.files['secrets/admin.json'],
+    ].join();
     if (source !== this.writtenFor) await this.info();
     this.writtenFor = source;
   }
@@ -71,7 +81,7 @@ export class MemberAccess {
   }
 
   private stored(): Credentials {
-    const text = fs.readFileSync(this.parts.core.folder.path('secrets', 'admin.json'), 'utf8');
+    const text = fs.readFileSync(this.parts.folder.path('secrets', 'admin.json'), 'utf8');
     const { username, password, project, domain, ...key }: AdminCredentials = JSON.parse(text);
     const s3 = { access_key: key.accessKey, secret_key: key.secretKey };
     return { admin: { username, password, project, domain }, s3 };

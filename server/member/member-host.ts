@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { NetworkHost } from '#cloud/network/member';
-import { Failure, messageOf, systemClock } from '#common';
+import { Failure, messageOf } from '#common';
 import { installServerPackages, mayInstall } from '#common/system/packages';
 import {
   directMigrationCalls,
@@ -36,7 +36,7 @@ export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => 
   const calls = {
     ...hypervisorCalls(hypervisor),
     ...directMigrationCalls(hypervisor, memoryStreams(member)),
-    ...shutdownCalls(hypervisor, systemClock),
+    ...shutdownCalls(hypervisor, context.clock),
   };
   let isInstalling = true;
   let stoppingUntilMs = 0;
@@ -45,7 +45,7 @@ export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => 
   });
   const session: ControllerSession = new ControllerSession(member, {
     isAvailable: () =>
-      lease.isHeld && !isInstalling && systemClock.monotonicMs() >= stoppingUntilMs,
+      lease.isHeld && !isInstalling && context.clock.monotonicMs() >= stoppingUntilMs,
     greeted: async ({ identity }) => {
       assert(identity !== undefined, 'The controller names the host of a member');
       await gateway.admit(identity.name);
@@ -62,7 +62,7 @@ export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => 
   member.addCalls<typeof callTable>({
     'stop-guests': async ({ graceMs }) => {
       // The controller does not hear of it, and so restarts these servers when the member is back.
-      stoppingUntilMs = systemClock.monotonicMs() + graceMs + stoppingMs;
+      stoppingUntilMs = context.clock.monotonicMs() + graceMs + stoppingMs;
       session.drop();
       // Paused guests cannot shut down; the command powers them off.
       if (lease.isHeld) await stopGuests(hypervisor, graceMs);

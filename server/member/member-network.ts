@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import type { Duplex } from 'node:stream';
 import { type NetworkHost, openMemberNetwork, physicalNetworksOf } from '#cloud/network/member';
-import { ifThere, systemClock } from '#common';
+import { type Clock, ifThere } from '#common';
 import { installPackages } from '#common/system/packages';
 import type { Greeting } from '#membership/hosts/greeting';
 import { ipOf } from '#membership/hosts/members/member-addresses';
@@ -33,7 +33,7 @@ export function openNetworkOf(
   return openMemberNetwork({
     tag,
     log,
-    clock: systemClock,
+    clock: context.clock,
     random: context.random,
     folder: root,
     hostname: name,
@@ -45,7 +45,10 @@ export function openNetworkOf(
     guestPorts: guestPortsOf(settings.guestPorts, place.portBase),
     member: {
       publicBridge,
-      endpoints: async () => ({ ...(await addressesOf(peers)), port: settings.tunnelPort }),
+      endpoints: async () => ({
+        ...(await addressesOf(peers, context.clock)),
+        port: settings.tunnelPort,
+      }),
     },
     prepare: () => prepareNetworkHost(root),
     install: installPackages,
@@ -54,13 +57,16 @@ export function openNetworkOf(
   });
 }
 
-async function addressesOf(peers: Peers): Promise<{ local: string; remote: string[] }> {
-  const local = await ipOf(peers.self.host);
+async function addressesOf(
+  peers: Peers,
+  clock: Clock,
+): Promise<{ local: string; remote: string[] }> {
+  const local = await ipOf(peers.self.host, clock);
   const own = Object.values(networkInterfaces()).flatMap((all = []) =>
     all.map((one) => one.address),
   );
   const isRemote = (ip: string): boolean =>
     ip !== local && !own.includes(ip) && !ip.startsWith('127.');
-  const all = await Promise.all(peers.list().map(({ host }) => ipOf(host)));
+  const all = await Promise.all(peers.list().map(({ host }) => ipOf(host, clock)));
   return { local, remote: [...new Set(all.filter(isRemote))] };
 }

@@ -6,7 +6,7 @@ import type { RoleMember } from './role-member.ts';
 export const memberRoles: readonly MemberRole<RoleMember>[] = [
   async (...role) => (await import('./gateway-routing.ts')).gatewayRouting(...role),
 
-  async (...role) => (await import('./cache-role.ts')).cacheRole(...role),
+  async (...role) => (await import('#membership/members/roles/cache-role')).cacheRole(...role),
   async (...role) => (await import('#failover/open-failover')).openFailover(...role),
   async (...role) => (await import('#failover/address/address-role')).addressRole(...role),
   async (...role) =>

@@ -1,7 +1,7 @@
 /** On a member: exchanges counters and histories with the others, and reports what only this machine knows. */
 
 import type { HistoryPeer } from '#cloud/dashboard/history/history-recorder';
-import { isFailure, systemClock, unlessLate } from '#common';
+import { isFailure, unlessLate } from '#common';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import { addressOf } from '#membership/ports';
 import { watchFileSystems } from '#membership/status/shared-file-systems';
@@ -19,7 +19,7 @@ export const overviewRole: MemberRole<RoleMember> = async (member) => {
       .filter(({ name }) => name !== peers.self.name && peers.isReachable(name));
     const answers = await Promise.all(
       others.map(({ name }) =>
-        unlessLate(systemClock, answerMsMax, ask(peers.of<HistoryPeer>(name, service))).catch(
+        unlessLate(context.clock, answerMsMax, ask(peers.of<HistoryPeer>(name, service))).catch(
           (error: unknown) => {
             if (isFailure(error, 'unreachable')) return undefined;
             throw error;

@@ -5,46 +5,48 @@
  *  2. `start`: once the member is active, its roles open. Then it resumes its term, if it was the controller.
  */
 import assert from 'node:assert/strict';
-import { Failure, messageOf, startWorker, systemClock, Undo } from '#common';
+import { connect } from 'node:net';
+import { Failure, messageOf, Undo } from '#common';
+import { socketsOf } from '#membership/folder/sockets';
+import { addDeviceCalls } from '#membership/members/controller/add-device';
+import { CallRouter } from '#membership/members/controller/call-router';
 import { watchClusterWork } from '#membership/members/controller/cluster-work';
-import { ControllerClient } from '#membership/members/controller/controller-client';
+import type { ControllerClient } from '#membership/members/controller/controller-client';
+import { ControllerRole, repeatStep } from '#membership/members/controller/controller-role';
 import { memberCalls } from '#membership/members/controller/member-calls';
-import { MemberLeadership } from '#membership/members/controller/member-leadership';
-import { Reconciler } from '#membership/members/controller/reconciler';
 import { ringControl } from '#membership/members/controller/ring-control';
-import { admit } from '#membership/members/joining/admission';
 import type { Application, Welcome } from '#membership/members/joining/application';
 import { followJoin } from '#membership/members/joining/join-progress';
 import { Listeners } from '#membership/members/listeners';
-import { loadOwnEntry, MemberCore } from '#membership/members/member-core';
-import type {
-  Applicant,
-  ControllerMember,
-  SharedState,
-} from '#membership/members/member-interfaces';
+import { MemberCore } from '#membership/members/member-core';
+import type { ControllerMember } from '#membership/members/member-interfaces';
 import { shareRepair } from '#membership/members/member-repair';
 import type { MemberHooks } from '#membership/members/member-slot';
+import { MemberStatus } from '#membership/members/member-status';
 import { openMemberStorage, type ServeDevices } from '#membership/members/member-storage';
-import { ensureMemberCertificate } from '#membership/members/mesh/member-tls';
-import { openSharedState } from '#membership/members/shared-state';
+import { openMemberStore } from '#membership/members/member-store';
+import { ensureMemberCertificate, TlsTransport } from '#membership/members/mesh/member-tls';
+import { MemberAddress } from '#membership/members/shared-address';
+import { Invitations } from '#membership/nodes/invitations';
 import { findOutOfService } from '#membership/record/planned-work';
+import { parseCodingPolicies } from '#objects';
 import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
-import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { ControlCalls, ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
+import { dispatch } from '../operator/dispatch.ts';
 import type { ControlInput } from '../planes/control-process.ts';
 import type { LocalControlPlane } from '../planes/local-control-plane.ts';
 import type { RoleContext } from '../process/context.ts';
 import { findLaunch, relaunch } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
-import { CallRouter } from './call-router.ts';
+import { processFailingWork, processJobs } from '../workers/worker-threads.ts';
 import { controllerData } from './controller-data.ts';
 import { MemberAccess } from './member-access.ts';
 import { memberControl } from './member-control.ts';
 import { memberRoles } from './member-roles.ts';
-import { MemberStatus } from './member-status.ts';
 import type { RoleMember } from './role-member.ts';
-import { MemberAddress } from './shared-address.ts';
+import { listenAlsoAt } from './shared-listeners.ts';
 
 export interface MemberParts {
   readonly context: RoleContext;
@@ -53,31 +55,32 @@ export interface MemberParts {
   readonly local: LocalControlPlane;
 }
 
-interface AdmissionCalls {
-  admit(application: Application): Promise<string>;
-}
-
 const dayMs = 86_400_000;
 
 /** What `below` closes must outlast the data plane, whose volumes write their last checkpoints while it closes. */
 export async function openMember(parts: MemberParts, below: Undo): Promise<RunningMember> {
   const { context, dataPlane } = parts;
   const { folder, membership } = dataPlane;
-  const certificate = await ensureMemberCertificate(folder, loadOwnEntry(folder), context);
+  const { clock, log, settings } = context;
+  const store = openMemberStore(folder, log, readSettings);
+  const certificate = await ensureMemberCertificate(folder, store.self, context);
+  const transport = new TlsTransport(certificate, clock);
   const { identityChanged } = dataPlane.data;
   const core = new MemberCore({
-    folder,
-    context,
+    clock,
+    log,
+    settings: settings.cloud,
     membership,
-    certificate,
+    store,
+    transport,
     identityChanged,
-    checkSettings: readSettings,
   });
   below.add(() => core.mesh.close());
   shareRepair(core, dataPlane.replicator);
-  const serve: ServeDevices = (served) => serveFromWorkers(served, context, below);
+  const serve: ServeDevices = (served) =>
+    serveFromWorkers({ ...served, tls: certificate.tls }, context, below);
   await openMemberStorage(core, dataPlane.links, serve);
-  return new RunningMember(parts, core);
+  return new RunningMember(parts, core, transport);
 }
 
 export class RunningMember {
@@ -88,70 +91,59 @@ export class RunningMember {
   readonly status: MemberStatus;
   private readonly parts: MemberParts;
   private readonly core: MemberCore;
-  private readonly leadership: MemberLeadership;
-  private readonly reconciler: Reconciler;
-  private readonly router: CallRouter;
-  private readonly shared: SharedState;
+  private readonly transport: TlsTransport;
+  private readonly role: ControllerRole;
+  private readonly router: CallRouter<ControlCalls>;
   private readonly address: MemberAddress;
   private readonly data: () => DataPlane;
   private readonly renewals: Listeners;
   private readonly roles = new Undo();
   private readonly added = {
-    joinChecks: [] as ((applicant: Applicant) => Promise<void>)[],
     joinSteps: [] as (() => Promise<string | undefined>)[],
     controlParts: [] as (() => Partial<ControllerMember>)[],
   };
   private hasRoles = false;
-  private opening: Promise<void> | undefined;
 
-  constructor(parts: MemberParts, core: MemberCore) {
-    const { dataPlane } = parts;
+  /** Each part uses only those before it. */
+  constructor(parts: MemberParts, core: MemberCore, transport: TlsTransport) {
+    const { context, dataPlane } = parts;
     const { process, control: local } = parts.local;
-    const { data, only, supervisor, listenersTls } = dataPlane;
+    const { data, folder, only, supervisor, listenersTls } = dataPlane;
     assert(supervisor !== undefined, 'only pileus up runs members');
     this.parts = parts;
     this.core = core;
-    this.renewals = new Listeners(parts.context.log);
-    this.reconciler = new Reconciler(core, dataPlane);
-    this.leadership = new MemberLeadership({
+    this.transport = transport;
+    this.renewals = new Listeners(context.log);
+    this.role = new ControllerRole({
       core,
       process,
-      startWork: (work) => this.startControllerWork(work),
-      cutRelays: () => controller.cutRelays(),
+      data: dataPlane,
+      invitations: new Invitations(folder, context.clock),
+      connectLocally: (name) => connect({ path: socketsOf(folder)[name], allowHalfOpen: true }),
+      disconnectNodes: () => dataPlane.links.close(),
     });
-    const controller = new ControllerClient(core, process, () => this.leadership.isWorking);
+    const { client: controller, leadership, reconciler, shared } = this.role;
+    const common = { core, controller, context, folder, shared, local };
     this.controller = controller;
-    this.shared = openSharedState(core, controller);
+    const authority = listenersTls?.authority;
+    this.access = new MemberAccess({ ...common, only, pid: supervisor.pid, authority });
     this.address = new MemberAddress({
-      core,
-      controller,
-      leadership: this.leadership,
-      shared: this.shared,
-      place: dataPlane.place,
-      workers: parts.context.workers,
+      ...common,
+      leadership,
+      listen: (host) => listenAlsoAt(host, dataPlane.place, context),
       refreshCertificates: async () => listenersTls?.refresh?.(),
       refreshClientFiles: () => this.access.follow(),
     });
-    const authority = listenersTls?.authority;
-    this.access = new MemberAccess({
-      core,
-      controller,
-      address: this.address,
-      only,
-      pid: supervisor.pid,
-      authority,
-    });
     this.status = new MemberStatus({
-      context: parts.context,
-      core,
-      controller,
-      local,
+      ...common,
       supervisor,
       compose: data.status,
+      jobs: (node) => processJobs(context, node),
+      failingWork: () => processFailingWork(context),
       endpoints: () => publishedEndpoints(this.access.endpoints(), only),
-      isRingBlocked: () => this.reconciler.isBlocked,
+      isRingBlocked: () => reconciler.isBlocked,
     });
-    this.router = new CallRouter({ core, controller, local, dataCalls: data.calls });
+    this.router = new CallRouter<ControlCalls>({ ...common, dataCalls: data.calls, dispatch });
     this.data = controllerData(data, { core, router: this.router, access: this.access });
     this.control = {
       ...memberControl(core, controller, {
@@ -166,29 +158,30 @@ export class RunningMember {
     this.hooks = {
       lease: core.identity.replica,
       status: () => this.status.whole(),
-      isServing: () => core.isServing() && !this.isOutOfService(),
+      isServing: () => core.isServing() && findOutOfService(shared) !== core.mesh.self.name,
       runsClusterWork: watchClusterWork(core),
       sharedAddress: () => this.address.get(),
-      shareFiles: this.shared.shareFiles,
-      secureContext: () => core.certificate.secureContext,
-      take: (socket) => core.mesh.take(socket),
+      shareFiles: shared.shareFiles,
+      secureContext: () => transport.certificate.secureContext,
+      take: (socket) => transport.accept(socket, core.mesh),
     };
     this.addCalls();
   }
 
   /** A member that is still joining opens its roles later. */
   async start(): Promise<void> {
-    const { core, shared } = this;
-    if (core.entry?.state !== 'joining') await this.openRoles();
-    this.repeat('leadership', 1_000, async () => {
-      if (core.entry?.state === 'active') await this.openRoles();
-      await this.leadership.resume();
-    });
-    this.repeat('distribution of shared files', 3_000, async () => {
-      if (core.controller !== undefined && core.hasQuorum()) await shared.shareFiles();
-    });
-    this.repeat('shared address', 1_000, () => this.address.follow());
-    this.repeat('certificate renewal', dayMs, () => this.renew());
+    const { core, roles } = this;
+    await this.role.start(() => this.openRoles(), roles);
+    repeatStep(
+      core,
+      { name: 'shared address', idleMs: 1_000, run: () => this.address.follow() },
+      roles,
+    );
+    repeatStep(
+      core,
+      { name: 'certificate renewal', idleMs: dayMs, run: () => this.renew() },
+      roles,
+    );
   }
 
   /** For `up`: waits briefly for the others, and for the control plane if it starts here. */
@@ -204,8 +197,7 @@ export class RunningMember {
   }
 
   async admit(application: Application): Promise<Welcome> {
-    const calls = await this.controller.of<AdmissionCalls>('admission');
-    return { only: this.parts.dataPlane.only, record: await calls.admit(application) };
+    return { only: this.parts.dataPlane.only, record: await this.role.admit(application) };
   }
 
   controlInput(input: ControlInput): ControlInput {
@@ -213,7 +205,7 @@ export class RunningMember {
     const member: ControllerMember = Object.assign(
       {
         self: mesh.self,
-        term: this.leadership.current().term,
+        term: this.role.leadership.current().term,
         members: async () => mesh.list(),
         sharedAddress: this.address.takeForCatalog(),
       },
@@ -225,30 +217,24 @@ export class RunningMember {
   /** The control plane stops before the roles, whose database it uses. */
   async close(): Promise<void> {
     this.core.closing.abort();
-    await this.leadership.close();
+    await this.role.leadership.close();
     await this.roles.run();
   }
 
-  private isOutOfService(): boolean {
-    return findOutOfService(this.shared) === this.core.mesh.self.name;
-  }
-
   private addCalls(): void {
-    const { core, controller, reconciler, router, added } = this;
+    const { core, controller, router } = this;
+    const { reconciler } = this.role;
     const { dataPlane } = this.parts;
-    const { openDevice } = dataPlane;
+    const { folder, openDevice } = dataPlane;
     assert(openDevice !== undefined, 'a member has devices');
-    const shared = { core, controller, reconciler, data: dataPlane, ...added };
-    const calls = memberCalls(router.atController, { ...shared, openDevice });
-    router.add('atController', calls.atController);
-    router.add('here', calls.here);
-    core.mesh.offer<AdmissionCalls>('admission', {
-      admit: (application) => reconciler.turns.within(() => admit(shared, application)),
-    });
+    const common = { core, controller, reconciler, data: dataPlane };
+    router.add('atController', memberCalls(router.atController, common));
+    router.add('here', addDeviceCalls({ ...common, folder, openDevice }));
     const pending = followJoin({
-      ...shared,
+      ...common,
+      joinSteps: this.added.joinSteps,
       hasRoles: () => this.hasRoles,
-      ring: () => shared.data.change.progress(),
+      ring: () => dataPlane.change.progress(),
       isRingBlocked: () => reconciler.isBlocked,
     });
     router.add('here', {
@@ -258,26 +244,11 @@ export class RunningMember {
     });
   }
 
-  private startControllerWork(work: Undo): void {
-    const { change, links } = this.parts.dataPlane;
-    change.start(work);
-    // Storage nodes look for the next controller.
-    work.add(() => links.close());
-    const options = { clock: systemClock, log: this.parts.context.log, restRatio: 0, idleMs: 500 };
-    const step = (signal: AbortSignal) => this.reconciler.step(signal);
-    const worker = startWorker({ name: 'forming the ring', step }, options);
-    work.add(() => worker.stop());
-  }
-
-  private openRoles(): Promise<void> {
-    this.opening ??= (async () => {
-      const member = this.roleContext();
-      for (const role of memberRoles)
-        await role(member, this.roles).catch((error: unknown) => this.roleFailed(error));
-      this.hasRoles = true;
-      this.leadership.open();
-    })();
-    return this.opening;
+  private async openRoles(): Promise<void> {
+    const member = this.roleContext();
+    for (const role of memberRoles)
+      await role(member, this.roles).catch((error: unknown) => this.roleFailed(error));
+    this.hasRoles = true;
   }
 
   /** Objects are still served. */
@@ -291,7 +262,9 @@ export class RunningMember {
   }
 
   private roleContext(): RoleMember {
-    const { core, added, leadership, shared, address, control } = this;
+    const { core, transport, added, address, control } = this;
+    const { leadership, reconciler, shared, joinChecks } = this.role;
+    const policies = parseCodingPolicies(this.parts.context.settings.proxy.erasurePolicies);
     const { context, dataPlane } = this.parts;
     const { folder, place, only, salt, membership } = dataPlane;
     const { cluster, objects, gateway, recorder } = dataPlane;
@@ -313,13 +286,13 @@ export class RunningMember {
       program: { checkSettings: readSettings, findLaunch, relaunch },
       copierProgram: new URL('./copier-main.ts', import.meta.url),
       peers: core.mesh,
-      ring: ringControl(core, dataPlane, this.reconciler),
+      ring: ringControl(core, { ...dataPlane, policies }, reconciler),
       status: this.hooks.status,
       get tls() {
-        return core.certificate.tls;
+        return transport.certificate.tls;
       },
       get authority() {
-        return core.certificate.authority;
+        return transport.certificate.authority;
       },
       isServing: this.hooks.isServing,
       runsClusterWork: this.hooks.runsClusterWork,
@@ -328,25 +301,19 @@ export class RunningMember {
       addCalls: (handlers) => this.router.add('here', handlers),
       addControllerCalls: (handlers) => this.router.add('atController', handlers),
       addToControlPlane: (part) => added.controlParts.push(part),
-      onJoin: (check) => added.joinChecks.push(check),
-      onRemove: (check) => this.reconciler.removalChecks.push(check),
+      onJoin: (check) => joinChecks.push(check),
+      onRemove: (check) => reconciler.removalChecks.push(check),
       addJoinStep: (pending) => added.joinSteps.push(pending),
     };
   }
 
   private async renew(): Promise<void> {
-    const { core } = this;
-    const before = core.certificate.tls.certificate;
-    const now = await ensureMemberCertificate(core.folder, core.mesh.self, core.context);
+    const { transport } = this;
+    const { context, dataPlane } = this.parts;
+    const before = transport.certificate.tls.certificate;
+    const now = await ensureMemberCertificate(dataPlane.folder, this.core.mesh.self, context);
     // In place, for the devices' listener.
-    core.certificate = { ...now, tls: Object.assign(core.certificate.tls, now.tls) };
-    if (core.certificate.tls.certificate !== before) this.renewals.notify();
-  }
-
-  private repeat(name: string, idleMs: number, work: () => Promise<void>): void {
-    const step = () => work().then(() => 'idle' as const);
-    const { log } = this.parts.context;
-    const worker = startWorker({ name, step }, { clock: systemClock, log, restRatio: 0, idleMs });
-    this.roles.add(() => worker.stop());
+    transport.certificate = { ...now, tls: Object.assign(transport.certificate.tls, now.tls) };
+    if (transport.certificate.tls.certificate !== before) this.renewals.notify();
   }
 }

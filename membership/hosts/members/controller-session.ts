@@ -1,6 +1,6 @@
 /** A member's session with the controller, over which its compute host is called. It follows a failover, and lasts only while the host holds its lease. */
 import type { Duplex } from 'node:stream';
-import { Failure, messageOf, systemClock, type Timer } from '#common';
+import { Failure, messageOf, type Timer } from '#common';
 import { type CallHandler, serveCalls } from '#wire';
 import { alpn } from '../../cluster-port.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
@@ -64,7 +64,7 @@ export class ControllerSession {
   }
 
   private check(): void {
-    this.timer = systemClock.after(checkMs, () => this.check());
+    this.timer = this.member.context.clock.after(checkMs, () => this.check());
     const isAvailable = this.host.isAvailable();
     if (!isAvailable || this.current?.term !== this.term) this.drop();
     if (isAvailable && this.current === undefined) void this.serve({ term: this.term });
@@ -73,7 +73,10 @@ export class ControllerSession {
   private async serve(session: NonNullable<ControllerSession['current']>): Promise<void> {
     const { log } = this.member.context;
     this.current = session;
-    const ungreeted = systemClock.after(greetingMs, () => this.current === session && this.drop());
+    const ungreeted = this.member.context.clock.after(
+      greetingMs,
+      () => this.current === session && this.drop(),
+    );
     const calls: Record<string, CallHandler> = {
       hello: async (args) => {
         const greeted = await this.host.greeted(readGreeting(args, this.term));
@@ -91,7 +94,7 @@ export class ControllerSession {
     try {
       session.socket = await this.connect('compute-host');
       if (this.current !== session) return;
-      await serveCalls(session.socket, calls, { clock: systemClock, log }).ended;
+      await serveCalls(session.socket, calls, { clock: this.member.context.clock, log }).ended;
     } catch (error) {
       // `status` reports a missing controller.
       log.debug(`the compute host cannot reach the controller: ${messageOf(error)}`);

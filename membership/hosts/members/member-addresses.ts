@@ -1,14 +1,14 @@
 /** VXLAN and OVSDB need IP addresses, and a member may have joined with a name. */
 import { lookup } from 'node:dns/promises';
-import { systemClock } from '#common';
+import { type Clock, systemClock } from '#common';
 
 const resolvedMs = 60_000;
 const resolved = new Map<string, { readonly ip: string; readonly atMs: number }>();
 
 /** Keeps the last answer while the name does not resolve. */
-export async function ipOf(host: string): Promise<string> {
+export async function ipOf(host: string, clock: Clock = systemClock): Promise<string> {
   const known = resolved.get(host);
-  const atMs = systemClock.monotonicMs();
+  const atMs = clock.monotonicMs();
   if (known !== undefined && atMs - known.atMs < resolvedMs) return known.ip;
   const { address: ip } = await lookup(host, { order: 'ipv4first' }).catch((error: unknown) => {
     if (known === undefined) throw error;

@@ -1,6 +1,6 @@
 /** The compute hosts that are members. They are in the registry of hosts, with the member's ID in place of a certificate. */
 import { hostname } from 'node:os';
-import { Failure, systemClock } from '#common';
+import { Failure } from '#common';
 import type { Members as Registry } from '#compute-hooks';
 import type { MembershipContext } from '../../context.ts';
 import type { ControllerMember, Member } from '../../members/member-interfaces.ts';
@@ -60,7 +60,7 @@ export class MemberHosts {
     if (member === undefined)
       throw new Failure('missing', 'no-such-host', 'The machine is not a member. Join it first');
     const fingerprint = memberMark(id);
-    await this.registry.put(systemClock.nowUs(), (hosts) => {
+    await this.registry.put(this.context.clock.nowUs(), (hosts) => {
       const own = hosts.find((host) => host.fingerprint === fingerprint);
       if (own !== undefined) return own;
       // The first machine keeps the name, devices and address that its servers and ports already use.

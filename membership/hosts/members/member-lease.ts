@@ -1,5 +1,5 @@
 /** A member's lease on its guests, and the view of all leases that it gives its control plane. */
-import { messageOf, systemClock, type Undo } from '#common';
+import { type Clock, messageOf, type Undo, unlessLate } from '#common';
 import {
   type HostLeases,
   type Hypervisor,
@@ -26,7 +26,8 @@ export function openLease(
   opened: Undo,
 ): Pick<LeaseHolder, 'isHeld'> {
   const { folder, peers } = member;
-  const common = { clock: systemClock, log: member.context.log.child({ room: 'compute' }) };
+  const { clock } = member.context;
+  const common = { clock, log: member.context.log.child({ room: 'compute' }) };
   const store = leaseStore(member.cluster.tables);
   const guard = new ProcessGuard({
     ...common,
@@ -34,7 +35,7 @@ export function openLease(
     folder: guestsFolder(folder, 0),
     deadlineFile: folder.path('run', 'guest-deadline'),
   });
-  const monitor = new LeaseMonitor(store, systemClock);
+  const monitor = new LeaseMonitor(store, clock);
   const renewed = async (lease: Lease): Promise<void> => {
     const { id } = peers.self;
     monitor.hear(id, lease);
@@ -49,7 +50,7 @@ export function openLease(
   opened.add(async () => {
     holder.close();
     if (host.isStopPlanned())
-      await release(holder).catch((error: unknown) =>
+      await release(holder, clock).catch((error: unknown) =>
         common.log.warn(
           `could not record the planned stop (${messageOf(error)}); guests pause until the next start, and may be evacuated`,
         ),
@@ -83,8 +84,7 @@ export function openLease(
   return holder;
 }
 
-async function release(holder: LeaseHolder): Promise<void> {
-  const late = Promise.withResolvers<void>();
-  const timer = systemClock.after(releaseMs, () => late.reject(new Error('no quorum in time')));
-  await Promise.race([holder.release(), late.promise]).finally(() => timer.cancel());
+async function release(holder: LeaseHolder, clock: Clock): Promise<void> {
+  const released = holder.release().then(() => true);
+  if (!(await unlessLate(clock, releaseMs, released))) throw new Error('no quorum in time');
 }

@@ -1,6 +1,7 @@
 /** The controller's periodic work on the hosts of members: fencing, evacuation, readmission, and the cleanup after a member's removal. */
 import type { Networks } from '#cloud/network';
 import {
+  type Clock,
   type Logger,
   reportFailure,
   reportSuccess,
@@ -12,6 +13,7 @@ import { type Compute, type HostLeases, type Members, recoverHost } from '#compu
 import type { MemberHosts } from './member-hosts.ts';
 
 export interface RecoveryParts {
+  readonly clock?: Clock;
   readonly hosts: MemberHosts;
   readonly leases: HostLeases;
   readonly registry: Members;
@@ -32,7 +34,7 @@ export function startRecovery(parts: RecoveryParts, opened: Undo): void {
       (error: unknown) => reportFailure(parts.log, work, error),
     );
     if (isClosed) return;
-    timer = systemClock.after(passMs, () => {
+    timer = (parts.clock ?? systemClock).after(passMs, () => {
       running = run();
     });
   };

@@ -6,7 +6,7 @@
  */
 import * as fs from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { ifReachable, systemClock } from '#common';
+import { ifReachable } from '#common';
 import type { Ring } from '#ring';
 import type { ClusterNode } from '../../cluster-map.ts';
 import { deviceName } from '../../folder/device-name.ts';
@@ -91,7 +91,7 @@ export class AutomaticDrain {
       outOfService: findOutOfService(shared),
       ring: isHeld ? 'held' : state === 'running' ? 'changing' : 'idle',
       afterMs: context.settings.cloud.drainAfterMs,
-      nowMs: systemClock.nowUs() / 1000,
+      nowMs: context.clock.nowUs() / 1000,
       findObstacle: (weights) => {
         const crowded = findDispersionObstacle(goal, weights);
         if (crowded !== undefined) return crowded;
@@ -113,7 +113,7 @@ export class AutomaticDrain {
     const { shared, peers } = this.member;
     const known = ids.flatMap((id) => lines.get(id) ?? []);
     const isDown = known.length > 0 && known.every(({ offline }) => offline === true);
-    const nowMs = systemClock.monotonicMs();
+    const nowMs = this.member.context.clock.monotonicMs();
     const last = name === findOutOfService(shared) ? undefined : this.seen.get(name);
     const sinceMs = last?.isDown === isDown ? last.sinceMs : nowMs;
     this.seen.set(name, { isDown, sinceMs });

@@ -1,14 +1,14 @@
 /** The program's files on this machine, and how git, apt or npm replaces them. */
 
-import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Failure } from '#common';
-import { operatorEnvironment } from '#common/system/environment';
+import { tryTool } from '#common/system/tools';
 import type { Release } from '../../call-types.ts';
 
 const commandMsMax = 900_000;
 const outputBytesMax = 16 * 1024 ** 2;
+const unattended = { GIT_TERMINAL_PROMPT: '0', DEBIAN_FRONTEND: 'noninteractive' };
 const npmFolder = '/lib/node_modules/pileus';
 const titles = {
   git: 'a git clone',
@@ -148,21 +148,17 @@ function versionIn(manifest: string): string {
   throw cannotUpgrade('That is not a release of Pileus. Check the file name or the revision');
 }
 
-function run(program: string, args: readonly string[]): Promise<string> {
-  const unattended = { GIT_TERMINAL_PROMPT: '0', DEBIAN_FRONTEND: 'noninteractive' };
-  // needrestart would restart the service from within apt.
-  const env = {
-    ...operatorEnvironment(),
-    ...unattended,
-    NEEDRESTART_SUSPEND: '1',
-    PILEUS_JOIN: 'now',
-  };
-  const options = { env, cwd: '/', timeout: commandMsMax, maxBuffer: outputBytesMax };
-  return new Promise((resolve, reject) => {
-    execFile(program, args, options, (error, stdout, stderr) => {
-      if (error === null) return resolve(stdout.trim());
-      const why = (stderr.trim() || error.message).replace(/\s+/g, ' ').slice(-600);
-      reject(cannotUpgrade(`\`${[program, ...args].join(' ')}\` failed: ${why}`));
-    }).stdin?.end();
+async function run(program: string, args: readonly string[]): Promise<string> {
+  const command = [program, ...args];
+  const { stdout, failure } = await tryTool(command, {
+    // needrestart would restart the service from within apt.
+    env: { ...unattended, NEEDRESTART_SUSPEND: '1', PILEUS_JOIN: 'now' },
+    inheritsEnvironment: true,
+    cwd: '/',
+    timeoutMs: commandMsMax,
+    outputBytesMax,
+    killSignal: 'SIGTERM',
   });
+  if (failure === undefined) return stdout.trim();
+  throw cannotUpgrade(`\`${command.join(' ')}\` failed: ${failure.message.replace(/\s+/g, ' ')}`);
 }

@@ -1,5 +1,5 @@
 /** Runs the steps of a rolling upgrade on the controller, and stores each in the cluster record for the next one. */
-import { Failure, systemClock } from '#common';
+import { Failure } from '#common';
 import type { UpgradeReport } from '../../call-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import {
@@ -57,7 +57,7 @@ export class RollingUpgrade {
     if (!this.member.leadership.isLeading() || key !== this.keyOf(entry)) return;
     if ('next' in outcome) return this.save(outcome.next);
     this.current = { key, pending: outcome.pending.join('; ').slice(0, pendingCharactersMax) };
-    if (systemClock.nowUs() - (entry.sinceUs ?? 0) < entry.timeoutS * 1e6) return;
+    if (this.member.context.clock.nowUs() - (entry.sinceUs ?? 0) < entry.timeoutS * 1e6) return;
     const failure = `timed out after ${entry.timeoutS} s: ${this.current.pending}`;
     await this.save({ ...entry, state: 'failed', failure });
   }
@@ -96,7 +96,10 @@ export class RollingUpgrade {
   }
 
   private async save(entry: UpgradeEntry): Promise<void> {
-    await this.member.shared.set(upgradeKey, { ...entry, sinceUs: systemClock.nowUs() });
+    await this.member.shared.set(upgradeKey, {
+      ...entry,
+      sinceUs: this.member.context.clock.nowUs(),
+    });
     this.member.context.log.info(this.describe(entry));
   }
 

@@ -1,17 +1,12 @@
-/**
- * Which member coordinates repair, collects garbage and applies lifecycle rules: the controller, or after a minute without one, the first member that is alive.
- * The work is idempotent, so two members that disagree for a moment only waste effort.
- */
-import { systemClock } from '#common';
 import type { MemberCore } from '../member-core.ts';
 
 const takeOverMs = 60_000;
 
 export function watchClusterWork(core: MemberCore): () => boolean {
-  const { mesh, record } = core;
-  let ledMs = systemClock.monotonicMs();
+  const { mesh, record, clock } = core;
+  let ledMs = clock.monotonicMs();
   return () => {
-    const nowMs = systemClock.monotonicMs();
+    const nowMs = clock.monotonicMs();
     if (core.controller !== undefined) ledMs = nowMs;
     if (!core.hasQuorum() || core.entry === undefined) return false;
     if (nowMs - ledMs < takeOverMs) return record.isLeading;

@@ -1,44 +1,30 @@
-/** How a member reaches the controller, wherever it runs. Each request first asks whether it is there, so one that has to wait has not been sent yet. */
-import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { Failure, Forwarder, isFailure, joinStreams } from '#common';
+import { Failure, Forwarder, isFailure } from '#common';
 import type { HttpRoute } from '#common/http/forwarding';
-import { socketsOf } from '../../folder/sockets.ts';
-import { type MemberCore, removedText } from '../member-core.ts';
+import type { MemberCore } from '../member-core.ts';
 import type { ControlPlaneProcess, Stage } from '../member-parts.ts';
+import { removedText } from '../member-store.ts';
+import type { Relayed } from './relays.ts';
 
 /** `leading` needs only the controller's data plane. */
 export type Readiness = Stage | 'leading';
-type Relayed = 'api' | 'dashboard' | 'hosts';
-
 interface ProbeCalls {
   isReady(readiness: Readiness): Promise<boolean>;
 }
 
 export const controllerWaitMs = 45_000;
-/** Clients must not take all connections of the cluster port. */
-const relaysMax = 3_000;
-
 export class ControllerClient {
   private readonly core: MemberCore;
   private readonly probes = new Map<string, Promise<boolean>>();
-  private readonly relays = new Set<Duplex>();
 
   constructor(core: MemberCore, process: ControlPlaneProcess, isWorking: () => boolean) {
     this.core = core;
-    const { mesh, record, folder } = core;
+    const { mesh, record } = core;
     mesh.offer<ProbeCalls>('controller', {
       isReady: async (readiness) =>
         record.isLeading &&
         (readiness === 'leading' ? isWorking() : process.find(readiness) !== undefined),
     });
-    for (const name of ['api', 'dashboard', 'hosts'] as const)
-      mesh.accept(`controller-${name}`, (socket) => {
-        if (name !== 'hosts' && this.relays.size >= relaysMax) return void socket.destroy();
-        this.relays.add(socket);
-        socket.once('close', () => this.relays.delete(socket));
-        joinStreams(socket, connect({ path: socketsOf(folder)[name], allowHalfOpen: true }));
-      });
   }
 
   /** The controller's name. Fails `busy` if there is none within `waitMs`. */
@@ -96,10 +82,6 @@ export class ControllerClient {
         return forwarder;
       },
     };
-  }
-
-  cutRelays(): void {
-    for (const socket of this.relays) socket.destroy();
   }
 
   /** Concurrent requests share one probe. */

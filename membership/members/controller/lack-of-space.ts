@@ -1,5 +1,5 @@
 /** Whether the remaining members can hold a departing one's data. A wave that fills a device cannot end, and would also keep a replacement from being filled. */
-import { isFailure, systemClock, unlessLate } from '#common';
+import { isFailure, unlessLate } from '#common';
 import type { Ring } from '#ring';
 import { deviceName } from '../../folder/device-name.ts';
 import { type Membership, nodeName } from '../../membership.ts';
@@ -15,7 +15,7 @@ export async function findLackOfSpace(
   const living = new Map<number, DeviceSpace>();
   const asked = [...membership.devices].map(async ([id, device]) => {
     try {
-      const status = await unlessLate(systemClock, answerMsMax, device.status());
+      const status = await unlessLate(membership.clock, answerMsMax, device.status());
       if (status === undefined) return;
       const [name, { usedBytes, freeBytes }] = [deviceName(id), status];
       living.set(id, {

@@ -1,68 +1,34 @@
-/** The calls behind `node list`, `node remove` and `ring add-device`, extended to members. */
+/** The calls behind `node list` and `node remove`, extended to members. */
 
 import { Failure } from '#common';
-import type { DeviceService } from '#wire';
-import type {
-  MembershipArguments,
-  MembershipHandlers,
-  MembershipResult,
-  NodeLine,
-} from '../../call-table.ts';
+import type { MembershipHandlers, MembershipResult, NodeLine } from '../../call-table.ts';
 import { deviceName } from '../../folder/device-name.ts';
-import { checkPlace, linkDevice } from '../../folder/link-device.ts';
 import { addressOf } from '../../ports.ts';
-import {
-  type MemberDevice,
-  type MemberEntry,
-  withMember,
-  withoutMembers,
-} from '../../record/cluster-record.ts';
+import { type MemberEntry, withMember, withoutMembers } from '../../record/cluster-record.ts';
 import { findMaintenance } from '../../record/planned-work.ts';
-import { newDevice, ringChangeRunning, withDevices } from '../../ring/ring-calls.ts';
 import { findUnhealthy } from '../../ring/unhealthy-devices.ts';
 import { version } from '../../version.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { RingParts } from '../member-parts.ts';
-import { measureDevices } from '../member-storage.ts';
-import type { ControllerClient } from './controller-client.ts';
 import { findLackOfSpace } from './lack-of-space.ts';
 import type { Reconciler } from './reconciler.ts';
 import { findRemovalRisk } from './removal-risk.ts';
 
 export interface MemberCallsParts {
   readonly core: MemberCore;
-  readonly controller: ControllerClient;
   readonly reconciler: Reconciler;
   readonly data: RingParts;
-  openDevice(id: number): Promise<DeviceService>;
-}
-
-type DeviceWish = MembershipArguments<'ring-add-device'>;
-
-interface DeviceCalls {
-  /** `open` runs on the member, with the new device's ID. */
-  add(
-    name: string,
-    wish: DeviceWish,
-    open: (id: number) => Promise<MemberDevice[]>,
-  ): Promise<number>;
 }
 
 /** `ofNodes` answers for storage nodes. */
 export function memberCalls(
   ofNodes: Partial<MembershipHandlers<'node-'>>,
   parts: MemberCallsParts,
-): {
-  atController: MembershipHandlers<'node-list' | 'node-remove'>;
-  here: MembershipHandlers<'ring-add-device'>;
-} {
+): MembershipHandlers<'node-list' | 'node-remove'> {
   const { core, reconciler } = parts;
   const { 'node-list': listNodes, 'node-remove': removeNode } = ofNodes;
   const find = (name: string) => core.record.value.members.find((one) => one.name === name);
-  core.mesh.offer<DeviceCalls>('devices', {
-    add: (name, ...rest) => reconciler.turns.within(() => addToRing(parts, find(name), ...rest)),
-  });
-  const atController: MembershipHandlers<'node-list' | 'node-remove'> = {
+  return {
     'node-remove': async (args, report) => {
       const member = find(args.name);
       if (member === undefined) return (await removeNode?.(args, report)) ?? {};
@@ -74,7 +40,6 @@ export function memberCalls(
         ...((await listNodes?.(...call)) ?? []).filter(({ name }) => find(name) === undefined),
       ].map((line) => withMaintenance(core, line)),
   };
-  return { atController, here: { 'ring-add-device': (wish) => addDevice(parts, wish) } };
 }
 
 function withMaintenance({ record }: MemberCore, line: NodeLine): NodeLine {
@@ -82,11 +47,14 @@ function withMaintenance({ record }: MemberCore, line: NodeLine): NodeLine {
   return entry?.machine === line.name ? { ...line, maintenance: entry.state } : line;
 }
 
-function lineOf({ mesh, membership, record }: MemberCore, member: MemberEntry): NodeLine {
+function lineOf(
+  { mesh, membership, record, startedUs }: MemberCore,
+  member: MemberEntry,
+): NodeLine {
   const { name, state, devices } = member;
   const peer = mesh.others.get(name);
   const last = peer === undefined ? { version, epoch: membership.map.epoch } : peer.last;
-  const sinceMs = peer === undefined ? performance.timeOrigin : peer.sinceUs / 1000;
+  const sinceMs = (peer?.sinceUs ?? startedUs) / 1000;
   return {
     name,
     ...addressOf(member, 'storage'),
@@ -141,53 +109,4 @@ async function removeMember(
   );
   await reconciler.updateMap(core.closing.signal);
   return { draining: isDrained, ...(isLowered && { replicas }) };
-}
-
-async function addDevice({ core, controller, openDevice }: MemberCallsParts, wish: DeviceWish) {
-  const { folder, membership, context } = core;
-  const { path, mounted = false } = wish;
-  const place = path === undefined ? undefined : { clusterId: context.clusterId, path, mounted };
-  if (place !== undefined) checkPlace(place);
-  const calls = await controller.of<DeviceCalls>('devices');
-  const added = await calls.add(core.mesh.self.name, wish, async (id) => {
-    if (place !== undefined) linkDevice(folder, { ...place, device: deviceName(id) });
-    membership.addLocal(id, await openDevice(id));
-    return measureDevices(folder, [id]);
-  });
-  return { device: deviceName(added) };
-}
-
-async function addToRing(
-  { core, data, reconciler }: MemberCallsParts,
-  member: MemberEntry | undefined,
-  wish: DeviceWish,
-  open: (id: number) => Promise<MemberDevice[]>,
-): Promise<number> {
-  const { membership, closing } = core;
-  if (member?.state !== 'active' || data.change.isRunning) throw ringChangeRunning();
-  const [id = 0] = data.deviceIds.give(membership.map, 1);
-  await core.commit();
-  const devices = [...member.devices, ...(await open(id))];
-  // A ring that waits for this device takes it by itself.
-  const isPlaced = member.isPlaced && !reconciler.isBlocked;
-  await core.commit((record) => withMember(record, member.id, { devices, isPlaced }));
-  await reconciler.updateMap(closing.signal);
-  if (!isPlaced) return id;
-  const { host: ip, port } = addressOf(member, 'storage');
-  const { zone = member.zone, region = member.region } = wish;
-  const added = newDevice({
-    id,
-    region,
-    zone,
-    ip,
-    port,
-    device: deviceName(id),
-    weight: 0,
-    meta: '',
-  });
-  await membership.change(
-    (map) => ({ ...map, ring: withDevices(map.ring, [added]) }),
-    closing.signal,
-  );
-  return id;
 }

@@ -1,5 +1,5 @@
 /** `Leadership`: starts and stops the control plane and the controller's work as this member gains and loses its term. */
-import { Failure, Gate, systemClock, Undo } from '#common';
+import { Failure, Gate, Undo } from '#common';
 import { decodeMap, encodeMap } from '../../cluster-map.ts';
 import { type ClusterRecord, withoutMembers } from '../../record/cluster-record.ts';
 import { notTheController, type Position, requireQuorum } from '../../record/replicated-record.ts';
@@ -32,16 +32,16 @@ export class MemberLeadership implements Leadership {
 
   constructor(parts: LeadershipParts) {
     this.parts = parts;
-    const { changes, record, context } = parts.core;
+    const { changes, record, log } = parts.core;
     // Nothing starts before the roles have opened.
     void this.turns.within(() => this.ready.promise);
     changes.add(() => {
       if (this.work === undefined || record.isLeading) return;
-      context.log.warn(record.state.promised, 'this member is no longer the controller');
+      log.warn(record.state.promised, 'this member is no longer the controller');
       const stopped = this.stop('kill');
       this.turns
         .within(() => stopped)
-        .catch((err: unknown) => context.log.error({ err }, 'the controller did not stop cleanly'));
+        .catch((err: unknown) => log.error({ err }, 'the controller did not stop cleanly'));
     });
   }
 
@@ -181,7 +181,7 @@ export class MemberLeadership implements Leadership {
     }
     this.work = work;
     process.start();
-    core.context.log.info({ term: this.current().term }, 'this member is the controller');
+    core.log.info({ term: this.current().term }, 'this member is the controller');
   }
 
   private async stop(how: 'orderly' | 'kill'): Promise<void> {
@@ -193,7 +193,10 @@ export class MemberLeadership implements Leadership {
   }
 
   private async stopProcess(how: 'orderly' | 'kill'): Promise<void> {
-    const limit = systemClock.after(how === 'kill' ? 0 : relaysMsMax, this.parts.cutRelays);
+    const limit = this.parts.core.clock.after(
+      how === 'kill' ? 0 : relaysMsMax,
+      this.parts.cutRelays,
+    );
     await this.parts.process.stop(how);
     limit.cancel();
   }

@@ -180,7 +180,7 @@ export class Reconciler {
   }
 
   private async measured(target: Ring, signal: AbortSignal) {
-    const { membership, context } = this.core;
+    const { membership, settings } = this.core;
     const moving = [...planMoves(membership.map.ring, target).partitions];
     const stride = Math.ceil(moving.length / sampledMax);
     const sample = new Set(moving.filter((_, at) => at % stride === 0));
@@ -189,7 +189,7 @@ export class Reconciler {
     const plannedBytes = Math.round((sampleBytes / Math.max(1, sizes.size)) * moving.length);
     const fitting = Math.floor((waveBytes * moving.length) / Math.max(1, plannedBytes));
     const partitionsMax = Math.max(
-      waveSizeOf(target, { partitionsMax: context.settings.cloud.waveMovesMax }),
+      waveSizeOf(target, { partitionsMax: settings.waveMovesMax }),
       Math.min(fitting, target.partitionCount),
     );
     return { target, plannedBytes, partitionsMax };

@@ -1,6 +1,6 @@
 /** What a role on the controller needs to change the ring. */
 import type { Code } from '#cluster';
-import { parseCodingPolicies } from '#objects';
+import type { CodingPolicy } from '#objects';
 import type { Ring } from '#ring';
 import type { RingProgress } from '../../call-types.ts';
 import type { DeviceLine } from '../../status/cloud-status.ts';
@@ -21,11 +21,10 @@ export interface RingControl extends Pick<Reconciler, 'retarget'> {
 }
 
 export function ringControl(
-  { membership, context }: MemberCore,
-  { change, replicator }: RingParts,
+  { membership }: MemberCore,
+  { change, replicator, policies }: RingParts & { readonly policies: readonly CodingPolicy[] },
   reconciler: Reconciler,
 ): RingControl {
-  const policies = parseCodingPolicies(context.settings.proxy.erasurePolicies);
   return {
     goal: () => change.target() ?? membership.map.ring,
     progress: () => change.progress(),

@@ -7,7 +7,15 @@
  *
  * The two quorums overlap, so no member accepts a key after its revocation was acknowledged. A dead member's lease has run out, so it delays nothing.
  */
-import { type Clock, Failure, Gate, type Logger, reportFailure, reportSuccess } from '#common';
+import {
+  type Clock,
+  Failure,
+  Gate,
+  type Logger,
+  pollUntil,
+  reportFailure,
+  reportSuccess,
+} from '#common';
 import {
   type Electorate,
   isNewer,
@@ -209,9 +217,7 @@ export class IdentityReplica {
   }
 
   private async waitUntil(isDone: () => boolean): Promise<boolean> {
-    const { clock } = this.parts;
-    const endMs = clock.monotonicMs() + waitMsMax;
-    while (!isDone() && clock.monotonicMs() < endMs) await clock.sleep(50);
-    return isDone();
+    const polling = { clock: this.parts.clock, everyMs: 50, limitMs: waitMsMax };
+    return (await pollUntil(polling, isDone)) ?? false;
   }
 }

@@ -1,25 +1,21 @@
-/** Connects `IdentityReplica` to the copy's file and to the other members. `state/identity.version` holds a version that the file has at least. */
+/** Connects `IdentityReplica` to the copy's file and to the other members. */
 
-import * as fs from 'node:fs';
-import { type CopyEnd, type CopyPart, CopyTransfer } from '#cloud/identity/follower';
-import {
-  Failure,
-  ifThere,
-  type Logger,
-  replaceWhole,
-  systemClock,
-  systemDisk,
-  unlessLate,
-} from '#common';
-import type { DataFolder } from '../../folder/data-folder.ts';
-import { identityFiles } from '../../folder/identity-files.ts';
+import type { CopyEnd, CopyPart, CopyTransfer } from '#cloud/identity/follower';
+import { type Clock, Failure, type Logger, unlessLate } from '#common';
 import type { ClusterRecord } from '../../record/cluster-record.ts';
 import type { ReplicatedRecord } from '../../record/replicated-record.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { type CopyVersion, IdentityReplica, isNewerCopy } from './identity-replica.ts';
 
+export interface IdentityStore {
+  readonly file: Pick<CopyTransfer, 'findEnd' | 'read' | 'write'>;
+  loadVersion(): CopyVersion;
+  saveVersion(version: CopyVersion): Promise<void>;
+}
+
 export interface IdentityParts {
-  readonly folder: DataFolder;
+  readonly storage: IdentityStore;
+  readonly clock: Clock;
   readonly mesh: Mesh;
   readonly record: ReplicatedRecord<ClusterRecord>;
   readonly log: Logger;
@@ -42,9 +38,9 @@ export interface MemberIdentity {
 const transferMsMax = 10_000;
 
 /** A member whose disk hangs still answers heartbeats, and must not hold up changes for ever. */
-export async function inTime<T>(transfer: Promise<T>): Promise<T> {
+export async function inTime<T>(clock: Clock, transfer: Promise<T>): Promise<T> {
   const done = await unlessLate(
-    systemClock,
+    clock,
     transferMsMax,
     transfer.then((result) => ({ result })),
   );
@@ -54,29 +50,15 @@ export async function inTime<T>(transfer: Promise<T>): Promise<T> {
   throw new Failure('unreachable', 'member-unreachable', message);
 }
 
-const pathIn = (folder: DataFolder) => folder.path('state', 'identity.version');
-
-export async function saveCopyVersion(folder: DataFolder, version: CopyVersion): Promise<void> {
-  const text = `${version.term} ${version.serial} ${version.count}\n`;
-  await systemDisk.makeDirectory(folder.path('state'));
-  await replaceWhole(systemDisk, pathIn(folder), Buffer.from(text));
-}
-
-function loadCopyVersion(folder: DataFolder): CopyVersion {
-  const text = ifThere(() => fs.readFileSync(pathIn(folder), 'utf8')) ?? '';
-  const isValid = /^\d+ \d+ \d+\n$/.test(text) && fs.existsSync(identityFiles(folder).path);
-  const [term = 0, serial = 0, count = 0] = isValid ? text.split(' ').map(Number) : [];
-  return { term, serial, count };
-}
-
 export function openIdentity({
-  folder,
+  storage,
+  clock,
   mesh,
   record,
   log,
   changed,
 }: IdentityParts): MemberIdentity {
-  const file = new CopyTransfer(systemDisk, identityFiles(folder).path);
+  const { file } = storage;
   const self = mesh.self.name;
   const fetch = async (member: string, known: CopyEnd | undefined) => {
     const part = await mesh.of<IdentityCalls>(member, 'identity').read(known);
@@ -86,10 +68,10 @@ export function openIdentity({
     await store.setVersion(part.version);
   };
   const store = {
-    version: loadCopyVersion(folder),
+    version: storage.loadVersion(),
     fetch: async (member: string): Promise<void> => fetch(member, await file.findEnd()),
     setVersion: async (version: CopyVersion): Promise<void> => {
-      await saveCopyVersion(folder, version);
+      await storage.saveVersion(version);
       store.version = version;
     },
   };
@@ -97,12 +79,12 @@ export function openIdentity({
     self,
     log,
     store,
-    clock: systemClock,
+    clock,
     others: () => [...mesh.others.keys()],
     entry: () => record.state.accepted,
     promisedTerm: () => record.state.promised.term,
     send: (version) =>
-      mesh.gather('identity', (peer: IdentityCalls) => inTime(peer.receive(self, version))),
+      mesh.gather('identity', (peer: IdentityCalls) => inTime(clock, peer.receive(self, version))),
   });
   mesh.offer<IdentityCalls>('identity', {
     // The version first: the file may only be newer.

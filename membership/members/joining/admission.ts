@@ -1,6 +1,6 @@
 /** The controller's side of `pileus join`. The machine enters the record as `joining`; it votes and gets data only after it has started. */
-import { Failure, systemClock } from '#common';
-import { Invitations } from '../../nodes/invitations.ts';
+import { Failure } from '#common';
+import type { Invitations } from '../../nodes/invitations.ts';
 import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';
 import { acceptsVersion, version } from '../../version.ts';
 import type { MemberCore } from '../member-core.ts';
@@ -11,6 +11,7 @@ import { type Application, applicantAddress, unusedName } from './application.ts
 export interface AdmissionParts {
   readonly core: MemberCore;
   readonly data: Pick<RingParts, 'deviceIds'>;
+  readonly invitations: Pick<Invitations, 'check' | 'use'>;
   readonly joinChecks: readonly ((applicant: Applicant) => Promise<void>)[];
 }
 
@@ -21,10 +22,9 @@ const refuse = (why: string) => new Failure('denied', 'not-admitted', why);
 
 /** Returns the record for the new member. */
 export async function admit(parts: AdmissionParts, application: Application): Promise<string> {
-  const { core, data } = parts;
+  const { core, data, invitations } = parts;
   const { id, secret, host, portBase, region, zone, deviceBytes, facts } = application;
   const address = applicantAddress(application);
-  const invitations = new Invitations(core.folder, systemClock);
   invitations.check(secret, address);
   if (!acceptsVersion(application.version))
     throw refuse(
@@ -66,7 +66,7 @@ export async function admit(parts: AdmissionParts, application: Application): Pr
     .map((device, at) => ({ id: device, sizeBytes: deviceBytes[at] ?? 0 }));
   const entry: MemberEntry = { ...member, devices, state: 'joining', isPlaced: false };
   await core.commit((record) => ({ ...record, members: [...others, entry] }));
-  core.context.log.info({ member: name, host }, 'admitted a member');
+  core.log.info({ member: name, host }, 'admitted a member');
   const { promised, committed } = core.record.state;
   return encodeRecord({ promised, committed, accepted: committed });
 }

@@ -7,10 +7,11 @@ import type { DataFolder } from '../../folder/data-folder.ts';
 import { saveMemberId } from '../../folder/member-id.ts';
 import type { Place } from '../../ports.ts';
 import { type MemberEntry, saveRecord } from '../../record/cluster-record.ts';
-import { saveCopyVersion } from '../identity/open-identity.ts';
+import { withEdits } from '../file-replica.ts';
 import type { CheckSettings } from '../member-parts.ts';
 import { measureDevices } from '../member-storage.ts';
-import { SharedFiles, withEdits } from '../shared-files.ts';
+import { saveCopyVersion } from '../member-store.ts';
+import { SharedFiles } from '../shared-files.ts';
 import { nameFromHost, unusedName } from './application.ts';
 
 /** A member has one compute host, so the servers of a second would be left behind. */

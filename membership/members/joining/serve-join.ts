@@ -1,13 +1,14 @@
 /** Answers a machine that connects with a member's token. It is not authenticated, so nothing happens before its token is checked. */
 import type { TLSSocket } from 'node:tls';
 import { Value } from 'typebox/value';
-import { Failure, type Logger, systemClock } from '#common';
+import { type Clock, Failure, type Logger, systemClock } from '#common';
 import { serveCalls } from '#wire';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { Invitations } from '../../nodes/invitations.ts';
 import { Application, applicantAddress, type Welcome } from './application.ts';
 
 export interface JoinParts {
+  readonly clock?: Clock;
   readonly folder: DataFolder;
   readonly log: Logger;
   /** `ownHost` is the address at which the machine reached this one. */
@@ -18,27 +19,25 @@ const applyMsMax = 10_000;
 const applicationBytesMax = 128 * 1024;
 
 export async function serveJoin(socket: TLSSocket, parts: JoinParts): Promise<void> {
+  const { clock = systemClock } = parts;
   const ownHost = (socket.localAddress ?? '').replace(/^::ffff:/, '');
-  const startedMs = systemClock.monotonicMs();
+  const startedMs = clock.monotonicMs();
   const join = async (application: unknown) => {
     if (!Value.Check(Application, application)) {
       const message = "The join request is invalid. Install the cluster's version of Pileus";
       throw new Failure('invalid', 'bad-hello', message);
     }
-    new Invitations(parts.folder, systemClock).check(
-      application.secret,
-      applicantAddress(application),
-    );
+    new Invitations(parts.folder, clock).check(application.secret, applicantAddress(application));
     watch.cancel();
     return parts.admit(application, ownHost);
   };
-  const serving = serveCalls(socket, { join }, { clock: systemClock, log: parts.log });
+  const serving = serveCalls(socket, { join }, { clock, log: parts.log });
   const limit = () => {
-    const isLate = systemClock.monotonicMs() - startedMs > applyMsMax;
+    const isLate = clock.monotonicMs() - startedMs > applyMsMax;
     if (isLate || socket.bytesRead > applicationBytesMax) serving.close();
-    else watch = systemClock.after(100, limit);
+    else watch = clock.after(100, limit);
   };
-  let watch = systemClock.after(100, limit);
+  let watch = clock.after(100, limit);
   await serving.ended;
   watch.cancel();
 }

@@ -1,14 +1,15 @@
 /** A member's certificate, which it issues and renews itself, and the TLS connections that it opens with it. */
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
-import { Failure, messageOf, systemClock } from '#common';
+import { type Clock, messageOf } from '#common';
 import type { CertificateAndKey, TlsIdentity } from '#wire';
 import { readLine } from '#wire/rpc/read-line';
 import { alpn, memberServerName } from '../../cluster-port.ts';
-import type { MembershipContext } from '../../context.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { addressOf } from '../../ports.ts';
-import { ensureCertificate, ensureClusterCa } from '../../tls/certificates.ts';
+import { ensureCa, ensureCertificate, type SigningContext } from '../../tls/certificates.ts';
 import type { Member } from '../member-interfaces.ts';
+import type { Mesh } from './mesh.ts';
+import { type MeshTransport, memberUnreachable } from './transport.ts';
 
 export interface MemberCertificate {
   readonly tls: TlsIdentity;
@@ -16,32 +17,59 @@ export interface MemberCertificate {
   readonly secureContext: SecureContext;
 }
 
+export class TlsTransport implements MeshTransport {
+  /** Replaced at each renewal. */
+  certificate: MemberCertificate;
+  private readonly clock: Clock;
+
+  constructor(certificate: MemberCertificate, clock: Clock) {
+    this.certificate = certificate;
+    this.clock = clock;
+  }
+
+  dial(member: Member, protocol: string, timeoutMs: number): Promise<TLSSocket> {
+    const { secureContext } = this.certificate;
+    return dialMember(member, protocol, { secureContext, clock: this.clock, timeoutMs });
+  }
+
+  /** Passes a connection from the cluster port to the mesh, if it has a member's certificate. */
+  accept(socket: TLSSocket, mesh: Pick<Mesh, 'take'>): void {
+    const id = memberIdOf(socket);
+    if (id === undefined) socket.destroy();
+    else mesh.take(socket.setNoDelay(true).setKeepAlive(true, 10_000), id);
+  }
+}
+
 export async function ensureMemberCertificate(
   folder: DataFolder,
   self: Member,
-  { random, clusterId }: Pick<MembershipContext, 'random' | 'clusterId'>,
+  context: SigningContext,
 ): Promise<MemberCertificate> {
-  const authority = await ensureClusterCa(folder, random, clusterId);
+  const authority = await ensureCa(folder, context);
   const name = `${self.id}.member`;
   const hosts = [memberServerName, self.host];
   const subject = { file: 'member', name, hosts };
-  const { certificate, key } = await ensureCertificate(folder, subject, { random, clusterId });
+  const { certificate, key } = await ensureCertificate(folder, subject, context);
   const ca = authority.certificate;
   const secureContext = createSecureContext({ ca, key, cert: certificate, minVersion: 'TLSv1.3' });
   return { authority, secureContext, tls: { authority: ca, certificate, key } };
 }
 
 /** Undefined for the certificates of storage nodes and compute hosts, whose names have no dot. */
-export function memberIdOf(socket: TLSSocket): string | undefined {
+function memberIdOf(socket: TLSSocket): string | undefined {
   if (!socket.authorized) return undefined;
   return /^([0-9a-f]+)\.member$/.exec(String(socket.getPeerCertificate().subject?.CN))?.[1];
 }
 
 /** The caller names the protocol in one line, and the member accepts it with an empty one. */
-export function dialMember(
+function dialMember(
   member: Member,
   protocol: string,
-  { secureContext, timeoutMs }: { readonly secureContext: SecureContext; timeoutMs: number },
+  {
+    secureContext,
+    clock,
+    timeoutMs,
+  }: { secureContext: SecureContext; clock: Clock; timeoutMs: number },
 ): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     const socket = connect({
@@ -55,7 +83,7 @@ export function dialMember(
       socket.destroy();
       reject(memberUnreachable(member.name, why));
     };
-    const limit = systemClock.after(timeoutMs, () => fail('the connection timed out'));
+    const limit = clock.after(timeoutMs, () => fail('the connection timed out'));
     socket.on('error', (error) => fail(messageOf(error)));
     socket.once('close', () => fail(`it does not accept ${protocol}`));
     socket.once('secureConnect', () => {
@@ -69,10 +97,3 @@ export function dialMember(
     });
   });
 }
-
-export const memberUnreachable = (name: string, why: string): Failure =>
-  new Failure(
-    'unreachable',
-    'member-unreachable',
-    `Member ${name} is unreachable: ${why}. Check that it is running, and the network`,
-  );

@@ -1,7 +1,6 @@
 /** `Peers`: every member connects to every other one. Calls share that connection, and each stream has its own. */
 
 import { type Duplex, duplexPair } from 'node:stream';
-import type { SecureContext, TLSSocket } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Logger } from '#common';
 import { callResult } from '#wire/rpc/call-result';
@@ -10,15 +9,15 @@ import { readLine } from '#wire/rpc/read-line';
 import { activeMembers, type MemberEntry } from '../../record/cluster-record.ts';
 import { Listeners } from '../listeners.ts';
 import type { Member, Peers } from '../member-interfaces.ts';
-import { dialMember, memberIdOf, memberUnreachable } from './member-tls.ts';
 import { type Heartbeat, Peer, type PeerRoot } from './peer.ts';
+import { type MeshTransport, memberUnreachable } from './transport.ts';
 
 export interface MeshParts {
   readonly self: Member;
   readonly clock: Clock;
   readonly log: Logger;
   readonly timeoutMs: number;
-  secureContext(): SecureContext;
+  readonly transport: MeshTransport;
   wasRemoved(id: string): boolean;
   /** `asker` is undefined for a machine that is not in this member's record. */
   answer(asker: string | undefined): Heartbeat;
@@ -106,12 +105,9 @@ export class Mesh implements Peers {
     return socket;
   }
 
-  /** A connection that arrived at the cluster port. */
-  take(socket: TLSSocket): void {
-    const id = memberIdOf(socket);
-    if (id === undefined) return void socket.destroy();
+  /** Serves an incoming connection. The transport has verified that `id` is the caller's. */
+  take(socket: Duplex, id: string): void {
     const find = () => [...this.others.values()].find(({ member }) => member.id === id);
-    socket.setNoDelay(true).setKeepAlive(true, 10_000);
     find()?.track(socket);
     readLine(socket, (protocol) => {
       const [peer, take] = [find(), this.protocols.get(protocol)];
@@ -154,7 +150,7 @@ export class Mesh implements Peers {
     this.others.set(member.name, peer);
   }
 
-  private serveCalls(socket: TLSSocket, id: string, find: () => Peer | undefined): void {
+  private serveCalls(socket: Duplex, id: string, find: () => Peer | undefined): void {
     const root: PeerRoot = {
       heartbeat: async () => this.parts.answer(find()?.member.name),
       call: async (service, method, args) => {
@@ -198,9 +194,8 @@ export class Mesh implements Peers {
     return peer;
   }
 
-  private dial(member: Member, protocol: string): Promise<TLSSocket> {
-    const { timeoutMs } = this.parts;
-    return dialMember(member, protocol, { timeoutMs, secureContext: this.parts.secureContext() });
+  private dial(member: Member, protocol: string): Promise<Duplex> {
+    return this.parts.transport.dial(member, protocol, this.parts.timeoutMs);
   }
 }
 

@@ -5,7 +5,7 @@ import { Link } from '#wire/rpc/link';
 import type { Electorate, Position } from '../../record/replicated-record.ts';
 import type { CopyVersion } from '../identity/identity-replica.ts';
 import type { Member } from '../member-interfaces.ts';
-import { memberUnreachable } from './member-tls.ts';
+import { memberUnreachable } from './transport.ts';
 
 /** The answer to a heartbeat. */
 export interface Heartbeat {

@@ -3,15 +3,13 @@ import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { Failure, messageOf } from '#common';
-import {
-  type ControllerClient,
-  controllerWaitMs,
-} from '#membership/members/controller/controller-client';
-import type { MemberCore } from '#membership/members/member-core';
-import type { ControlCalls, ControlPlane } from '../interfaces/plane-interfaces.ts';
-import { dispatch } from '../operator/dispatch.ts';
+import type { ControlHandler } from '#wire/operator/protocol';
+import { controllerCalls } from '../../call-table.ts';
+import type { DataFolder } from '../../folder/data-folder.ts';
+import type { MemberCore } from '../member-core.ts';
+import { type ControllerClient, controllerWaitMs } from './controller-client.ts';
 
-type Call = Parameters<ControlPlane['call']>;
+type Call = [name: string, ...Parameters<ControlHandler>];
 
 interface RouterCalls {
   call(...call: Call): Promise<unknown>;
@@ -19,28 +17,30 @@ interface RouterCalls {
   callWithFile(content: AsyncIterable<Buffer>, ...call: Call): Promise<unknown>;
 }
 
-export interface RouterParts {
+/** `Handlers` has the operator calls of all modules, each of them optional. */
+export interface RouterParts<Handlers> {
+  readonly folder: DataFolder;
   readonly core: MemberCore;
   readonly controller: ControllerClient;
-  readonly local: ControlPlane;
-  readonly dataCalls: ControlCalls;
+  /** This machine's control plane. */
+  readonly local: { call(...call: Call): Promise<unknown> };
+  readonly dataCalls: Partial<Handlers>;
+  dispatch(handlers: Partial<Handlers>, ...call: Call): Promise<unknown>;
 }
 
-/** The data plane's calls that concern the map. Its others work on any member. */
-const needsController = /^(ring|node|member)-|^disk-(accept-loss|check|changed)$/;
 const chunkBytes = 256 * 1024;
 
-export class CallRouter {
+export class CallRouter<Handlers> {
   /** These run where they are typed. */
-  readonly here: ControlCalls = {};
+  readonly here: Partial<Handlers> = {};
   /** These run in the controller's data plane. */
-  readonly atController: ControlCalls = {};
-  private readonly parts: RouterParts;
+  readonly atController: Partial<Handlers> = {};
+  private readonly parts: RouterParts<Handlers>;
 
-  constructor(parts: RouterParts) {
+  constructor(parts: RouterParts<Handlers>) {
     this.parts = parts;
     for (const [name, handler] of Object.entries(parts.dataCalls))
-      Reflect.set(needsController.test(name) ? this.atController : this.here, name, handler);
+      Reflect.set(controllerCalls.has(name) ? this.atController : this.here, name, handler);
     fs.rmSync(this.uploads, { recursive: true, force: true });
     parts.core.mesh.offer<RouterCalls>('operator', {
       call: (...call) => this.answer(...call),
@@ -48,12 +48,12 @@ export class CallRouter {
     });
   }
 
-  add(where: 'here' | 'atController', handlers: ControlCalls): void {
+  add(where: 'here' | 'atController', handlers: Partial<Handlers>): void {
     Object.assign(this[where], handlers);
   }
 
   async call(...call: Call): Promise<unknown> {
-    const { core, controller } = this.parts;
+    const { core, controller, dispatch } = this.parts;
     const [name, { file, folder }] = call;
     if (Object.hasOwn(this.here, name)) return dispatch(this.here, ...call);
     const readiness = Object.hasOwn(this.atController, name) ? 'leading' : 'listening';
@@ -67,24 +67,24 @@ export class CallRouter {
     const result = await (typeof file === 'string'
       ? remote.callWithFile(contentOf(file), ...call)
       : remote.call(...call));
-    return withOwnSocket(result, core.folder.path('run', 'nbd.sock'));
+    return withOwnSocket(result, this.parts.folder.path('run', 'nbd.sock'));
   }
 
   /** The calls that the control API can make. */
-  forControlPlane(): ControlCalls {
+  forControlPlane(): Partial<Handlers> {
     const names = Object.keys({ ...this.atController, ...this.here });
     const routed = (name: string) => (args: Call[1], report: Call[2]) =>
       this.call(name, args, report);
-    return Object.fromEntries(names.map((name) => [name, routed(name)]));
+    return Object.fromEntries(names.map((name) => [name, routed(name)])) as Partial<Handlers>;
   }
 
   private get uploads(): string {
-    return this.parts.core.folder.path('run', 'uploads');
+    return this.parts.folder.path('run', 'uploads');
   }
 
   /** What the call wrote to a shared file, such as a token, a ring change or a password, is on a majority before it is answered. */
   private async answer(...call: Call): Promise<unknown> {
-    const { core, local } = this.parts;
+    const { core, local, dispatch } = this.parts;
     const isOwn = Object.hasOwn(this.atController, call[0]);
     const result = await (isOwn ? dispatch(this.atController, ...call) : local.call(...call));
     await core.commit();

@@ -1,9 +1,12 @@
 /** Carries invalidations of cached accounts and containers between members, so that a change applies on all of them when it is acknowledged. */
 
 import { messageOf } from '#common';
-import type { MemberRole } from '#membership/members/member-interfaces';
-import type { Invalidation } from '#objects';
-import type { RoleMember } from './role-member.ts';
+import type { Invalidation, ObjectService } from '#objects';
+import type { MemberContext, MemberRole } from '../member-interfaces.ts';
+
+interface CachingMember extends MemberContext {
+  readonly objects: Pick<ObjectService, 'invalidations'>;
+}
 
 interface CacheCalls {
   invalidate(invalidation: Invalidation): Promise<void>;
@@ -11,7 +14,7 @@ interface CacheCalls {
 
 const service = 'object-caches';
 
-export const cacheRole: MemberRole<RoleMember> = async ({ peers, objects, context }, opened) => {
+export const cacheRole: MemberRole<CachingMember> = async ({ peers, objects, context }, opened) => {
   const { invalidations } = objects;
   peers.offer<CacheCalls>(service, { invalidate: async (one) => invalidations.receive(one) });
   const sendTo = async (member: string, invalidation: Invalidation): Promise<boolean> => {

@@ -1,7 +1,7 @@
 /** A removed member cannot upload its write log, which holds the latest flushed writes of its volumes with durability `local`. */
 import type { VolumesOfGateway } from '#block-gateway';
 import { Failure } from '#common';
-import type { MemberContext } from '#membership/members/member-interfaces';
+import type { MemberContext } from '../member-interfaces.ts';
 
 interface RemovalCalls {
   /** Returns the ID of the first one that must stay open. */

@@ -1,22 +1,23 @@
 /** `status` on a member. The controller composes it, since repair and ring changes run there; without one, each member composes its own. */
-import { isFailure, messageOf, systemClock, unlessLate } from '#common';
-import type { PublishedEndpoints } from '#membership/endpoints';
-import type { ControllerClient } from '#membership/members/controller/controller-client';
-import { type MemberCore, removedText } from '#membership/members/member-core';
-import { activeMembers } from '#membership/record/cluster-record';
-import type { CloudStatus } from '#membership/status/cloud-status';
-import { remoteWaitMs } from '#membership/status/device-status';
-import type { NodeWork } from '#membership/status/peer-work';
-import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
-import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
-import type { RoleContext } from '../process/context.ts';
-import { processFailingWork, processJobs } from '../workers/worker-threads.ts';
+import { isFailure, messageOf, unlessLate } from '#common';
+import type { PublishedEndpoints } from '../endpoints.ts';
+import { activeMembers } from '../record/cluster-record.ts';
+import type { CloudStatus } from '../status/cloud-status.ts';
+import { remoteWaitMs } from '../status/device-status.ts';
+import type { NodeJob, NodeWork } from '../status/peer-work.ts';
+import { type ControlStatus, joinStatus } from '../status/status-parts.ts';
+import type { ControllerClient } from './controller/controller-client.ts';
+import type { MemberCore } from './member-core.ts';
+import { removedText } from './member-store.ts';
 
 export interface StatusParts {
-  readonly context: RoleContext;
   readonly core: MemberCore;
   readonly controller: ControllerClient;
-  readonly local: ControlPlane;
+  /** This machine's control plane. */
+  readonly local: { status(): Promise<ControlStatus>; failingWork(): Promise<readonly NodeWork[]> };
+  /** Both cover all threads of this process. */
+  jobs(node: string): Promise<readonly NodeJob[]>;
+  failingWork(): Promise<readonly Omit<NodeWork, 'node'>[]>;
   /** As this member's data plane composes it. */
   compose(): Promise<CloudStatus>;
   endpoints(): PublishedEndpoints;
@@ -42,26 +43,22 @@ export class MemberStatus {
 
   constructor(parts: StatusParts) {
     this.parts = parts;
-    const { context } = parts;
     const { mesh } = parts.core;
     mesh.offer<StatusCalls>('status', {
       whole: parts.compose,
       part: async () => {
-        const [own, jobs] = await Promise.all([
-          this.ownPart(),
-          processJobs(context, mesh.self.name),
-        ]);
+        const [own, jobs] = await Promise.all([this.ownPart(), parts.jobs(mesh.self.name)]);
         return { ...own, jobs };
       },
       failingWork: async () =>
-        (await processFailingWork(context)).map((one) => ({ ...one, node: mesh.self.name })),
+        (await parts.failingWork()).map((one) => ({ ...one, node: mesh.self.name })),
     });
   }
 
   async whole(): Promise<CloudStatus> {
     const { core, compose, supervisor, endpoints } = this.parts;
     const asked = this.ofController();
-    let status = await unlessLate(systemClock, hedgeMs, asked);
+    let status = await unlessLate(this.parts.core.clock, hedgeMs, asked);
     if (status === undefined) {
       const own = await compose();
       const isDown = own.machines.some(({ controller, state }) => controller && state === 'down');
@@ -73,7 +70,7 @@ export class MemberStatus {
       ...status,
       pid,
       endpoints: endpoints(),
-      uptimeSeconds: Math.round(process.uptime()),
+      uptimeSeconds: Math.round(core.clock.monotonicMs() / 1000),
       processes: [{ name: 'data plane', state: 'running', pid: process.pid, restarts }],
     };
   }
@@ -109,7 +106,7 @@ export class MemberStatus {
     if (controller === undefined || record.isLeading) return undefined;
     try {
       return await unlessLate(
-        systemClock,
+        this.parts.core.clock,
         wholeMsMax,
         mesh.of<StatusCalls>(controller, 'status').whole(),
       );
@@ -122,7 +119,7 @@ export class MemberStatus {
   private async gather<T>(ask: (peer: StatusCalls) => Promise<T>): Promise<T[]> {
     const { mesh } = this.parts.core;
     const answers = await mesh.gather('status', (peer: StatusCalls) =>
-      unlessLate(systemClock, remoteWaitMs, ask(peer)),
+      unlessLate(this.parts.core.clock, remoteWaitMs, ask(peer)),
     );
     return [...answers.values()].filter((answer) => answer !== undefined);
   }

@@ -1,23 +1,15 @@
 /** `SharedAddress`: a value in the cluster record, which each member's certificates, client files and control plane follow. */
-import { acceptAlsoAt, Gate, Undo } from '#common';
-import {
-  type ControllerClient,
-  controllerWaitMs,
-} from '#membership/members/controller/controller-client';
-import type { MemberCore } from '#membership/members/member-core';
-import type { Leadership, SharedAddress, SharedState } from '#membership/members/member-interfaces';
-import { addressOf, isWildcard, type Place, type Service } from '#membership/ports';
-import type { RoleContext } from '../process/context.ts';
-import type { ObjectWorkerCalls } from '../workers/worker-calls.ts';
-import { workerServices } from '../workers/worker-listeners.ts';
+import { Gate } from '#common';
+import { type ControllerClient, controllerWaitMs } from './controller/controller-client.ts';
+import type { MemberCore } from './member-core.ts';
+import type { Leadership, SharedAddress, SharedState } from './member-interfaces.ts';
 
 export interface AddressParts {
   readonly core: MemberCore;
   readonly controller: ControllerClient;
   readonly leadership: Leadership;
   readonly shared: SharedState;
-  readonly place: Place;
-  readonly workers: RoleContext['workers'];
+  readonly listen: SharedAddress['listen'];
   refreshCertificates(): Promise<unknown>;
   refreshClientFiles(): Promise<void>;
 }
@@ -27,9 +19,13 @@ interface AddressCalls {
 }
 
 const key = 'shared-address';
-const publicServices: readonly Service[] = ['swift', 's3', 'identity', 'dashboard', 'nbd', 'admin'];
 /** A member outside the quorum learns of the change with a later heartbeat. */
 const learnMsMax = 5_000;
+
+export function findSharedAddress(shared: SharedState): string | undefined {
+  const host = shared.get(key);
+  return typeof host === 'string' ? host : undefined;
+}
 
 export class MemberAddress implements SharedAddress {
   private readonly parts: AddressParts;
@@ -43,8 +39,7 @@ export class MemberAddress implements SharedAddress {
   }
 
   get(): string | undefined {
-    const host = this.parts.shared.get(key);
-    return typeof host === 'string' ? host : undefined;
+    return findSharedAddress(this.parts.shared);
   }
 
   async set(host: string | undefined): Promise<void> {
@@ -57,24 +52,8 @@ export class MemberAddress implements SharedAddress {
     await controller.find('listening', controllerWaitMs);
   }
 
-  async listen(host: string): Promise<{ close(): void }> {
-    const { place, workers } = this.parts;
-    const opened = new Undo();
-    if (isWildcard(place.host)) return { close: () => {} };
-    try {
-      for (const service of publicServices) {
-        const isShared = workers !== undefined && workerServices.some((one) => one === service);
-        opened.add(await acceptAlsoAt({ ...addressOf(place, service), isShared }, host));
-      }
-      opened.add(async () => {
-        await workers?.each((worker: ObjectWorkerCalls) => worker.removeAddress(host));
-      });
-      await workers?.each((worker: ObjectWorkerCalls) => worker.addAddress(host));
-    } catch (error) {
-      await opened.run();
-      throw error;
-    }
-    return { close: () => void opened.run() };
+  listen(host: string): Promise<{ close(): void }> {
+    return this.parts.listen(host);
   }
 
   /** For a control plane that is starting. It is restarted when the address changes. */

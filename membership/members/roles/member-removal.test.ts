@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { VolumesOfGateway } from '#block-gateway';
-import type { MemberContext } from '#membership/members/member-interfaces';
+import type { MemberContext } from '../member-interfaces.ts';
 import { refuseRemovalWithLocalVolumes } from './member-removal.ts';
 
 test('a running member is removed only when its local volumes are closed', async () => {

@@ -1,0 +1,90 @@
+import type { DeviceService } from '#wire';
+import type { MembershipArguments, MembershipHandlers } from '../../call-table.ts';
+import type { DataFolder } from '../../folder/data-folder.ts';
+import { deviceName } from '../../folder/device-name.ts';
+import { checkPlace, linkDevice } from '../../folder/link-device.ts';
+import { addressOf } from '../../ports.ts';
+import { type MemberDevice, type MemberEntry, withMember } from '../../record/cluster-record.ts';
+import { newDevice, ringChangeRunning, withDevices } from '../../ring/ring-calls.ts';
+import { measureDevices } from '../member-storage.ts';
+import type { ControllerClient } from './controller-client.ts';
+import type { MemberCallsParts } from './member-calls.ts';
+
+export interface AddDeviceParts extends MemberCallsParts {
+  readonly folder: DataFolder;
+  readonly controller: ControllerClient;
+  openDevice(id: number): Promise<DeviceService>;
+}
+
+type DeviceRequest = MembershipArguments<'ring-add-device'>;
+
+interface DeviceCalls {
+  /** `open` runs on the member, with the new device's ID. */
+  add(
+    name: string,
+    request: DeviceRequest,
+    open: (id: number) => Promise<MemberDevice[]>,
+  ): Promise<number>;
+}
+
+export function addDeviceCalls(parts: AddDeviceParts): MembershipHandlers<'ring-add-device'> {
+  const { core, reconciler } = parts;
+  const find = (name: string) => core.record.value.members.find((one) => one.name === name);
+  core.mesh.offer<DeviceCalls>('devices', {
+    add: (name, ...rest) => reconciler.turns.within(() => addToRing(parts, find(name), ...rest)),
+  });
+  return { 'ring-add-device': (request) => addDevice(parts, request) };
+}
+
+async function addDevice(
+  { core, folder, controller, openDevice }: AddDeviceParts,
+  request: DeviceRequest,
+) {
+  const { membership } = core;
+  const { path, mounted = false } = request;
+  const place =
+    path === undefined ? undefined : { clusterId: membership.map.clusterId, path, mounted };
+  if (place !== undefined) checkPlace(place);
+  const calls = await controller.of<DeviceCalls>('devices');
+  const added = await calls.add(core.mesh.self.name, request, async (id) => {
+    if (place !== undefined) linkDevice(folder, { ...place, device: deviceName(id) });
+    membership.addLocal(id, await openDevice(id));
+    return measureDevices(folder, [id]);
+  });
+  return { device: deviceName(added) };
+}
+
+async function addToRing(
+  { core, data, reconciler }: MemberCallsParts,
+  member: MemberEntry | undefined,
+  request: DeviceRequest,
+  open: (id: number) => Promise<MemberDevice[]>,
+): Promise<number> {
+  const { membership, closing } = core;
+  if (member?.state !== 'active' || data.change.isRunning) throw ringChangeRunning();
+  const [id = 0] = data.deviceIds.give(membership.map, 1);
+  await core.commit();
+  const devices = [...member.devices, ...(await open(id))];
+  // A ring that waits for this device takes it by itself.
+  const isPlaced = member.isPlaced && !reconciler.isBlocked;
+  await core.commit((record) => withMember(record, member.id, { devices, isPlaced }));
+  await reconciler.updateMap(closing.signal);
+  if (!isPlaced) return id;
+  const { host: ip, port } = addressOf(member, 'storage');
+  const { zone = member.zone, region = member.region } = request;
+  const added = newDevice({
+    id,
+    region,
+    zone,
+    ip,
+    port,
+    device: deviceName(id),
+    weight: 0,
+    meta: '',
+  });
+  await membership.change(
+    (map) => ({ ...map, ring: withDevices(map.ring, [added]) }),
+    closing.signal,
+  );
+  return id;
+}

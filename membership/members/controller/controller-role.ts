@@ -1,0 +1,108 @@
+/** What makes a member a possible controller: its leadership, the reconciler and admission. */
+import type { Duplex } from 'node:stream';
+import { startWorker, type Undo } from '#common';
+import { type AdmissionParts, admit } from '../joining/admission.ts';
+import type { Application } from '../joining/application.ts';
+import type { MemberCore } from '../member-core.ts';
+import type { Applicant, SharedState } from '../member-interfaces.ts';
+import type { ControlPlaneProcess, RingParts } from '../member-parts.ts';
+import { openSharedState } from '../shared-state.ts';
+import { ControllerClient } from './controller-client.ts';
+import { MemberLeadership } from './member-leadership.ts';
+import { Reconciler } from './reconciler.ts';
+import { acceptRelays, type Relayed } from './relays.ts';
+
+export interface ControllerRoleParts {
+  readonly core: MemberCore;
+  readonly data: RingParts;
+  readonly process: ControlPlaneProcess;
+  readonly invitations: AdmissionParts['invitations'];
+  /** Connects to a socket of this machine's control plane. */
+  connectLocally(name: Relayed): Duplex;
+  /** Makes the storage nodes look for the next controller. */
+  disconnectNodes(): void;
+}
+
+interface AdmissionCalls {
+  admit(application: Application): Promise<string>;
+}
+
+export class ControllerRole {
+  readonly reconciler: Reconciler;
+  readonly leadership: MemberLeadership;
+  readonly client: ControllerClient;
+  readonly shared: SharedState;
+  readonly joinChecks: ((applicant: Applicant) => Promise<void>)[] = [];
+  private readonly core: MemberCore;
+
+  constructor(parts: ControllerRoleParts) {
+    const { core, process } = parts;
+    const { joinChecks } = this;
+    const reconciler = new Reconciler(core, parts.data);
+    const leadership = new MemberLeadership({
+      core,
+      process,
+      startWork: (work) => startControllerWork(parts, reconciler, work),
+      cutRelays: acceptRelays(core.mesh, parts.connectLocally),
+    });
+    this.core = core;
+    this.reconciler = reconciler;
+    this.leadership = leadership;
+    this.client = new ControllerClient(core, process, () => leadership.isWorking);
+    this.shared = openSharedState(core, this.client);
+    core.mesh.offer<AdmissionCalls>('admission', {
+      admit: (application) =>
+        reconciler.turns.within(() => admit({ ...parts, joinChecks }, application)),
+    });
+  }
+
+  /**
+   * Resumes this member's term, if it was the controller. `openRoles` runs once before that, and
+   * not while the member is still joining.
+   */
+  async start(openRoles: () => Promise<void>, opened: Undo): Promise<void> {
+    const { core, leadership, shared } = this;
+    let opening: Promise<void> | undefined;
+    const open = () => (opening ??= openRoles().then(() => leadership.open()));
+    if (core.entry?.state !== 'joining') await open();
+    const resume = async () => {
+      if (core.entry?.state === 'active') await open();
+      await leadership.resume();
+    };
+    const shareFiles = async () => {
+      if (core.controller !== undefined && core.hasQuorum()) await shared.shareFiles();
+    };
+    repeatStep(core, { name: 'leadership', idleMs: 1_000, run: resume }, opened);
+    repeatStep(
+      core,
+      { name: 'distribution of shared files', idleMs: 3_000, run: shareFiles },
+      opened,
+    );
+  }
+
+  /** Has the controller admit a machine, and returns the cluster record for it. */
+  async admit(application: Application): Promise<string> {
+    return (await this.client.of<AdmissionCalls>('admission')).admit(application);
+  }
+}
+
+function startControllerWork(parts: ControllerRoleParts, reconciler: Reconciler, work: Undo): void {
+  parts.data.change.start(work);
+  work.add(parts.disconnectNodes);
+  const run = (signal: AbortSignal) => reconciler.step(signal);
+  repeatStep(parts.core, { name: 'forming the ring', idleMs: 500, run }, work);
+}
+
+export function repeatStep(
+  { clock, log }: MemberCore,
+  {
+    name,
+    idleMs,
+    run,
+  }: { name: string; idleMs: number; run(signal: AbortSignal): Promise<unknown> },
+  opened: Undo,
+): void {
+  const step = (signal: AbortSignal) => run(signal).then(() => 'idle' as const);
+  const worker = startWorker({ name, step }, { clock, log, restRatio: 0, idleMs });
+  opened.add(() => worker.stop());
+}

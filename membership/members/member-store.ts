@@ -1,0 +1,79 @@
+/** What `MemberCore` stores, and its implementation in the data folder. */
+import * as fs from 'node:fs';
+import { CopyTransfer } from '#cloud/identity/follower';
+import { Failure, ifThere, type Logger, replaceWhole, systemDisk } from '#common';
+import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
+import { identityFiles } from '../folder/identity-files.ts';
+import { findMemberId } from '../folder/member-id.ts';
+import {
+  type ClusterRecord,
+  loadRecord,
+  type MemberEntry,
+  saveRecord,
+} from '../record/cluster-record.ts';
+import type { RecordState } from '../record/replicated-record.ts';
+import type { FileReplica } from './file-replica.ts';
+import type { CopyVersion } from './identity/identity-replica.ts';
+import type { IdentityStore } from './identity/open-identity.ts';
+import type { CheckSettings } from './member-parts.ts';
+import { SharedFiles } from './shared-files.ts';
+
+/** Every write is durable when it returns or resolves. */
+export interface MemberStore {
+  /** This machine's entry when the store was opened. */
+  readonly self: MemberEntry;
+  readonly files: FileReplica;
+  readonly identity: IdentityStore;
+  loadRecord(): RecordState<ClusterRecord>;
+  saveRecord(state: RecordState<ClusterRecord>): Promise<void>;
+  /** The store cannot be opened afterwards. */
+  markRemoved(): void;
+}
+
+export const removedText =
+  'This machine was removed from its cluster. To use it again, stop it, empty its data folder and devices, and run `pileus join`';
+
+const removedMark = (folder: DataFolder) => folder.path('ring', 'removed');
+
+/** Holds a version that the copy of identity has at least. */
+const versionPath = (folder: DataFolder) => folder.path('state', 'identity.version');
+
+export function openMemberStore(
+  folder: DataFolder,
+  log: Logger,
+  checkSettings: CheckSettings,
+): MemberStore {
+  return {
+    self: loadOwnEntry(folder),
+    files: new SharedFiles(folder, log, checkSettings),
+    identity: {
+      file: new CopyTransfer(systemDisk, identityFiles(folder).path),
+      loadVersion: () => loadCopyVersion(folder),
+      saveVersion: (version) => saveCopyVersion(folder, version),
+    },
+    loadRecord: () => loadRecord(folder),
+    saveRecord: (state) => saveRecord(folder, state),
+    markRemoved: () => writePrivate(removedMark(folder), ''),
+  };
+}
+
+/** This machine's entry in the record on its disk. */
+function loadOwnEntry(folder: DataFolder): MemberEntry {
+  const id = findMemberId(folder);
+  const entry = loadRecord(folder).committed.value.members.find((one) => one.id === id);
+  if (entry !== undefined && !fs.existsSync(removedMark(folder))) return entry;
+  throw new Failure('conflict', 'member-removed', removedText);
+}
+
+export async function saveCopyVersion(folder: DataFolder, version: CopyVersion): Promise<void> {
+  const text = `${version.term} ${version.serial} ${version.count}\n`;
+  await systemDisk.makeDirectory(folder.path('state'));
+  await replaceWhole(systemDisk, versionPath(folder), Buffer.from(text));
+}
+
+function loadCopyVersion(folder: DataFolder): CopyVersion {
+  const text = ifThere(() => fs.readFileSync(versionPath(folder), 'utf8')) ?? '';
+  const isValid = /^\d+ \d+ \d+\n$/.test(text) && fs.existsSync(identityFiles(folder).path);
+  const [term = 0, serial = 0, count = 0] = isValid ? text.split(' ').map(Number) : [];
+  return { term, serial, count };
+}

@@ -1,0 +1,31 @@
+/** Makes the public listeners of all threads accept connections at the shared address too. */
+import { acceptAlsoAt, Undo } from '#common';
+import { addressOf, isWildcard, type Place, type Service } from '#membership/ports';
+import type { RoleContext } from '../process/context.ts';
+import type { ObjectWorkerCalls } from '../workers/worker-calls.ts';
+import { workerServices } from '../workers/worker-listeners.ts';
+
+const publicServices: readonly Service[] = ['swift', 's3', 'identity', 'dashboard', 'nbd', 'admin'];
+
+export async function listenAlsoAt(
+  host: string,
+  place: Place,
+  { workers }: RoleContext,
+): Promise<{ close(): void }> {
+  const opened = new Undo();
+  if (isWildcard(place.host)) return { close: () => {} };
+  try {
+    for (const service of publicServices) {
+      const isShared = workers !== undefined && workerServices.some((one) => one === service);
+      opened.add(await acceptAlsoAt({ ...addressOf(place, service), isShared }, host));
+    }
+    opened.add(async () => {
+      await workers?.each((worker: ObjectWorkerCalls) => worker.removeAddress(host));
+    });
+    await workers?.each((worker: ObjectWorkerCalls) => worker.addAddress(host));
+  } catch (error) {
+    await opened.run();
+    throw error;
+  }
+  return { close: () => void opened.run() };
+}
