@@ -146,7 +146,7 @@ async function replace(
   const isMoved = wish.path !== undefined && wish.path !== link;
   if (isMoved) await checkRelink(folder, name, target.path);
   const lines = await deviceLines(parts, (id) => membership.local.has(id));
-  if (wish.allowShared !== true) await checkUnshared(folder, target, { name, lines });
+  if (wish.allowShared !== true) await checkUnshared(parts, target, { name, lines });
   await parts.askController('disk-check', {
     device: name,
     action: 'replace',
@@ -178,7 +178,7 @@ function checkEmpty({ holds, path }: FolderFacts, name: string): void {
 
 /** A mount that was forgotten would let the refill fill the system disk. */
 async function checkUnshared(
-  folder: DataFolder,
+  { folder, clock }: DiskCallsParts,
   { path, mountPoint }: FolderFacts,
   { name, lines }: { readonly name: string; readonly lines: ReadonlyMap<number, DeviceLine> },
 ): Promise<void> {

@@ -11,9 +11,10 @@ import { ipOf } from '#membership/hosts/members/member-addresses';
 import { metadataRelay } from '#membership/hosts/metadata-relay';
 import { clusterTag, uplinkOf } from '#membership/hosts/registry';
 import type { Peers } from '#membership/members/member-interfaces';
-import { guestPortsOf, refuseTakenRange } from '../host/external-range.ts';
-import { prepareNetworkHost } from '../host/network-host.ts';
 import type { RoleMember } from './role-member.ts';
+import { refuseTakenRange } from '#cloud/network/machine/external-range';
+import { prepareNetworkHost } from '#cloud/network/machine/requirements';
+import { guestPortsOf } from '../host/guest-ports.ts';
 
 export function openNetworkOf(
   { folder, place, peers, context }: RoleMember,

@@ -1,3 +1,0 @@
-/** Moved. */
-export { refuseTakenRange } from '#cloud/network/machine/external-range';
-export { guestPortsOf } from './guest-ports.ts';

@@ -1,2 +1,0 @@
-/** Moved. */
-export { prepareNetworkHost } from '#cloud/network/machine/requirements';
