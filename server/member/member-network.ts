@@ -3,6 +3,8 @@
 import * as fs from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import type { Duplex } from 'node:stream';
+import { refuseTakenRange } from '#cloud/network/machine/external-range';
+import { prepareNetworkHost } from '#cloud/network/machine/requirements';
 import { type NetworkHost, openMemberNetwork, physicalNetworksOf } from '#cloud/network/member';
 import { type Clock, ifThere } from '#common';
 import { installPackages } from '#common/system/packages';
@@ -11,10 +13,8 @@ import { ipOf } from '#membership/hosts/members/member-addresses';
 import { metadataRelay } from '#membership/hosts/metadata-relay';
 import { clusterTag, uplinkOf } from '#membership/hosts/registry';
 import type { Peers } from '#membership/members/member-interfaces';
-import type { RoleMember } from './role-member.ts';
-import { refuseTakenRange } from '#cloud/network/machine/external-range';
-import { prepareNetworkHost } from '#cloud/network/machine/requirements';
 import { guestPortsOf } from '../host/guest-ports.ts';
+import type { RoleMember } from './role-member.ts';
 
 export function openNetworkOf(
   { folder, place, peers, context }: RoleMember,

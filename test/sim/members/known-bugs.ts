@@ -1,4 +1,4 @@
-/** Bugs in terms and in the identity lease that the simulation of members must find. */
+/** Bugs that the simulation of members must find. */
 import type { Bug } from '../known-bugs.ts';
 
 const record = { only: 'members', file: 'membership/record/replicated-record.ts' } as const;
@@ -7,7 +7,43 @@ const identity = {
   file: 'membership/members/identity/identity-replica.ts',
 } as const;
 
+const controller = 'membership/members/controller';
+const leadership = { only: 'members', file: `${controller}/member-leadership.ts` } as const;
+const reconciler = { only: 'members', file: `${controller}/reconciler.ts` } as const;
+
 export const memberBugs: readonly Bug[] = [
+  {
+    ...leadership,
+    name: 'a deposed controller keeps its control plane',
+    from: 'if (this.work === undefined || record.isLeading) return;',
+    to: 'if (record !== undefined) return;',
+  },
+  {
+    ...leadership,
+    name: 'a member that is deposed while it takes over starts its control plane',
+    from: 'if (!record.isLeading || core.closing.signal.aborted) throw notTheController();',
+    to: '',
+  },
+  {
+    ...reconciler,
+    name: 'the replicas of a dead member are not rebuilt after its removal',
+    from: 'const leaving = idsOf([...removed, ',
+    to: 'const leaving = idsOf([',
+  },
+  {
+    ...reconciler,
+    name: 'a removed member is dropped from the record while it has replicas',
+    from: 'const removed = core.record.value.removed.filter((one) => this.isInRing(one));',
+    to: 'const removed = core.record.value.removed.slice(1);',
+    also: [{ file: reconciler.file, from: 'if (this.data.change.isRunning) return;', to: '' }],
+  },
+  {
+    only: 'members',
+    file: 'membership/members/member-storage.ts',
+    name: 'a member reports a fence that it has not set',
+    from: 'epochs.least = Math.max(epochs.least, least);',
+    to: 'if (least > 0) return least;',
+  },
   {
     ...record,
     name: 'a map takes effect without a majority',

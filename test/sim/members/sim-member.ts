@@ -1,124 +1,121 @@
-/** One life of a member's process: the real record and identity replica, over a modelled disk and network. */
-import { Failure, silentLogger } from '#common';
-import {
-  type CopyVersion,
-  IdentityReplica,
-  isNewerCopy,
-} from '#membership/members/identity/identity-replica';
-import { isNewer, type RecordState, ReplicatedRecord } from '#membership/record/replicated-record';
-import type { Scene } from '../failover/scene.ts';
+/** One life of a member's process, wired as in `server/member/running-member.ts`. */
+import { assert, silentLogger as log, Undo } from '#common';
+import type { MembershipHandlers } from '#membership/call-table';
+import { ControllerRole } from '#membership/members/controller/controller-role';
+import { memberCalls } from '#membership/members/controller/member-calls';
+import { MemberCore } from '#membership/members/member-core';
+import type { ControlPlaneProcess, RingParts } from '#membership/members/member-parts';
+import { openMemberStorage } from '#membership/members/member-storage';
+import type { MemberStore } from '#membership/members/member-store';
+import { Membership } from '#membership/membership';
+import { RingChange } from '#membership/ring/ring-change';
+import type { RingEpochs } from '#wire';
+import type { HostClock } from '../simulation/host-clock.ts';
+import type { SimCluster } from './cluster.ts';
+import { nodeClient } from './devices.ts';
+import type { MemberDisk } from './member-disk.ts';
 
-/** A map is reduced to its epoch, a unique ID, and the ID of the map before it. */
-export interface SimMap {
-  readonly members: readonly string[];
-  readonly epoch: number;
-  readonly id: number;
-  readonly parent: number;
-}
-
-export interface MemberDisk {
-  record: RecordState<SimMap>;
-  version: CopyVersion;
-  /** How many revocations its copy of identity has. */
-  revocations: number;
-}
-
-export interface SimCluster {
-  readonly scene: Scene;
-  call<T>(from: SimMember, to: string, work: (member: SimMember) => Promise<T>): Promise<T>;
-  tookEffect(map: SimMap): void;
-}
-
-/** Most saves are quick. Calls arrive while one is running. */
-const saveMsMax = 200;
-
-export const unreachable = () => new Failure('unreachable', 'member-unreachable', 'no answer');
+const settings = { memberTimeoutMs: 3_000, waveMovesMax: 4 };
 
 export class SimMember {
   readonly name: string;
   readonly disk: MemberDisk;
-  readonly record: ReplicatedRecord<SimMap>;
-  readonly identity: IdentityReplica;
-  isAlive = true;
+  readonly clock: HostClock;
+  readonly core: MemberCore;
+  readonly data: RingParts;
+  readonly role: ControllerRole;
+  readonly calls: MembershipHandlers<'node-remove'>;
+  /** Set while its control plane runs, and has not been told to stop. */
+  controlPlaneTerm: number | undefined;
+  /** The maps that its devices accept. */
+  epochs: RingEpochs | undefined;
   private readonly cluster: SimCluster;
 
-  constructor(name: string, disk: MemberDisk, cluster: SimCluster) {
+  constructor(
+    cluster: SimCluster,
+    { disk, store, clock }: { disk: MemberDisk; store: MemberStore; clock: HostClock },
+  ) {
+    const { name, id } = store.self;
+    const host = { name, id, clock };
+    this.cluster = cluster;
     this.name = name;
     this.disk = disk;
-    this.cluster = cluster;
-    this.record = new ReplicatedRecord<SimMap>({
-      self: name,
-      state: disk.record,
-      save: async (record) => {
-        const { clock, random } = cluster.scene;
-        await clock.sleep(saveMsMax * random.unit() ** 8);
-        this.write({ record });
-      },
-      catchUp: (member) => this.identity.catchUpWith(member),
-      membersOf: ({ members }) => members,
-      votersOf: ({ members }) => (members.length < 3 ? members.slice(0, 1) : members),
-      peer: (to) => ({
-        promise: (ballot) => cluster.call(this, to, ({ record }) => record.calls.promise(ballot)),
-        accept: (entry) => cluster.call(this, to, ({ record }) => record.calls.accept(entry)),
-        learn: (entry) => cluster.call(this, to, ({ record }) => record.calls.learn(entry)),
-      }),
-      changed: () => {
-        cluster.tookEffect(this.record.value);
-        if (!this.record.isLeading) this.identity.follow();
-      },
+    this.clock = clock;
+    const membership = new Membership({
+      clock,
+      log,
+      member: name,
+      map: disk.map,
+      local: new Map(),
+      keep: (map) => disk.write(clock, () => Object.assign(disk, { map })),
+      connect: ({ devices: [first = -1] }) => nodeClient(() => cluster.reaches(name, first)),
     });
-    this.identity = new IdentityReplica({
-      self: name,
-      clock: cluster.scene.clock,
-      log: silentLogger,
-      others: () => this.others,
-      entry: () => this.record.state.accepted,
-      promisedTerm: () => this.record.state.promised.term,
-      send: (version) => this.send(version),
-      store: {
-        get version() {
-          return disk.version;
-        },
-        setVersion: async (version) => this.write({ version }),
-        fetch: async (from) => {
-          const { version, revocations } = await cluster.call(this, from, async (peer) => ({
-            ...peer.disk,
-          }));
-          if (!isNewerCopy(disk.version, version)) this.write({ version, revocations });
-        },
-      },
+    const transport = cluster.network.transportOf(host);
+    const identityChanged = async () => {};
+    const core = new MemberCore({
+      clock,
+      log,
+      settings,
+      membership,
+      store,
+      transport,
+      identityChanged,
     });
+    this.core = core;
+    this.data = this.ringParts(membership);
+    this.role = new ControllerRole({
+      core,
+      data: this.data,
+      process: this.controlPlane(),
+      invitations: { check: () => {}, use: () => {} },
+      connectLocally: () => {
+        throw new Error('no request is relayed');
+      },
+      disconnectNodes: () => {},
+    });
+    this.calls = memberCalls({}, { core, data: this.data, reconciler: this.role.reconciler });
+    core.changes.add(() => cluster.checks.committed(core.record.state.committed));
+    cluster.network.listen(host, core.mesh);
   }
 
-  get others(): string[] {
-    return this.record.value.members.filter((name) => name !== this.name);
+  async start(): Promise<void> {
+    await openMemberStorage(this.core, { tell: async () => new Set() }, async ({ ringEpochs }) => {
+      this.epochs = ringEpochs;
+      return async () => {};
+    });
+    await this.role.start(async () => {}, new Undo());
   }
 
-  write(change: Partial<MemberDisk>): void {
-    if (!this.isAlive) throw unreachable();
-    Object.assign(this.disk, change);
+  private ringParts(membership: Membership): RingParts {
+    const { cluster, disk, name } = this;
+    const replicator = cluster.copies.replicator(
+      () => membership.map,
+      (device) => cluster.reaches(name, device),
+    );
+    const partitionsMax = settings.waveMovesMax;
+    return {
+      replicator,
+      change: new RingChange({ kept: disk.ringChange, membership, replicator, partitionsMax, log }),
+      objects: { codingPolicies: [] },
+      deviceIds: { give: (_map, count) => cluster.newDeviceIds(count) },
+    };
   }
 
-  async heartbeat(to: string): Promise<void> {
-    const { cluster, name } = this;
-    const sentMs = cluster.scene.clock.monotonicMs();
-    const answer = await cluster.call(this, to, async (peer) => ({
-      isMember: peer.others.includes(name),
-      record: peer.record.state.committed,
-      accepted: peer.record.state.accepted,
-      identity: peer.identity.answer(peer.others.includes(name) ? name : undefined),
-    }));
-    if (answer.isMember) void this.identity.heard(to, answer, sentMs);
-    const { committed } = this.record.state;
-    if (isNewer(committed, answer.record))
-      await cluster.call(this, to, ({ record }) => record.calls.learn(committed));
-  }
-
-  private async send(version: CopyVersion) {
-    const stored = new Map<string, ReadonlyMap<string, number>>();
-    const receive = ({ identity }: SimMember) => identity.receive(this.name, version);
-    const sendTo = async (to: string) => stored.set(to, await this.cluster.call(this, to, receive));
-    await Promise.all(this.others.map((to) => this.cluster.scene.attempt(() => sendTo(to))));
-    return stored;
+  private controlPlane(): ControlPlaneProcess {
+    const { cluster, clock, name } = this;
+    return {
+      failedStarts: 0,
+      find: () => (this.controlPlaneTerm === undefined ? undefined : {}),
+      start: () => {
+        assert(this.controlPlaneTerm === undefined, 'a member runs one control plane');
+        this.controlPlaneTerm = this.role.leadership.current().term;
+        cluster.checks.controlPlaneStarted(name, this.controlPlaneTerm);
+      },
+      stop: async (how) => {
+        if (this.controlPlaneTerm === undefined) return;
+        this.controlPlaneTerm = undefined;
+        await clock.sleep(cluster.scene.random.below(how === 'kill' ? 50 : 2_000));
+      },
+    };
   }
 }

@@ -1,0 +1,129 @@
+/** A simulated transport for the mesh: ordered byte streams that are delayed, cut and reset. */
+import { Duplex } from 'node:stream';
+import type { Mesh } from '#membership/members/mesh/mesh';
+import { type MeshTransport, memberUnreachable } from '#membership/members/mesh/transport';
+import { readLine } from '#wire/rpc/read-line';
+import type { Scene } from '../failover/scene.ts';
+import type { HostClock } from '../simulation/host-clock.ts';
+
+/** One life of a member's process. */
+export interface NetworkHost {
+  readonly name: string;
+  readonly id: string;
+  readonly clock: HostClock;
+}
+
+const retransmitMs = 400;
+/** After this many attempts, the data of a closed connection is dropped. */
+const attemptsMax = 20;
+
+export class MemberNetwork {
+  /** `from to`. A cut is one-way. */
+  readonly cuts = new Set<string>();
+  /** One packet in so many is delayed by up to three seconds. */
+  delayOdds = Number.POSITIVE_INFINITY;
+  readonly scene: Scene;
+  private readonly servers = new Map<string, { host: NetworkHost; mesh: Mesh }>();
+
+  constructor(scene: Scene) {
+    this.scene = scene;
+  }
+
+  listen(host: NetworkHost, mesh: Mesh): void {
+    this.servers.set(host.name, { host, mesh });
+  }
+
+  isCut(from: string, to: string): boolean {
+    return this.cuts.has(`${from} ${to}`);
+  }
+
+  latencyMs(): number {
+    const { random } = this.scene;
+    return random.unit() * (random.unit() * this.delayOdds < 1 ? 3_000 : 20);
+  }
+
+  transportOf(host: NetworkHost): MeshTransport {
+    return {
+      dial: ({ name }, protocol, timeoutMs) =>
+        new Promise((resolve, reject) => {
+          const server = this.servers.get(name);
+          if (server === undefined) return reject(memberUnreachable(name, 'nothing listens'));
+          const [near, far] = [new Socket(this, host), new Socket(this, server.host)];
+          near.connect(far, () => server.mesh.take(far, host.id));
+          far.connect(near);
+          const limit = host.clock.after(timeoutMs, () => near.destroy());
+          near.once('close', () => reject(memberUnreachable(name, 'the connection failed')));
+          near.write(`${protocol}\n`);
+          readLine(near, () => {
+            limit.cancel();
+            resolve(near);
+          });
+        }),
+    };
+  }
+}
+
+/** The garbage collector decides when `Link` sends these, so they would make runs differ. */
+const isReleaseFrame = (bytes: Buffer) => bytes.length < 48 && bytes.includes('release');
+
+class Socket extends Duplex {
+  private readonly network: MemberNetwork;
+  private readonly host: NetworkHost;
+  private other: Socket | undefined;
+  private accept: (() => void) | undefined;
+  /** Undefined closes the connection. */
+  private readonly unsent: (Buffer | undefined)[] = [];
+
+  constructor(network: MemberNetwork, host: NetworkHost) {
+    super();
+    this.network = network;
+    this.host = host;
+  }
+
+  /** `accept` runs at the other end when the first packet arrives. */
+  connect(other: Socket, accept?: () => void): void {
+    this.other = other;
+    this.accept = accept;
+  }
+
+  override _read(): void {
+    // There is no backpressure.
+  }
+
+  override _writev(chunks: { chunk: Buffer }[], done: () => void): void {
+    const bytes = Buffer.concat(chunks.map(({ chunk }) => chunk));
+    if (!isReleaseFrame(bytes)) this.send(bytes);
+    done();
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.send(undefined);
+    done(error);
+  }
+
+  private send(bytes: Buffer | undefined): void {
+    const { network } = this;
+    network.scene.messages++;
+    if (this.unsent.push(bytes) === 1)
+      network.scene.clock.after(network.latencyMs(), () => this.deliver(1));
+  }
+
+  private deliver(attempt: number): void {
+    const { network, host, other, accept } = this;
+    if (other === undefined) return;
+    if (network.isCut(host.name, other.host.name)) {
+      if (attempt < attemptsMax || (!this.destroyed && host.clock.isAlive))
+        network.scene.clock.after(retransmitMs, () => this.deliver(attempt + 1));
+      return;
+    }
+    const packets = this.unsent.splice(0);
+    this.accept = undefined;
+    if (!other.host.clock.isAlive) host.clock.run(() => this.destroy());
+    other.host.clock.run(() => {
+      accept?.();
+      for (const bytes of packets)
+        if (bytes === undefined) other.destroy();
+        else if (!other.destroyed) other.push(bytes);
+    });
+  }
+}
