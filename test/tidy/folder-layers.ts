@@ -5,6 +5,16 @@
 export const folderLayers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   failover: [['.'], ['managed', 'external', 'ring-log'], ['election', 'database', 'address']],
   replicator: [['.'], ['devices', 'regions', 'foreign', 'feed'], ['lease']],
+  membership: [
+    ['hosts', 'maintenance'],
+    ['members'],
+    ['nodes', 'disks'],
+    ['record'],
+    ['status'],
+    ['ring', 'tls'],
+    ['.'],
+    ['folder'],
+  ],
   server: [
     ['start'],
     ['member'],
