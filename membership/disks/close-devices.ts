@@ -1,19 +1,24 @@
 /** Closes the devices of this machine, without waiting forever for a hung disk. */
-import { Failure, systemClock, unlessLate } from '#common';
-import { deviceName } from '../device-ids.ts';
+import { type Clock, Failure, systemClock, unlessLate } from '#common';
+import { deviceName } from '../folder/device-name.ts';
 import type { OwnDevice } from './own-devices.ts';
 
 const closeMsMax = 15_000;
 
-async function closeInTime(id: number, device: OwnDevice): Promise<void> {
+async function closeInTime(id: number, device: OwnDevice, clock: Clock): Promise<void> {
   const closed = device.close().then(() => true);
-  if ((await unlessLate(systemClock, closeMsMax, closed)) === true) return;
+  if ((await unlessLate(clock, closeMsMax, closed)) === true) return;
   const message = `Device ${deviceName(id)} did not close within ${closeMsMax / 1000} s. Check its disk and the kernel log`;
   throw new Failure('unreachable', 'disk-error', message);
 }
 
-export async function closeDevices(devices: ReadonlyMap<number, OwnDevice>): Promise<void> {
-  const outcomes = await Promise.allSettled([...devices].map(([id, one]) => closeInTime(id, one)));
+export async function closeDevices(
+  devices: ReadonlyMap<number, OwnDevice>,
+  clock: Clock = systemClock,
+): Promise<void> {
+  const outcomes = await Promise.allSettled(
+    [...devices].map(([id, one]) => closeInTime(id, one, clock)),
+  );
   const failed = outcomes.filter((outcome) => outcome.status === 'rejected');
   if (failed.length > 0)
     throw new AggregateError(

@@ -2,8 +2,8 @@
 import * as fs from 'node:fs';
 import { buildRing, decodeRingFile, parseRingSpec, type RingSpec } from '#ring';
 import { type ClusterMap, loadMap, saveMap } from '../cluster-map.ts';
-import { deviceName } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
+import { deviceName } from '../folder/device-name.ts';
 
 interface RingSettings {
   readonly cloud: Readonly<Record<'devices' | 'replicas' | 'partPower', number>>;
