@@ -35,6 +35,8 @@ describe('a volume', () => {
       await volume.write(aligned, data, 0, data.length);
       data.copy(expected, aligned);
     }
+    // NBD allows a write of no bytes.
+    expect(volume.writeNow(512, Buffer.alloc(0), 0, 0)).toBe(true);
     await volume.zero(4096, 8192);
     expected.fill(0, 4096, 12_288);
     expect((await readAll(volume)).equals(expected)).toBe(true);

@@ -192,6 +192,7 @@ export class Volume {
   /** False, without writing anything, if the write must wait or is longer than one piece. */
   writeNow(offset: number, source: Buffer, from: number, length: number): boolean {
     if (!this.admits(offset, length) || length > this.pieceBytes) return false;
+    if (length === 0) return true;
     return this.pace.take(length) && this.writer.writeNow(offset, source, from, length);
   }
 

@@ -129,7 +129,9 @@ export class Writer {
   private overwrite(bytes: NewBytes, oldest: number): void {
     const { queue } = this.options;
     // Invariant: with retention every write has its own entry, so any time can be recovered.
-    assert(!queue.timed || bytes.sectors === 0, 'retained data is not overwritten in place');
+    assert(!queue.timed, 'retained data is not overwritten in place');
+    // Invariant: recovery rejects an entry without sectors, so none is ever staged.
+    assert(bytes.sectors > 0, 'an overwrite has data');
     const draft = this.draft(bytes);
     queue.group.overwrite(bytes, oldest, queue.newest);
     draft?.end();
