@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { parseSettings } from '#common';
 import { settingsSections } from './settings.ts';
 
-test('the least and the greatest number that a setting names are taken', () => {
+test('every numeric setting accepts its minimum and its maximum', () => {
   const refused: string[] = [];
   for (const [room, settings] of Object.entries(settingsSections))
     for (const [name, setting] of Object.entries(settings)) {

@@ -1,6 +1,6 @@
 /**
- * Joins the modules' settings into one document, read from `settings.yaml` in the data folder. Declarations are taken from their files, not from
- * the modules: a process that runs one role must not load the others to read what it is told.
+ * Combines the modules' settings into the document `settings.yaml`. The declarations are imported
+ * from their own files, so that a process with one role does not load the other modules.
  */
 
 import * as fs from 'node:fs';
@@ -157,7 +157,7 @@ export const settingsSections = {
   network: networkSettings,
 } as const;
 
-/** What operators touch first: the reference begins with these. */
+/** The most used settings, with which the reference begins. */
 export const firstSettings: readonly string[] = [
   ...['logLevel', 'devices', 'replicas', 'dashboardIdleMs'].map((name) => `cloud.${name}`),
   'storage.reserveBytes',
@@ -215,7 +215,7 @@ function overlaid(below: unknown, above: unknown): unknown {
   return { ...below, ...Object.fromEntries(entries) };
 }
 
-/** Every default filled in, and nothing that contradicts itself. */
+/** Fills in the defaults and rejects contradictions. */
 export function settingsOf(document: unknown): Settings {
   const settings = parseSettings(settingsSections, document ?? {});
   checkGrace(settings);
@@ -223,7 +223,7 @@ export function settingsOf(document: unknown): Settings {
   return settings;
 }
 
-/** A body's bytes are stored in the store before its row does: reclaim must not take them for garbage while they may still get one. */
+/** Blobs are written before their row, so reclaim must not collect them while a row may follow. */
 function checkGrace({ replicator, proxy }: Settings): void {
   if (replicator.reclaim !== 'on' || replicator.orphanGraceMs >= 2 * proxy.bodyDurationMsMax)
     return;

@@ -1,4 +1,4 @@
-/** The kernel and ramdisk for bare-metal nodes, built at first use into a cache outside the data folder. */
+/** Builds the deploy kernel and ramdisk at first use, into a cache outside the data folder. */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';

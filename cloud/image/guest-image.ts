@@ -1,6 +1,6 @@
 /**
- * The project's own guest image, `pileus-guest`: built once from Debian packages into a cache outside any data folder, then
- * registered in each new cloud. Both happen as an operation beside everything else; `pileus up` does not wait.
+ * The guest image `pileus-guest`. A background operation builds it once from Debian packages, into
+ * a cache outside the data folder, and registers it in each new cloud.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -15,17 +15,17 @@ import type { LocalImages } from './local.ts';
 
 export const guestName = 'pileus-guest';
 
-/** The same in every cloud, so that registering twice is registering once. */
+/** Fixed, so that registration is idempotent. */
 export const guestId = '70696c65-7573-4775-8573-740000000002';
 
-/** Where the operation that makes it is filed. */
+/** The resource of the operation that builds the image. */
 export const guestResource = { type: 'guest-image', id: guestName } as const;
 
 const folder = join(import.meta.dirname, '../../tools/guest-image');
 const fileName = 'pileus-guest.qcow2';
 const shipped = join(folder, '.cache');
 const launcherCache = buildCacheFolder();
-/** Beside its sources, or where the launcher keeps what the program makes when its own folder belongs to npm or Debian's package. */
+/** Next to the sources, unless npm or the Debian package owns that folder. */
 const cache =
   launcherCache === undefined || fs.existsSync(join(shipped, fileName))
     ? shipped
@@ -82,7 +82,7 @@ const guestImage = {
   ]),
 } as const;
 
-/** Called at every start; does nothing when the image is there, or was and was deleted by somebody. */
+/** Runs at every start. An image that a user has deleted is not registered again. */
 export async function registerGuest(parts: {
   readonly operations: Operations;
   readonly images: { readonly local: LocalImages };
@@ -97,7 +97,7 @@ export async function registerGuest(parts: {
   await operations.start({ workflow: 'image.guest', input: {}, resource: guestResource });
 }
 
-/** How it can be had where it cannot be built here. */
+/** The remedy on machines that cannot build the image. */
 export const guestAdvice =
   distribution.installer !== 'apt'
     ? `upload another image, or run tools/guest-image/build.sh on Debian and copy the result to ${file}`
@@ -137,7 +137,7 @@ async function build(signal: AbortSignal): Promise<undefined> {
   throw new Failure('invalid', 'guest-image-failed', message);
 }
 
-/** Whether nothing that it is made of has changed since it was built. */
+/** Whether the image is newer than all its sources. */
 function isFresh(): boolean {
   const builtMs = fs.statSync(file).mtimeMs;
   const sources = fs.readdirSync(folder, { recursive: true, encoding: 'utf8' });

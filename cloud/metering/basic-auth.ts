@@ -1,10 +1,10 @@
-/** Programs that know no tokens log in to the measures with an application credential as name and password. */
+/** HTTP authentication by bearer token, or by an application credential as user and password. */
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import type { AskForClient } from '#cloud/api';
 
 const tokensMax = 1_000;
-/** A token is asked for again after so long; that it still counts is looked at with each request. */
+/** How long a token is cached. It is still validated on every request. */
 const tokenMs = 300_000;
 
 export type TokenFor = (authorization: string, from: string) => Promise<string | undefined>;

@@ -1,8 +1,6 @@
 /**
- * Traffic with the outside as usage: once a minute what switches have counted since is added to the day of the floating address or router.
- *
- * Switches count on while this program is away, and begin again when they are started: what went through between the last look before and the first one after
- * costs nobody anything.
+ * Records the external traffic of floating IPs and routers as usage, once a minute. Traffic between
+ * the last poll before a restart and the first poll after it is not billed.
  */
 
 import type { State } from '#cloud/state';
@@ -27,9 +25,9 @@ const keyOf = ({ host, id }: OutsideTraffic) => `${host} ${id}`;
 
 export class OutsideWatch {
   private readonly parts: OutsideParts;
-  /** What each host had counted at the last look. */
+  /** The counters of each host at the last poll. */
   private before: ReadonlyMap<string, OutsideTraffic> = new Map();
-  private readonly untold = new Map<string, Crossed>();
+  private readonly unreported = new Map<string, Crossed>();
 
   constructor(parts: OutsideParts) {
     this.parts = parts;
@@ -50,10 +48,10 @@ export class OutsideWatch {
     const seen = await this.parts.networks.outsideTraffic();
     const { before } = this;
     const hosts = new Set(seen.map(({ host }) => host));
-    // Those of hosts that do not answer now will go on from where they were.
+    // Keep the counters of hosts that did not respond.
     const silent = [...before].filter(([, { host }]) => !hosts.has(host));
     this.before = new Map([...silent, ...seen.map((one) => [keyOf(one), one] as const)]);
-    // What a host had counted before it was first looked at may have been written by an earlier process.
+    // A host's first poll is only a baseline: an earlier process may have billed those bytes.
     const known = new Set([...before.values()].map(({ host }) => host));
     const grown = new Map<string, Crossed>();
     for (const one of seen) if (known.has(one.host)) add(grown, since(before.get(keyOf(one)), one));
@@ -66,26 +64,26 @@ export class OutsideWatch {
     try {
       await addUsage(this.parts, uses);
     } catch (error) {
-      // The next look counts from the same place, unless it may have been written after all: nobody shall pay twice.
+      // Retry at the next poll, unless the commit may have succeeded: never bill twice.
       if (!isFailure(error, 'unreachable')) this.before = before;
       throw error;
     }
-    if (this.parts.isMeasured) for (const one of grown.values()) add(this.untold, one);
+    if (this.parts.isMeasured) for (const one of grown.values()) add(this.unreported, one);
   }
 
-  /** For measures, by id: what was written since the last time, nothing included. */
+  /** The traffic recorded since the last call, by resource ID. Idle resources have zeros. */
   take(): ReadonlyMap<string, Crossed> {
-    const taken = new Map(this.untold);
+    const taken = new Map(this.unreported);
     for (const one of this.before.values())
       add(taken, { ...one, incomingBytes: 0, outgoingBytes: 0 });
-    this.untold.clear();
+    this.unreported.clear();
     return taken;
   }
 }
 
 const isSome = ({ incomingBytes, outgoingBytes }: Crossed) => incomingBytes + outgoingBytes > 0;
 
-/** One that counts less than before has begun again. */
+/** A counter that has decreased was reset by a restart of the switch. */
 function since(last: OutsideTraffic | undefined, { host: _, ...now }: OutsideTraffic): Crossed {
   const isNew =
     last === undefined ||

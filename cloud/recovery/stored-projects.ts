@@ -1,4 +1,7 @@
-/** The ids of all projects that have had resources. The store lists volumes by project, and a restored database lacks the newer projects. */
+/**
+ * The IDs of all projects that have had resources. The store lists volumes by project, and a
+ * restored database lacks the newer projects.
+ */
 import { Type } from 'typebox';
 import type { Rows } from '#cluster';
 import { ControlRecords } from '#cluster/control-records';

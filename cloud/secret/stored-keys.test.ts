@@ -1,4 +1,4 @@
-/** Control records as they are stored. */
+/** The stored format of volume keys. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { systemRandom } from '#common';
@@ -16,13 +16,13 @@ function open(secret = Buffer.alloc(32, 1)) {
   return { tables, keys: new StoredKeys('volume-key', { tables, secret, random: systemRandom }) };
 }
 
-test('version 1 opens', async () => {
+test('reads a key record of version 1', async () => {
   const { tables, keys } = open();
   await tables.put(ref, value);
   expect(await keys.find('k1')).toEqual({ key: Buffer.alloc(32, 7), projectId: 'p' });
 });
 
-test("a key opens only under its own id and the cluster's secret, and a newer version is refused", async () => {
+test('a key decrypts only with its own ID and the cluster secret; newer versions are refused', async () => {
   const [same, other] = [open(), open(Buffer.alloc(32, 2))];
   await same.tables.put({ ...ref, sort: 'k2' }, value);
   await other.tables.put(ref, value);

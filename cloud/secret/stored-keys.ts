@@ -1,4 +1,4 @@
-/** Volume keys in the store, encrypted under the cluster's secret, which is in no table (docs/formats/control-record.md). */
+/** Copies of volume keys in the store, encrypted with the cluster secret (control-record.md). */
 import { hkdfSync } from 'node:crypto';
 import { Type } from 'typebox';
 import type { Rows } from '#cluster';

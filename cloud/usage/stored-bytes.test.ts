@@ -13,7 +13,7 @@ function memoryNotes() {
   };
 }
 
-it('an interrupted round of stored bytes resumes, and one failing account stops no other', async () => {
+it('an interrupted round resumes, and a failing account does not stop the others', async () => {
   const database = new TestDatabase('sqlite');
   try {
     const [clock, stopping] = [new VirtualClock(), new AbortController()];
@@ -40,14 +40,14 @@ it('an interrupted round of stored bytes resumes, and one failing account stops 
   }
 });
 
-it('the totals of the object store are spans of their project, until nothing is left', async () => {
+it("records a project's stored bytes as usage spans until its account is empty", async () => {
   const database = new TestDatabase('sqlite');
   try {
     const state = await database.open([usageMigrations]);
     const nothing = { containers: 0, objects: 0, bytes: 0 };
     const totals = new Map([['p', { ...nothing, containers: 1, objects: 2, bytes: 30 }]]);
     const projects = ['p', 'empty'];
-    const look = () =>
+    const poll = () =>
       writeStoredBytes({
         state,
         clock: systemClock,
@@ -55,7 +55,7 @@ it('the totals of the object store are spans of their project, until nothing is 
         notes: memoryNotes(),
         totalsOf: async (projectId) => totals.get(projectId) ?? nothing,
       });
-    const told = async () => {
+    const recorded = async () => {
       const all = { fromUs: 0, toUs: Number.MAX_SAFE_INTEGER, limit: 100 };
       const spans = await listUsage(state.db, all);
       return spans.map(({ projectId, facts, toUs }) => [
@@ -64,21 +64,21 @@ it('the totals of the object store are spans of their project, until nothing is 
         toUs === undefined,
       ]);
     };
-    await look();
-    await look();
-    expect(await told()).toEqual([['p', 30, true]]);
+    await poll();
+    await poll();
+    expect(await recorded()).toEqual([['p', 30, true]]);
     totals.set('p', { ...nothing, containers: 1, objects: 3, bytes: 40 });
-    await look();
-    // A project that is gone may have left objects: they count until they are gone, too.
+    await poll();
+    // The objects of a deleted project are billed until they are deleted too.
     projects.shift();
-    await look();
-    expect(await told()).toEqual([
+    await poll();
+    expect(await recorded()).toEqual([
       ['p', 30, false],
       ['p', 40, true],
     ]);
     totals.clear();
-    await look();
-    expect((await told()).map(([, , lasts]) => lasts)).toEqual([false, false]);
+    await poll();
+    expect((await recorded()).map(([, , lasts]) => lasts)).toEqual([false, false]);
   } finally {
     await database.remove();
   }

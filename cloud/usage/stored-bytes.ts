@@ -1,4 +1,4 @@
-/** The hourly totals of the object store, as usage. */
+/** Records each project's totals in the object store as usage, once an hour. */
 
 import type { State } from '#cloud/state';
 import {
@@ -29,18 +29,18 @@ export interface StoredBytesParts {
 }
 
 const hourUs = 3_600_000_000;
-/** A cloud that has just started, or whose storage is away, has other things to do. */
+/** The delay after a start or a failed round. */
 const restUs = 300_000_000;
-const lookEveryMs = 10_000;
+const checkEveryMs = 10_000;
 const cursorNote = 'stored bytes';
 /** The cursor is stored this often, so a short round stores none. */
 const saveEveryMs = 10_000;
-/** More failures than this mean that the store is away, and not that one account is. */
+/** More failures than this indicate an outage of the store, not of single accounts. */
 const failuresMax = 10;
 const pageSpans = 1_000;
 const kind = 'object-storage';
 
-/** At each full hour, what each project has in the object store. Several controllers may do so: the same totals change nothing. */
+/** Runs a round at each full hour. Rounds are idempotent, so several API nodes may run them. */
 export function followStoredBytes(parts: StoredBytesParts, opened: Undo): void {
   let dueUs = parts.clock.nowUs() + restUs;
   const job = trackJob(parts.log, { name: 'usage' });
@@ -59,7 +59,7 @@ export function followStoredBytes(parts: StoredBytesParts, opened: Undo): void {
         return 'idle';
       },
     },
-    { clock: parts.clock, log: parts.log, restRatio: 1, idleMs: lookEveryMs },
+    { clock: parts.clock, log: parts.log, restRatio: 1, idleMs: checkEveryMs },
   );
   opened.add(() => worker.stop().then(job.close));
 }

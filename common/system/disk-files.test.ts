@@ -20,11 +20,11 @@ test.each([
   ['xz', Buffer.from('fd377a585a000004e6d6b446', 'hex')],
   ['zip', Buffer.from('504b03040a000000', 'hex')],
   ['bzip2', Buffer.from('BZh91AY&SY')],
-])('%s is refused by its name', async (name, content) => {
+])('a file compressed with %s is rejected, naming the format', async (name, content) => {
   await expect(refuseNoDisk(file(content))).rejects.toThrow(`compressed (${name})`);
 });
 
-test('an empty file is called empty, and disks pass', async () => {
+test('an empty file is rejected, and disk images are accepted', async () => {
   await expect(refuseNoDisk(file(Buffer.alloc(0)))).rejects.toThrow('The file is empty');
   await refuseNoDisk(file(Buffer.alloc(512)));
   await refuseNoDisk(file(Buffer.from('QFI\xfb', 'latin1')));

@@ -1,8 +1,8 @@
-/** Files that are no disks yet: taken for raw bytes, they would make volumes that nothing can read. */
+/** Rejects compressed and empty files, which as raw disk images would give unusable volumes. */
 import { open } from 'node:fs/promises';
 import { Failure } from '../failure.ts';
 
-/** By the bytes that they begin with. */
+/** `mark` is the magic number in hexadecimal. */
 const compressed = [
   { name: 'gzip', mark: '1f8b08', unpack: 'gunzip' },
   { name: 'xz', mark: 'fd377a585a00', unpack: 'unxz' },
@@ -11,7 +11,7 @@ const compressed = [
   { name: 'bzip2', mark: '425a68', unpack: 'bunzip2' },
 ] as const;
 
-/** As many as tell them apart. */
+/** The length of the longest magic number. */
 export const markBytes = 6;
 
 export function refuseCompressed(mark: Buffer): void {
@@ -22,7 +22,7 @@ export function refuseCompressed(mark: Buffer): void {
   throw new Failure('invalid', 'disk-compressed', message);
 }
 
-/** What cannot be read, or is a device, is left to who reads it. */
+/** Unreadable files and devices pass, so that the actual read reports their errors. */
 export async function refuseNoDisk(path: string): Promise<void> {
   const file = await open(path, 'r').catch(() => undefined);
   if (file === undefined) return;

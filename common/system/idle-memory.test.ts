@@ -1,17 +1,17 @@
-/** Memory is given back once after each busy spell, and never in the midst of one. */
+/** Memory is released once after each busy period, and never during one. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../clock.ts';
 import { IdleMemory } from './idle-memory.ts';
 
-test('the heap is collected once after the start and once after each busy spell', async () => {
+test('the heap is collected once after the start and once after each busy period', async () => {
   const clock = new VirtualClock();
   let cpuMs = 0;
   let collected = 0;
   const collect = () => {
     collected += 1;
-    // Collecting is work as well, and no reason for another one.
+    // The collection's own CPU time must not trigger another.
     cpuMs += 5_000;
   };
   const returnedAfter: number[] = [];
@@ -46,7 +46,7 @@ test('caches that keep emptying cause collections at doubling intervals, up to f
   expect(seconds).toEqual([20, 40, 80, 160, 320, 620, 920]);
 });
 
-test('a process gives back the buffers that lay between others which it keeps', async () => {
+test('freed buffers are returned to the system even between live ones', async () => {
   const program = `
     import { VirtualClock } from '../clock.ts';
     import { watchIdleMemory } from './idle-memory.ts';
@@ -57,7 +57,7 @@ test('a process gives back the buffers that lay between others which it keeps', 
     watchIdleMemory(clock);
     await clock.advance(60_000);
     console.log(JSON.stringify([before - process.memoryUsage.rss(), buffers.length]));`;
-  // On a clock that does not wait, V8's threads would have no time to free them.
+  // On a virtual clock, V8's threads would have no time to free the buffers.
   const flags = ['--no-concurrent-array-buffer-sweeping', '--input-type=module', '--eval', program];
   const { stdout } = await promisify(execFile)(process.execPath, flags, {
     cwd: import.meta.dirname,

@@ -1,12 +1,12 @@
 /**
- * Gives memory back once the work is done. V8 collects the whole heap only when that grows, so what a busy minute (or the start) left
- * behind would stay for as long as nobody comes: a third of all an idle cloud holds.
+ * Returns memory to the system when the process is idle. V8 runs a full collection only when the
+ * heap grows, so garbage would otherwise make up a third of an idle cloud's memory.
  *
- *  1. Every `lookMs` it looks at the processor time used since the last look.
- *  2. Each quiet look shrinks the caches and buffer pools, if the process is one that does so.
- *  3. Two quiet looks after a busy one the heap is collected, once: 289 → 205 MB in 0.2 s of processor time, which nobody waits for then.
- *     Caches that empty later, and garbage of idle work, cause further collections, at doubling intervals.
- *  4. By the next quiet look V8's threads have freed the buffers, and what the C library's heap has free goes back to the system.
+ * 1. Every `checkMs` the CPU time since the previous check is measured.
+ * 2. Each idle check shrinks the buffer pools, and the caches if `shrinksCaches` is set.
+ * 3. The second idle check collects the heap (289 → 205 MB, in 0.2 s of CPU time). Later garbage
+ *    causes further collections, at doubling intervals.
+ * 4. By the next check V8's threads have freed the buffers, and the C library's heap is trimmed.
  */
 import { flushCompileCache } from 'node:module';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
@@ -16,18 +16,17 @@ import { alignedPool } from '../memory/aligned-pool.ts';
 import { shrinkCaches } from '../work/idle-caches.ts';
 import { returnFreeMemory } from './free-memory.ts';
 
-const lookMs = 10_000;
-const quietLooks = 2;
-/** Of one core. An idle cloud uses 1-3 % for its watches, and a cluster's controller up to twice that. */
+const checkMs = 10_000;
+const quietChecks = 2;
+/** Of one core. An idle cloud uses 1-3 %, and a cluster's controller up to twice that. */
 const busyShare = 0.1;
 const shrunkBytesMin = 4 * 1024 * 1024;
-const intervalLooksMax = 30;
+const intervalChecksMax = 30;
 
 export interface IdleMemoryParts {
   readonly clock: Clock;
-  /** Milliseconds of processor time this process has used. */
   cpuMs(): number;
-  /** Returns the bytes that have become garbage since the last call, such as those that caches drop. */
+  /** Returns the bytes that became garbage since the last call, such as dropped cache entries. */
   shrink(): number;
   collect(): void;
   returnFree(): void;
@@ -38,14 +37,14 @@ export class IdleMemory {
   private timer: Timer;
   private before: { readonly atMs: number; readonly cpuMs: number };
   private quiet = 0;
-  /** The quiet look of the last collection. */
+  /** The value of `quiet` at the last collection. */
   private collectedAt = 0;
   private shrunkBytes = 0;
 
   constructor(parts: IdleMemoryParts) {
     this.parts = parts;
     this.before = this.now();
-    this.timer = this.lookLater();
+    this.timer = this.scheduleCheck();
   }
 
   close(): void {
@@ -56,29 +55,29 @@ export class IdleMemory {
     return { atMs: this.parts.clock.monotonicMs(), cpuMs: this.parts.cpuMs() };
   }
 
-  private lookLater(): Timer {
-    return this.parts.clock.after(lookMs, () => {
-      this.look();
-      this.timer = this.lookLater();
+  private scheduleCheck(): Timer {
+    return this.parts.clock.after(checkMs, () => {
+      this.check();
+      this.timer = this.scheduleCheck();
     });
   }
 
-  private look(): void {
+  private check(): void {
     const now = this.now();
     const share = (now.cpuMs - this.before.cpuMs) / (now.atMs - this.before.atMs);
     this.before = now;
     this.quiet = share > busyShare ? 0 : this.quiet + 1;
     if (this.quiet > 0) this.release();
-    // Its own work is not what it waits for.
+    // Exclude the collection's own CPU time from the next check.
     this.before = this.now();
   }
 
   private release(): void {
     const { quiet, collectedAt } = this;
     this.shrunkBytes += this.parts.shrink();
-    if (quiet < quietLooks) return;
-    const isDue = quiet >= collectedAt + Math.min(collectedAt, intervalLooksMax);
-    if (quiet === quietLooks || (isDue && this.shrunkBytes >= shrunkBytesMin)) {
+    if (quiet < quietChecks) return;
+    const isDue = quiet >= collectedAt + Math.min(collectedAt, intervalChecksMax);
+    if (quiet === quietChecks || (isDue && this.shrunkBytes >= shrunkBytesMin)) {
       this.collectedAt = quiet;
       this.shrunkBytes = 0;
       this.parts.collect();
@@ -87,7 +86,7 @@ export class IdleMemory {
 }
 
 export interface IdleMemoryOptions {
-  /** Not where guests run: they boot from the volume cache. */
+  /** Not set where guests run, because they boot from the volume cache. */
   readonly shrinksCaches?: boolean;
 }
 
@@ -109,7 +108,7 @@ export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): 
     collect: () => {
       // Otherwise Node.js keeps the compile cache in memory until the process ends.
       flushCompileCache();
-      // Only this kind also gives back the pages of the young generation, which are most of it.
+      // Only this flavor also releases the young generation, which is most of the gain.
       prepareCollector()({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     },
     returnFree: returnFreeMemory,
@@ -123,8 +122,8 @@ const oldSpaceBytes = (): number =>
 let gc: NodeJS.GCFunction | undefined;
 
 /**
- * V8 gives it to contexts that are made while the flag is set. The flag is set back, since compiled code is cached by the flags.
- * Two threads must not do this at once.
+ * V8 exposes `gc` to contexts created while the flag is set. The flag is then reset, because it is
+ * part of the compile cache's key. Two threads must not call this at once.
  */
 export function prepareCollector(): NodeJS.GCFunction {
   if (gc !== undefined) return gc;

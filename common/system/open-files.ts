@@ -1,4 +1,4 @@
-/** How many blob and log files each store may keep open within the process's limit on descriptors, and a warning when the process nears that limit. */
+/** Divides the file descriptor limit among the stores, and warns when it is nearly reached. */
 import { existsSync, readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { systemClock } from '../clock.ts';
@@ -6,10 +6,10 @@ import { Failure, systemCodeOf } from '../failure.ts';
 import type { Logger } from '../log.ts';
 import { type RunningWorker, startWorker } from '../work/workers.ts';
 
-/** The least that dividing `openBlobFilesMax` among workers leaves. */
+/** The minimum share of `openBlobFilesMax` for each worker. */
 export const openBlobFilesMin = 32;
 const shareMin = 4;
-/** An open blob file has up to five descriptors, the half of a log file that goes with it one, and connections need the rest. */
+/** Up to five for a blob file, one for its share of log files, and the rest for connections. */
 const descriptorsPerFile = 8;
 const usedShareMax = 0.9;
 const checkEveryMs = 10_000;
@@ -23,7 +23,7 @@ export function descriptorLimit(): number {
   return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? usualLimit);
 }
 
-/** One for each worker. */
+/** Each worker has its own instance. */
 export class OpenFileShares {
   private readonly files: number;
   private readonly stores = new Set<string>();

@@ -1,6 +1,6 @@
 /**
- * The administrator's credentials as `up`, `openrc` and `clouds.yaml` tell them. Others may replace them by any API:
- * what is no longer in force is left out, and the files follow each change.
+ * The administrator's credentials for `up`, `openrc` and `clouds.yaml`. Credentials that were
+ * replaced through the API are omitted, and the files are rewritten after each change.
  */
 import { type AdminCredentials, type Identity, writeAdminCredentials } from '#cloud/identity';
 import { type Logger, messageOf, systemDisk } from '#common';
@@ -19,7 +19,7 @@ export interface AdminAccessParts {
 export class AdminAccess {
   private readonly parts: AdminAccessParts;
   private admin: AdminCredentials;
-  /** One after the other, so that the last one to begin is what stays. */
+  /** Writes are serialized, so that the latest one wins. */
   private writing: Promise<void> = Promise.resolve();
   private following: Promise<void> | undefined;
 
@@ -42,7 +42,6 @@ export class AdminAccess {
     };
   }
 
-  /** Writes the files for clients. */
   write(): Promise<void> {
     const written = this.writing.then(async () => {
       writeClientFiles(this.parts.folder, await this.info());
@@ -51,10 +50,10 @@ export class AdminAccess {
     return written;
   }
 
-  /** Writes them again after each change of users, until the returned function is called. */
+  /** Rewrites the files after each change of users, until the returned function is called. */
   follow(): () => Promise<void> {
     const stop = this.parts.identity.onRevoked(() => {
-      // What waits for its turn will see this change too.
+      // A write that is already queued includes this change.
       this.following ??= this.writing.then(async () => {
         this.following = undefined;
         await this.write().catch((error) => {

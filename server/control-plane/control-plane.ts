@@ -1,4 +1,4 @@
-/** The control plane: the database, identity, the OpenStack services, their API port and the dashboard. */
+/** Opens the control plane: the database, identity, the OpenStack services and the dashboard. */
 
 import type { ApiServer } from '#cloud/identity';
 import { followStoredBytes } from '#cloud/usage';
@@ -41,9 +41,9 @@ export interface ControlPlaneParts {
   readonly place: Place;
   readonly salt: Buffer;
   readonly only: Only;
-  /** It was started by `pileus up`: it installs what servers need, and keeps `openrc` and `clouds.yaml` current. */
+  /** True under `pileus up`, which installs packages and maintains `openrc` and `clouds.yaml`. */
   readonly preparesMachine: boolean;
-  /** The process id that stands for the cloud. */
+  /** The PID reported for the cloud: the supervisor's, if there is one. */
   readonly pid: number;
   /** Where the API listens. Its port belongs to the data plane, which forwards the requests. */
   readonly apiSocket: string;
@@ -66,9 +66,9 @@ export interface OpenedIdentity extends IdentityParts {
 export interface OpenedControlPlane {
   readonly control: ControlPlane;
   info(): Promise<CloudInfo>;
-  /** Operations continue; the hosts' port, the API and the dashboard listen. */
+  /** Resumes operations, and opens the hosts' port, the API and the dashboard. */
   listen(): Promise<ApiServer>;
-  /** The services' work that needs the API. */
+  /** Starts the background work that needs the API. */
   startWork(): Promise<void>;
 }
 
@@ -194,7 +194,7 @@ export async function openServices(
           byPrefix: services.unavailable(),
           isValidToken: async (token) => (await controller.authenticate(token)) !== undefined,
         },
-        // The object store answers at its own ports, and here too: one address serves the whole cloud.
+        // S3 and Swift are also served here, so that one address serves the whole cloud.
         rawHandlers: {
           '/object-store': objectApi.swift,
           '/s3': objectApi.s3,

@@ -1,4 +1,4 @@
-/** The controller: the control plane's state, identity, and its HTTP API. */
+/** The core that all services share: the database, identity, operations and the API server. */
 
 import {
   type AskNeighbour,
@@ -45,7 +45,7 @@ export type ListenOptions = Pick<
   ApiServerOptions,
   'host' | 'port' | 'socketPath' | 'tls' | 'services' | 'unavailable' | 'rawHandlers' | 'upgrades'
 > & {
-  /** What the control service has of other modules. */
+  /** What the control service needs from other modules. */
   readonly ofControl: Pick<ControlParts, 'call' | 'emptying' | 'findContainers'>;
 };
 
@@ -55,33 +55,33 @@ export interface Controller {
   readonly quotas: Quotas;
   readonly events: Events;
   readonly audit: AuditTrail;
-  /** For what must not be stored in the state as it is. */
+  /** Encrypts secrets before they are stored in the database. */
   readonly sealer: Sealer;
-  /** The caller behind a token, as every service but identity knows callers. */
+  /** Validates a token for the services other than identity. */
   authenticate(token: string): Promise<Caller | undefined>;
   readonly identity: Identity;
   readonly admin: AdminCredentials;
-  /** What the operator's file puts in place of policy rules, by service. */
+  /** The overrides from `policy.yaml`, by service. */
   readonly policies: Readonly<Record<string, PolicyRules>>;
-  /** Starts answering for identity and what else is named; the rest of the program must be ready. */
+  /** Starts the API server. All services must be open. */
   listen(at: ListenOptions): Promise<ApiServer>;
   /** Calls a service of this process. Fails with `services-starting` before `listen`. */
   readonly ask: AskNeighbour;
   /** Like `ask`, on behalf of a client. */
   readonly askFor: ApiServer['askFor'];
-  /** Hears of every request that was no mere question, once it was answered. */
+  /** The listener receives the audit record of each mutating request after its response. */
   onAnswered(listener: (record: AuditRecord) => void): void;
-  /** Hears of every operation that starts or ends. */
+  /** The observer is called when an operation starts or ends. */
   onOperation(observer: (operation: Operation) => void): void;
 }
 
 export interface ControllerParts {
-  /** On a member of a cluster. */
+  /** Set on a cluster member. */
   readonly database?: Partial<StateOptions> | undefined;
   readonly firstKey?: FirstStart['key'];
   readonly catalog: readonly CatalogEntry[];
   readonly catalogOrigin?: ((url: URL) => Promise<string>) | undefined;
-  /** Tells the data plane that its copy of identity has changed. */
+  /** Notifies the data plane that its copy of identity has changed. */
   readonly identityChanged: () => Promise<void>;
   readonly replicateIdentity?: (() => Promise<void>) | undefined;
 }
@@ -207,7 +207,7 @@ export async function openController(
     admin,
     policies,
     listen: async ({ services, ofControl, ...at }) => {
-      // Every service has been made and has added its workflows: work can begin.
+      // Every service has registered its workflows, so operations can resume.
       await operations.open();
       const rules = new Map<string, Policy>();
       const control = controlService({
@@ -252,7 +252,7 @@ export async function openController(
   };
 }
 
-/** Only those who use Redis load its client. */
+/** The Redis client is loaded only if it is configured. */
 async function wakerOf(
   { settings, clusterId }: RoleContext,
   log: Logger,
@@ -266,7 +266,6 @@ async function wakerOf(
   return waker;
 }
 
-/** What followers of the feed hear of an operation. */
 function eventOf(operation: Operation): NewEvent {
   const { id, workflow, state, resource, projectId, userId, requestId, error } = operation;
   const what = { succeeded: 'end', failed: 'error', cancelled: 'cancel' } as const;

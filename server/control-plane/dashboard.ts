@@ -1,4 +1,4 @@
-/** The dashboard of this cloud: a port of its own before the API of the same process. */
+/** Opens the dashboard's listener, which calls the API within this process. */
 import type { IncomingMessage } from 'node:http';
 import { trustedProxiesOf } from '#cloud/api/settings';
 import { Bundler } from '#cloud/dashboard/bundle';
@@ -20,9 +20,9 @@ export interface DashboardOptions {
   readonly tls?: ServerTls;
   readonly only: Only;
   readonly s3Endpoint: string;
-  /** The same in all API nodes of the cluster, so that each can open the others' cookies. */
+  /** The same on all API nodes, so that each can decrypt the others' cookies. */
   readonly salt: Buffer;
-  /** The file that names other ways to log in. */
+  /** The file that configures single sign-on. */
   readonly signOnsPath: string;
   readonly api: ApiServer;
   readonly live: Live;

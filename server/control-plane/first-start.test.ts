@@ -4,7 +4,7 @@ import { readFirstStart } from './first-start.ts';
 const withKey = (PILEUS_ACCESS_KEY: string, PILEUS_SECRET_KEY: string) =>
   readFirstStart({ PILEUS_ACCESS_KEY, PILEUS_SECRET_KEY });
 
-test('empty variables are unset ones', () => {
+test('empty variables count as unset', () => {
   expect(withKey('', '')).toEqual({ key: undefined, buckets: [] });
 });
 

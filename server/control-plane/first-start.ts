@@ -1,4 +1,4 @@
-/** The S3 key and the buckets that the environment gives a cloud at its first start. No message here contains a key. */
+/** Reads the first start's S3 key and buckets from the environment. Errors never quote a key. */
 import { Failure } from '#common/failure';
 import { isBucketName } from '#proxy/bucket-name';
 
@@ -9,7 +9,7 @@ export interface FirstStart {
 
 const bucketsMax = 1_000;
 
-/** An empty variable counts as unset, since that is what a compose file passes for an undefined one. */
+/** An empty variable counts as unset, because compose files pass undefined ones as empty. */
 export function readFirstStart(env: NodeJS.ProcessEnv = process.env): FirstStart {
   const { PILEUS_ACCESS_KEY = '', PILEUS_SECRET_KEY = '', PILEUS_BUCKETS = '' } = env;
   return { key: keyOf(PILEUS_ACCESS_KEY, PILEUS_SECRET_KEY), buckets: bucketsOf(PILEUS_BUCKETS) };

@@ -1,14 +1,14 @@
-/** The URLs under which this cloud's own objects are known: what Swift and S3 clients use, and `swift://`, `s3://` for short. */
+/** Parses the URLs of this cloud's objects: Swift and S3 URLs, `swift://` and `s3://`. */
 import type { Endpoints } from '#membership/endpoints';
 
 export interface UrlObject {
-  /** Absent where the name of the bucket alone says whose it is. */
+  /** Absent if the bucket name alone identifies the owner. */
   readonly account?: string;
   readonly bucket: string;
   readonly object: string;
 }
 
-/** What is said here of an object; undefined for URLs of elsewhere, and for those that carry a query, which are requests of their own. */
+/** Returns undefined for foreign URLs, and for URLs with a query, which need a real request. */
 export function objectUrlReader(endpoints: Endpoints): (text: string) => UrlObject | undefined {
   const api = new URL(endpoints.api);
   const swift = new URL(endpoints.swift);
@@ -36,10 +36,10 @@ const loopback = (host: string) => (host === 'localhost' ? '127.0.0.1' : host);
 const sameServer = (a: URL, b: URL) =>
   a.protocol === b.protocol && a.port === b.port && loopback(a.hostname) === loopback(b.hostname);
 
-/** As it was written: names of objects may hold what `URL` would tidy away (`..`, `//`). */
+/** The path as written, because `URL` would normalize `..` and `//` in object names. */
 const pathOf = (text: string) => /^[a-z0-9+.-]+:\/\/[^/]*(\/.*)?$/i.exec(text)?.[1] ?? '/';
 
-/** `swift://container/object`, of one's own project; `s3://bucket/key`. */
+/** `swift://container/object` in the caller's project, or `s3://bucket/key`. */
 function byScheme(text: string): UrlObject | undefined {
   const bucket = decoded(/^[a-z0-9]+:\/\/([^/]+)\//i.exec(text)?.[1]);
   return named(bucket, decoded(pathOf(text).slice(1)));

@@ -1,4 +1,4 @@
-/** `policy.yaml` in the data folder: policy rules that replace the services' own, a section for each service. */
+/** Reads `policy.yaml`, whose sections override the policy rules of the services. */
 import * as fs from 'node:fs';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -8,7 +8,7 @@ import { readYamlFile } from '#common/documents/yaml-file';
 
 const Policies = Type.Record(Type.String(), Type.Record(Type.String(), Type.String()));
 
-/** Nothing when there is no such file. Whether the rules exist and parse is said by the services. */
+/** The file is optional. Each service validates its own rules later. */
 export function readPolicies(path: string): Readonly<Record<string, PolicyRules>> {
   if (!fs.existsSync(path)) return {};
   return readYamlFile(path, {

@@ -1,4 +1,4 @@
-/** The control plane's entry to joined regions. It answers the data plane, and through it the other regions' control planes. */
+/** The control plane's side of the region link, which it reaches through the data plane. */
 import type { Identity, IdentityReplication } from '#cloud/identity';
 import type { VolumeMirrors } from '#cloud/volume';
 import type { Undo } from '#common';
@@ -19,7 +19,7 @@ interface ServiceLink<Calls> extends Omit<LinkCalls, 'callPeer'> {
   peer(region: string, isUrgent: boolean): Calls;
 }
 
-/** The link as one service of the control plane uses it. */
+/** The region link, restricted to one service. */
 export function serviceLink<Calls extends object>(
   data: ControlSideParts['data'],
   service: 'identity' | 'mirrors',

@@ -1,4 +1,7 @@
-/** The key manager: payloads are encrypted with the object store's master keys, whose rows are stored apart from the database. */
+/**
+ * Opens the key manager. It encrypts with the object store's master keys, which are stored outside
+ * the database.
+ */
 import { authenticatorFor } from '#cloud/identity';
 import { createSecrets, type KeyCopies, type MasterKeys, type Secrets } from '#cloud/secret';
 import { systemClock } from '#common';

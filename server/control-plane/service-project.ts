@@ -1,4 +1,4 @@
-/** The project that owns what the cloud stores for itself, such as images. */
+/** The project that owns the cloud's internal data, such as images. */
 import type { Identity } from '#cloud/identity';
 import { Failure } from '#common';
 

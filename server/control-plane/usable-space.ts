@@ -1,4 +1,4 @@
-/** What volumes could fill: every byte is kept as often as the ring has replicas. */
+/** The space available to volumes, after replication. */
 import type { CloudStatus } from '#membership/status/cloud-status';
 
 export function usableSpace({ devices, replicas }: Pick<CloudStatus, 'devices' | 'replicas'>) {

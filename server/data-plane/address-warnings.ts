@@ -1,4 +1,4 @@
-/** Address settings that are valid, and probably not what the operator meant. */
+/** Warnings about address settings that are valid but probably unintended. */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { type ApiSettings, publicUrlsOf } from '#cloud/api/settings';

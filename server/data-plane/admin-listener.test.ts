@@ -1,9 +1,9 @@
-/** Metrics are for this machine, and for whoever has their token. */
+/** Access control of the admin port. */
 import { expect, test } from 'vitest';
 import { createMetrics } from '#common';
 import { adminRoutes } from './admin-listener.ts';
 
-test('metrics want their token from other machines', async () => {
+test('requests for metrics from other machines need the token', async () => {
   const app = adminRoutes({
     metrics: createMetrics(),
     metricsToken: 'sesame',

@@ -1,4 +1,4 @@
-/** What machines that watch the cloud ask: metrics as Prometheus text, and whether it is healthy. */
+/** The admin port: Prometheus metrics and health checks. */
 
 import { timingSafeEqual } from 'node:crypto';
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
@@ -28,13 +28,13 @@ export interface AdminParts {
   readonly status: () => Promise<CloudStatus>;
   /** Whether this member can serve objects; undefined on a cloud that has no members. */
   readonly isServing?: () => boolean | undefined;
-  /** What whoever asks from elsewhere has to show for metrics. */
+  /** The bearer token that remote clients need for metrics and for the details of problems. */
   readonly metricsToken: string;
   /** A request that one of them forwards is not local. This port never takes the PROXY protocol. */
   readonly proxies?: TrustedProxies | undefined;
 }
 
-/** Another member's silence must not fail this one's health check. */
+/** An unresponsive member must not fail this member's health check. */
 const memberStatusMsMax = 800;
 
 export async function listenAdmin(
@@ -117,7 +117,7 @@ function publicProblems(status: CloudStatus): string[] {
   );
 }
 
-/** From this machine, by whichever of its addresses. */
+/** Whether the client is on this machine, at any of its addresses. */
 const isHere = ({ remoteAddress, localAddress }: Record<string, string | undefined>) =>
   remoteAddress !== undefined &&
   (remoteAddress === localAddress || /^(::ffff:)?127\.|^::1$/.test(remoteAddress));

@@ -38,7 +38,7 @@ test.each([
   },
 );
 
-test('the empty mount point of a disk is not taken for a new disk', async () => {
+test('an empty mount point is not mistaken for a new disk', async () => {
   const folder = dataFolder(fs.mkdtempSync(join(root, 'data-')));
   const [clusterId, settings] = ['cluster-1', readSettings(folder)];
   await ensureMap(folder, clusterId, settings);

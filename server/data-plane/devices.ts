@@ -1,4 +1,4 @@
-/** The devices of one machine and the ring over all devices. */
+/** Opens the storage devices of this machine. */
 
 import { createHash } from 'node:crypto';
 import {
@@ -44,8 +44,8 @@ export interface DeviceContext {
 }
 
 /**
- * Opens the devices with these ids below `devices/`. One that takes long goes on opening in the background, and one whose disk does not work is tried
- * again; until then they refuse requests. After an operator's error, or when all have failed, those that opened are closed again.
+ * A slow device continues opening in the background and a failed one is retried; until then they
+ * refuse requests. After a configuration error, or if all fail, the opened ones are closed again.
  */
 export async function openDevices(
   folder: DataFolder,
@@ -81,7 +81,7 @@ export async function openDevices(
     if (refusal !== undefined) throw refusal;
     if (failures.length > 0 && failures.length === ids.length) throw failures[0];
     if (pending > 0) context.log.warn({ pending }, 'devices go on opening in the background');
-    // What would fail next might not name the cause.
+    // A later failure might not name the lack of descriptors as its cause.
     if (ids.length > 0) await checkDescriptors();
     await marks.write();
   } catch (error) {
@@ -92,10 +92,10 @@ export async function openDevices(
   return devices;
 }
 
-/** What is wrong with more than a disk. */
+/** Failures that are not confined to one disk, and so end the start. */
 const operatorErrors: ReadonlySet<FailureKind> = new Set(['invalid', 'denied', 'bug', 'closed']);
 
-/** How many of these devices the start can do without. Where other machines hold replicas, one device shows that this one works. */
+/** How many devices the start may lack. With replicas on other machines, one working is enough. */
 function absentMaxOf(map: ClusterMap | undefined, ids: readonly number[]): number {
   if (map === undefined || map.nodes.length > 0) return ids.length - 1;
   return Math.min(ids.length - 1, Math.floor((map.ring.replicaCount - 1) / 2));
@@ -127,7 +127,7 @@ async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeD
     folder: path,
     deviceId: identityOf(context.clusterId, device),
     clusterId: context.clusterId,
-    // With one copy of everything there is nobody to refill it from.
+    // A single replica cannot be refilled.
     replaced: mark !== undefined && hasPeers,
     newMark: randomHex(context.random, 16),
     ...(mark === undefined || mark === '' ? {} : { mark }),
@@ -143,13 +143,13 @@ async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeD
   return await openSlices(first, { device, folder: path, stores, hasPeers, log, disk: systemDisk });
 }
 
-/** A retry must not fill the mount point of a disk that was taken out. */
+/** A retry must not write into the mount point of a removed disk. */
 function emptied(path: string): Failure {
   const message = `${path} holds no device. Mount its disk again, or replace the disk (docs/operator/disks.md)`;
   return new Failure('missing', 'device-files-lost', message);
 }
 
-/** A disk mounted in another's place, or another cluster's, is noticed by this. */
+/** Detects a disk that is mounted as the wrong device, or that belongs to another cluster. */
 function identityOf(clusterId: string, id: number): string {
   return createHash('sha256')
     .update(`${clusterId}/${deviceName(id)}`)

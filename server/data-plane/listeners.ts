@@ -29,7 +29,7 @@ export async function listenForVolumes(
   const nbd = await gateway.listen(place);
   opened.add(() => nbd.close());
   opened.add(() => clusterPort.listener.close());
-  // The control plane tries again, and reports a failure as that of its service `hosts`.
+  // The control plane retries, and reports a failure as an outage of its service `hosts`.
   await clusterPort.listener.listen().catch((error: unknown) => {
     log.error({ err: error }, 'cannot listen on the port for storage nodes and compute hosts');
   });

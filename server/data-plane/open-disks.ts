@@ -1,4 +1,4 @@
-/** Wires the calls of `pileus disk`, and the metrics of disks and background jobs, into the data plane. */
+/** Wires the calls of `pileus disk` and the metrics of disks and background jobs. */
 import { systemClock, type Undo } from '#common';
 import { diskCalls } from '#membership/disks/disk-calls';
 import { meterDisks, meterJobs } from '#membership/disks/disk-metrics';
@@ -16,7 +16,7 @@ type DisksParts = DataPlaneParts & Storage;
 
 export interface Disks {
   readonly calls: Handlers<'disk-'>;
-  /** Of this process, and of the nodes that are linked to it. */
+  /** The jobs of this process and of the connected nodes. */
   jobs(): Promise<NodeJob[]>;
 }
 

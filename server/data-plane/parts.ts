@@ -1,4 +1,4 @@
-/** What the data plane is opened with. */
+/** The inputs of `openDataPlane`. */
 import type { OwnDevices } from '#membership/disks/own-devices';
 import type { Only } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';

@@ -1,4 +1,4 @@
-/** Keeps copies whole, beside the devices: its cursors are stored in the data folder. */
+/** Opens the replicator for the devices. Its cursors are stored in the data folder. */
 import { volumeReferrers } from '#block-gateway';
 import { measureReferrers } from '#cloud/metering/referrers';
 import { type Cluster, joinReferrers } from '#cluster';
@@ -16,7 +16,7 @@ import type { RoleContext } from '../process/context.ts';
 export interface ReplicatorPlace {
   readonly folder: DataFolder;
   readonly membership: Membership;
-  /** Its rows' tables are asked which blobs they refer to. */
+  /** Used to find the blobs that rows refer to. */
   readonly cluster: Cluster;
   readonly isPaused?: () => boolean;
 }

@@ -26,7 +26,7 @@ export interface Storage {
   readonly change: RingChange;
   readonly deviceIds: DeviceIds;
   readonly policies: readonly CodingPolicy[];
-  /** True while another member does the work that only one of them should. */
+  /** True while another member runs the cluster-wide background work. */
   isPaused(): boolean;
 }
 

@@ -1,7 +1,7 @@
 /** The ports of this machine that guests may reach. */
 import { portOf } from '#membership/ports';
 
-/** What the cloud serves to everybody who has credentials: `api` in the setting. */
+/** The services that `api` stands for in the setting. */
 const publicServices = ['swift', 's3', 'identity'] as const;
 
 export function guestPortsOf(setting: string, portBase: number): readonly number[] | 'all' {

@@ -1,6 +1,7 @@
 /**
- * The sockets that guests' processes reach their disks by. Those are users of their own, to whom no path into the data folder leads: their
- * hypervisor hands them this folder open, and who has it may connect. What they get there, the secrets of their disks say.
+ * The NBD sockets of guests. Guests run as separate users without access to the data folder, so the
+ * hypervisor passes them this folder as an open descriptor. Any holder of it can connect; each
+ * disk's secret controls access to that disk.
  */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -13,7 +14,7 @@ export function guestSockets(run: string): string {
   return folder;
 }
 
-/** By a hash: a name may be longer than what is left of a socket's path. */
+/** The name is hashed, because socket paths are limited in length. */
 export function hostSocketOf(folder: DataFolder, host: string): string {
   const hash = createHash('sha256').update(host).digest('hex').slice(0, 8);
   return join(guestSockets(folder.path('run')), `nbd-${hash}.sock`);

@@ -1,4 +1,4 @@
-/** The packages that servers need, installed beside a cloud that is up already; where that may not be, `server-requirements.ts` says what to run. */
+/** Installs the packages that servers need, in the background of a running cloud. */
 import Type from 'typebox';
 import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#cloud/operations';
 import { type Logger, messageOf } from '#common';
@@ -24,7 +24,7 @@ export const hostPackagesWorkflow = (log: Logger): Workflow =>
     ],
   });
 
-/** Called at every start; does nothing when they are there. */
+/** Runs at every start, and does nothing if the packages are installed. */
 export async function prepareHost(operations: Operations, settings: Settings): Promise<void> {
   if (!mayInstall() || !isQemuMissing(settings) || settings.compute.qemuProgram !== '') return;
   const last = await operations.findLatest(packagesResource);
@@ -32,5 +32,5 @@ export async function prepareHost(operations: Operations, settings: Settings): P
   await operations.start({ workflow: 'host.packages', input: {}, resource: packagesResource });
 }
 
-/** Where the operations that prepare this machine are filed. */
+/** The resource of the installing operations. */
 export const packagesResource = { type: 'host', id: 'packages' } as const;

@@ -1,10 +1,10 @@
-/** The configuration files for clients that `pileus up` leaves in the data folder. */
+/** Writes `openrc` and `clouds.yaml` into the data folder. */
 import * as fs from 'node:fs';
 import { stringify } from 'yaml';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import type { CloudInfo } from '../operator/answers.ts';
 
-/** The one region of a cloud, as its catalog calls it. */
+/** The region's name in the catalog. */
 const region = 'RegionOne';
 
 export function writeClientFiles(folder: DataFolder, info: CloudInfo): void {
@@ -22,7 +22,7 @@ export function renderOpenrc(info: CloudInfo): string {
     OS_AUTH_URL: endpoints.identity,
     OS_IDENTITY_API_VERSION: '3',
     OS_USERNAME: admin.username,
-    // Without it, clients ask for the password.
+    // Without it, clients prompt for the password.
     OS_PASSWORD: admin.password,
     OS_PROJECT_NAME: admin.project,
     OS_USER_DOMAIN_NAME: admin.domain,
@@ -40,7 +40,7 @@ export function renderOpenrc(info: CloudInfo): string {
     .join('');
 }
 
-/** As one word of a shell, whatever is in it. */
+/** Quotes any text as one shell word. */
 const quote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
 export function renderCloudsYaml(info: CloudInfo): string {

@@ -1,4 +1,4 @@
-/** Where everything is: ports of their own for the object store, and one address under which the whole cloud answers. */
+/** The cloud's endpoints and its service catalog. */
 
 import type { ApiSettings } from '#cloud/api/settings';
 import type { CatalogEntry } from '#cloud/identity';
@@ -10,7 +10,7 @@ import type { Settings } from '../settings.ts';
 
 const publicOrigin = (setting: string): string | undefined => URL.parse(setting)?.origin;
 
-/** The addresses that clients are told: the public ones where they are set, otherwise the listening ones. */
+/** The addresses given to clients: the public ones if set, otherwise the listening ones. */
 export function endpointsAt(place: Place, settings: ApiSettings): Endpoints {
   // A wildcard address is for listening; clients on this machine reach it by loopback.
   const local = place.host === '0.0.0.0' || place.host === '::' ? '127.0.0.1' : place.host;
@@ -47,7 +47,7 @@ export function endpointsAt(place: Place, settings: ApiSettings): Endpoints {
   };
 }
 
-/** Those that the catalog has under the same name, as a type. */
+/** The endpoints that `--only storage` omits. Their names are also their catalog types. */
 const beyondStorage: readonly string[] = [
   'image',
   'network',
@@ -69,8 +69,8 @@ export function publishedEndpoints(endpoints: Endpoints, only: Only): PublishedE
 }
 
 /**
- * What clients find by logging in: the enabled services, all at the one address. The image service is always listed, because
- * `openstack volume create` discovers its version even when it is given no image.
+ * The catalog of the enabled services. The image service is always listed, because `openstack
+ * volume create` discovers its version even without an image.
  */
 export const catalogAt = (endpoints: PublishedEndpoints): readonly CatalogEntry[] =>
   fullCatalog(endpoints.api).filter(({ type }) => {
@@ -78,7 +78,7 @@ export const catalogAt = (endpoints: PublishedEndpoints): readonly CatalogEntry[
     return !beyondStorage.includes(name) || name in endpoints || type === 'image';
   });
 
-/** Without a common address, a client is sent back to the API node that it asked, which is known to be alive. */
+/** Without a shared address, the catalog names the API node that the client has just reached. */
 export function catalogOriginOf(
   own: Endpoints,
   { api, state }: Pick<Settings, 'api' | 'state'>,

@@ -10,17 +10,17 @@ export type FindMember = (gateway: string) => string | undefined;
 export interface Gateway extends Pick<NbdServer, 'accept'> {
   readonly volumes: VolumesOfGateway;
   readonly keys: FileKeys;
-  /** Where operators on this machine may also connect. */
+  /** The NBD socket for operators on this machine. */
   readonly socketPath: string;
-  /** Where the guests of this compute host find their disks. */
+  /** The NBD socket for the guests of a compute host. */
   socketOf(host: string): string;
-  /** From now on it may come there. */
+  /** Starts listening on the host's socket. */
   admit(host: string): Promise<void>;
-  /** This machine is a member, and its gateway now routes to the others. */
+  /** Called when this machine is a member and can route to the other gateways. */
   noteRouting(findMember: FindMember): void;
   /** Serves NBD to a compute host on another machine. */
   serveHost(host: string, stream: Duplex): void;
-  /** The ring has changed, and with it perhaps the default durability. */
+  /** Called after a ring change, which may change the default durability. */
   follow(): Promise<void>;
   /** Serves an attachment over iSCSI, for as long as the attachment exists. */
   readonly exportIscsi: Iscsi['ensure'];

@@ -1,6 +1,6 @@
 /**
- * What passes between the data plane and the control plane: one interface in each direction. With two processes, `planes/` carries both;
- * `planes/link/link.ts` says what a member may take and return.
+ * The interfaces between the data plane and the control plane, one in each direction. Between two
+ * processes they are carried by `wire/rpc/link.ts`, which limits the types of their arguments.
  */
 
 import type { VolumeExportsOptions } from '#block-gateway';
@@ -21,20 +21,20 @@ import type { GatewayCalls, ObjectStore } from './storage-calls.ts';
 
 export type ControlCalls = Partial<Handlers>;
 
-/** The handlers of the object store, for requests that arrive at another port than its own. */
+/** The S3 and Swift handlers, for requests that arrive at the API port. */
 export interface ObjectApi {
   readonly swift: RawHandler;
   readonly s3: RawHandler;
 }
 
-/** What the control plane uses of the data plane. */
+/** The data plane, as the control plane uses it. */
 export interface DataPlane {
   readonly endpoints: Endpoints;
   readonly tls: Pick<ListenersTls, 'tls' | 'authority'> | undefined;
   readonly tables: Rows;
   readonly objects: ObjectStore;
   readonly gateway: GatewayCalls;
-  /** The port of nodes and compute hosts. `listen` fails with the reason when it cannot be opened. */
+  /** The cluster port. `listen` fails with the reason if it cannot be opened. */
   readonly hosts: { listen(): Promise<void>; dismiss(name: string): Promise<void> };
   /** The data plane's calls of the control socket. */
   readonly calls: ControlCalls;
@@ -51,17 +51,17 @@ export interface DataPlane {
   status(): Promise<CloudStatus>;
 }
 
-/** What the data plane asks of the control plane. */
+/** The control plane, as the data plane uses it. */
 export interface ControlPlane extends IdentitySource, HostSessions {
-  /** Answers the calls of the control socket that the data plane does not know. */
+  /** Handles the operator calls that the data plane does not. */
   call(name: string, ...call: Parameters<ControlHandler>): Promise<unknown>;
-  /** As Prometheus text; empty when the planes share a process, and so a registry. */
+  /** The control plane's metrics, as Prometheus text. */
   metrics(): Promise<string>;
-  /** Of its compute hosts, and its own when it is a separate process. */
+  /** Includes the compute hosts' work, and its own if it is a separate process. */
   failingWork(): Promise<readonly NodeWork[]>;
   /** The key of an encrypted volume; undefined if the key manager has none with this id. */
   findVolumeKey(keyId: string): Promise<Buffer | undefined>;
-  /** The id of the project `service`. */
+  /** The ID of the project `service`. */
   serviceProject(): Promise<string>;
   /** Whether a compute host may open a disk. */
   readonly isDiskAt: NonNullable<VolumeExportsOptions['isAt']>;

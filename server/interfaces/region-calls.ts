@@ -1,6 +1,6 @@
 /**
- * The link is in the data plane, while identity and the volume service are in the control plane. They reach each other through
- * two calls of the call table, `to-control-plane` and `to-regions`, which carry the services declared here.
+ * The region link is in the data plane, and identity and volumes are in the control plane. The
+ * calls `to-control-plane` and `to-regions` carry the services declared here between them.
  */
 import type { IdentityReplication, RegionView } from '#cloud/identity';
 import { type Invocation, remoteCalls } from '#replicator/regions/link/remote-calls';

@@ -1,4 +1,4 @@
-/** The parts of objects, volumes and rows that the control plane may use, as plain objects of async functions: these can cross to another process. */
+/** Objects, volumes and rows for the control plane, as async functions that can cross processes. */
 
 import {
   type MirrorCalls,
@@ -18,7 +18,7 @@ export type ObjectStore = ReturnType<typeof objectCalls>;
 export interface VolumeCalls
   extends MirrorCalls,
     Omit<VolumeService, 'open' | 'openReadOnly' | 'close'> {
-  /** Of a read-only volume or a snapshot. */
+  /** Reads a read-only volume or a snapshot. */
   read(id: string, part: ReadPart): SparseBytes;
   contents(id: string, snapshot: string): Promise<StoredBytes>;
 }
@@ -35,7 +35,7 @@ export function objectCalls(
 ) {
   const { accounts, containers, duties, objects, keys } = service;
   return {
-    /** What a GET would be told. Without a container: whether everything in the account may be read. */
+    /** Whether a GET would be allowed. Without a container, for the whole account. */
     mayRead: (identity: Identity, account: string, container: Container | undefined) =>
       mayReadObject({ ...rules, objects: service, identity }, account, container),
     accounts: methodsOf(accounts, ['usage', 'listContainers']),
@@ -77,5 +77,5 @@ function methodsOf<Name extends string, Owner extends Record<Name, (...all: neve
   return Object.fromEntries(bound);
 }
 
-/** The container of those objects. */
+/** The container of the objects that hold volumes' blobs. */
 export const holdContainer = 'volumes';

@@ -5,21 +5,21 @@ import type { DoubtfulDocument } from '#common';
 import type { Only, PublishedEndpoints } from '#membership/endpoints';
 import type { ShardState } from '#objects';
 
-/** What `doctor` learns about one kind of stored document. */
+/** The invalid stored documents of one kind, for `doctor`. */
 export interface DoubtfulDocuments {
   readonly kind: string;
   readonly documents: readonly DoubtfulDocument[];
-  /** Why there may be more. */
+  /** Why the list may be incomplete. */
   readonly incomplete?: string;
 }
 
-/** What `volume create`, `show` and `list` print. */
+/** A row of `volume create`, `show` and `list`. */
 export interface VolumeLine {
   readonly id: string;
   readonly name: string;
   readonly size: number;
   readonly created?: string;
-  /** It shares the blobs of the object that it was made of. */
+  /** The volume shares the blobs of its source object. */
   readonly shares?: boolean;
   readonly durability?: 'local' | 'replicated';
   /** The cluster member that has it open. */
@@ -30,7 +30,6 @@ export interface VolumeLine {
   readonly nbd_unix?: string;
 }
 
-/** What `user create` prints. */
 export interface CreatedUser {
   readonly id: string;
   readonly name: string;
@@ -40,7 +39,7 @@ export interface CreatedUser {
   readonly s3?: { access_key: string; secret_key: string };
 }
 
-/** What `image create` and `list` print. */
+/** A row of `image create` and `list`. */
 export interface ImageLine {
   readonly id: string;
   readonly name: string;
@@ -57,13 +56,13 @@ export interface KeyVersion {
   readonly created: string;
 }
 
-/** With what `show` counts. */
+/** Includes the counts that `container show` prints. */
 export interface ContainerState extends ShardState {
   readonly objects: number;
   readonly bytes: number;
 }
 
-/** What `stack plan` prints: a change of a resource, and of its properties. */
+/** A row of `stack plan`: the change of one resource and its properties. */
 export interface StackPlanLine {
   readonly resource: string;
   readonly type: string;
@@ -72,7 +71,7 @@ export interface StackPlanLine {
   readonly changes: readonly {
     readonly property: string;
     readonly before: unknown;
-    /** Not there when nobody can know it before the change is done. */
+    /** Absent if the value is known only after the change. */
     readonly after?: unknown;
     readonly replaces: boolean;
   }[];
@@ -80,7 +79,7 @@ export interface StackPlanLine {
   readonly refusal: string | null;
   readonly loses_data: boolean;
   readonly data_loss: readonly {
-    /** With the nested stacks that it is in: `web/0/disk`. */
+    /** The path through nested stacks, such as `web/0/disk`. */
     readonly resource: string;
     readonly physical_resource_id: string | null;
     readonly what: string;
@@ -91,7 +90,6 @@ export interface StackPlanLine {
   }[];
 }
 
-/** What `stack explain` prints. */
 export interface StackExplanation {
   readonly stack: string;
   readonly status: string;
@@ -106,7 +104,6 @@ export interface StackExplanation {
   }[];
 }
 
-/** What `stack replay` prints. */
 export interface StackReplay {
   readonly group: string;
   readonly from: string;
@@ -162,7 +159,7 @@ export interface ExportLine {
 }
 
 export interface RoundReport {
-  /** It has covered all devices. */
+  /** The round has covered all devices. */
   readonly isComplete: boolean;
   readonly unreferencedBlobs: number;
   readonly scrubbedBytes: number;
@@ -172,19 +169,18 @@ export interface RoundReport {
 export interface CloudInfo {
   readonly only: Only;
   readonly endpoints: PublishedEndpoints;
-  /** The password is empty when another is in force, set by the API: nobody here knows it. So are S3 keys that were deleted. */
+  /** The password is empty if it was changed through the API. So are deleted S3 keys. */
   readonly admin: { username: string; password: string; project: string; domain: string };
   readonly s3: { access_key: string; secret_key: string };
   readonly data: string;
   readonly pid: number;
-  /** The CA that clients must trust, where the APIs speak TLS. */
+  /** The CA that clients must trust, if the APIs use TLS. */
   readonly ca?: string;
 }
 
 export interface NetworkStatus {
   readonly state: 'ready' | 'starting' | 'off' | 'missing';
   readonly reason?: string;
-  /** What to do about it. */
   readonly advice?: string;
   readonly drift?: {
     readonly in_sync: boolean;
@@ -202,7 +198,7 @@ export interface NetworkStatus {
       readonly reason: string;
     }[];
   };
-  /** Hosts whose network is not as it should be. */
+  /** Hosts whose network configuration is not in effect. */
   readonly hosts?: readonly { readonly host: string; readonly reason: string }[];
   /** Absent if there are none. */
   readonly functions?: readonly {
@@ -215,7 +211,7 @@ export interface NetworkStatus {
   }[];
 }
 
-/** What `pileus host add` writes: a settings file, and what is stored in its folder of secrets. */
+/** The settings file and the secrets that `pileus host add` writes. */
 export interface HostAdded {
   readonly config: Readonly<Record<string, unknown>>;
   readonly secrets: Readonly<Record<string, string>>;

@@ -1,4 +1,4 @@
-/** The command line's end of the control socket. */
+/** The client of the control socket, for commands. */
 
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
@@ -8,7 +8,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import type { Progress } from '#wire/operator/protocol';
 import type { CallArguments, CallName, CallResult } from './call-table.ts';
 
-/** The values are what the user typed; the cloud checks them. */
+/** The values are as the user typed them; the server validates them. */
 type CommandArguments<Name extends CallName> = {
   readonly [Key in keyof CallArguments<Name>]?: unknown;
 };
@@ -17,7 +17,7 @@ export interface CallOptions {
   readonly onProgress?: (progress: Progress) => void;
 }
 
-/** Calls the cloud that runs on `folder`; fails `missing` not-running when none does. */
+/** Calls the cloud that runs on `folder`, or fails with `not-running`. */
 export async function call<Name extends CallName>(
   folder: DataFolder,
   name: Name,
@@ -45,7 +45,7 @@ export async function call<Name extends CallName>(
 function post(folder: DataFolder, name: string, body: string): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const socketPath = folder.path('run', 'control.sock');
-    // An import would load all of its exports, WebSocket and fetch too, at 0.1 s of processor time for every command.
+    // An import would also load WebSocket and fetch, at 0.1 s of CPU time for every command.
     const http = process.getBuiltinModule('node:http');
     const request = http.request({ socketPath, path: `/${name}`, method: 'POST' }, resolve);
     request.on('error', (error) => unreachable(error, folder).then(reject, reject));

@@ -1,4 +1,4 @@
-/** Runs an operator call by its name. The arguments come from outside the process, so they are checked against the call's schema. */
+/** Dispatches an operator call by name, after validating its arguments against the schema. */
 import type { TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';

@@ -1,4 +1,4 @@
-/** The cloud's end of the control socket. */
+/** The server of the control socket. */
 import * as fs from 'node:fs';
 import * as http from 'node:http';
 import { Failure, isFailure, type Logger, messageOf, systemNet } from '#common';

@@ -1,7 +1,7 @@
 /**
- * The API port, in the data plane: the catalog names it for S3 and Swift too, so it must not go down with the control plane.
- * All other requests are forwarded. While the control plane restarts they wait for it.
- * On a member the dashboard's port is such a listener too.
+ * The API port. It is in the data plane, because it also serves S3 and Swift and must survive the
+ * control plane. Other requests are forwarded, and wait while the control plane restarts. On a
+ * member, the dashboard's port works the same way.
  */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -46,7 +46,7 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
       to.request(request, response, () => refuse(response, 502, lost));
     const target = route().find();
     if (target !== undefined) return forward(target);
-    // A close looks like a half-close, and a client that has given up may have repeated the request.
+    // A half-closed client counts as gone: it may have given up and repeated the request.
     const hasLeft = () => !request.socket.readable;
     const giveUp = () => refuse(response, 503, unavailable);
     route()

@@ -1,4 +1,4 @@
-/** One life of the control plane's process, as the data plane sees it. */
+/** One instance of the control plane, in a child process. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -18,17 +18,17 @@ export interface ChildParts {
   readonly folder: DataFolder;
   readonly clock: Clock;
   readonly log: Logger;
-  /** After so long without an answer it is killed. */
+  /** The child is killed if it does not respond for this long. */
   readonly stallMsMax: number;
 }
 
 const main = new URL('./control-plane-main.ts', import.meta.url);
 const pingMs = 1_000;
-/** Less than the data plane has for its own stop. */
+/** Shorter than the data plane's own stop timeout. */
 const stopMsMax = 20_000;
 
 export class ControlChild implements ControlLife {
-  /** Says how it ended, once it is gone. */
+  /** Resolves to a description of the exit. */
   readonly ended: Promise<string>;
   private readonly root: Promise<ControlRoot>;
   /** Counted in timer ticks, so that a machine that was suspended does not look like a stall. */
@@ -83,7 +83,7 @@ export class ControlChild implements ControlLife {
     return () => opened.openServices();
   }
 
-  /** An orderly stop that takes too long ends in a kill too. */
+  /** An orderly stop that times out also kills the child. */
   async stop(how: 'orderly' | 'kill'): Promise<void> {
     if (how === 'kill') this.kill('this member is no longer the controller');
     this.child.kill('SIGTERM');

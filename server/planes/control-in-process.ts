@@ -1,4 +1,4 @@
-/** One life of a control plane that shares the data plane's process. */
+/** One instance of the control plane, in the data plane's process. */
 import type { ApiServer } from '#cloud/identity';
 import { createMetrics, pollUntil, systemClock, Undo } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
@@ -10,7 +10,7 @@ import type { ControlInput, ControlLife, OpenServices } from './control-process.
 import type { ServedControlPlane } from './handover.ts';
 import { receiveHosts } from './host-connections.ts';
 
-/** An orderly stop has no successor yet, so it may take longer before storage pays with a restart. */
+/** A timeout restarts storage too. An orderly stop has no successor yet, so it may take longer. */
 const stopMsMax = { orderly: 60_000, kill: 20_000 };
 const requestsMsMax = 5_000;
 
@@ -23,7 +23,7 @@ export class ControlInProcess implements ControlLife {
   private readonly context: RoleContext;
   private readonly end = Promise.withResolvers<string>();
   private readonly opened = new Undo();
-  /** The step of the start that is under way: a stop waits for it. */
+  /** The current start step, which a stop waits for. */
   private step: Promise<unknown> = Promise.resolve();
   private stopping: Promise<void> | undefined;
   private waitsFor = 'its start';
@@ -39,7 +39,7 @@ export class ControlInProcess implements ControlLife {
     return this.asStep(async () => {
       // A member that is not the controller keeps no service in memory.
       const { openIdentity, openServices } = await import('../control-plane/control-plane.ts');
-      // A metric can be registered only once, so each life has its own registry.
+      // A metric can be registered only once, so each instance has its own registry.
       const context = { ...this.context, ...input.context, metrics: createMetrics() };
       const parts = { ...input.parts, folder: this.folder, data: input.data, context };
       const base = await openIdentity(parts, this.opened);

@@ -1,4 +1,4 @@
-/** The control plane's process. The data plane starts it with the data folder, its own process id, and the link as a file descriptor. */
+/** The control plane's entry point. Its arguments are the data folder and the parent's PID. */
 import { Socket } from 'node:net';
 import {
   createLogger,
@@ -37,7 +37,7 @@ const [root = '', parent] = process.argv.slice(2);
 const folder = dataFolder(root);
 const sockets = socketsOf(folder);
 const opened = new Undo();
-/** The step of the start that is under way: a stop waits for it. */
+/** The current start step, which a stop waits for. */
 let step: Promise<unknown> = Promise.resolve();
 /** Opened with the handover, before the first call to the data plane. */
 let log: Logger | undefined;
@@ -54,7 +54,7 @@ function stop(): void {
   isStopping = true;
   void inTurn(async () => {
     await opened.run();
-    // Libraries may leave handles open; everything of ours is closed and synced by now.
+    // Libraries may leave handles open. All of our own data is closed and synced.
     process.exit(0);
   });
 }
@@ -90,7 +90,7 @@ async function serve(base: OpenedIdentity, handover: Handover): Promise<ServedCo
     info: plane.info,
     listen: () =>
       inTurn(async () => {
-        // A renewal while this process was opening reached no `replaceCertificate`.
+        // The certificate may have been renewed before `replaceCertificate` was available.
         const pair = await handover.data.tls?.currentPair();
         if (pair !== undefined) data.tls?.tls.replace(pair);
         await plane.listen();
@@ -131,7 +131,7 @@ function remoteDataPlane({ tls, tables, gateway, ...rest }: ServedDataPlane): Da
 
 dieWithParent(Number(parent));
 process.on('SIGTERM', stop);
-// A terminal sends it to the whole group; the data plane stops this process in its turn.
+// A terminal signals the whole process group, but the data plane decides when this one stops.
 process.on('SIGINT', () => undefined);
 const served: ControlRoot = {
   ping: async () => {},
@@ -142,5 +142,5 @@ const link = new Link(new Socket({ fd: linkDescriptor }), {
   root: async () => served,
   onError: (error) => log?.warn({ err: error }, 'a background call to the data plane failed'),
 });
-// No step may take the data plane's death for a failure of its own, and undo its work.
+// Exit at once, so that no step mistakes the data plane's death for a failure and rolls back.
 void link.ended.then(() => process.kill(process.pid, 'SIGKILL'));

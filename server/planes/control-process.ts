@@ -1,4 +1,4 @@
-/** Keeps the control plane running between `start` and `stop`, and knows what it can be asked at each moment. */
+/** Supervises the control plane between `start` and `stop`, and tracks its start stage. */
 import { backoffMs, Failure, isFailure, messageOf } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
 import type { ControlPlaneProcess, Stage } from '#membership/members/member-parts';
@@ -13,13 +13,13 @@ export type ControlInput = Omit<Handover, 'data'> & { readonly data: DataPlane }
 /** The second half of a start, after the database and identity. */
 export type OpenServices = (objectApi: ObjectApi) => Promise<ServedControlPlane>;
 
-/** One life of the control plane, in a child process or in this one. */
+/** One run of the control plane, in a child process or in this one. */
 export interface ControlLife {
   readonly pid: number | undefined;
-  /** Says how it ended, once it is gone. */
+  /** Resolves to a description of the exit. */
   readonly ended: Promise<string>;
   readonly silentMs: number;
-  /** Its API, where that can be called without a socket. */
+  /** The API, if it can be called without a socket. */
   readonly api?: HttpTarget | undefined;
   open(input: ControlInput): Promise<OpenServices>;
   stop(how: 'orderly' | 'kill'): Promise<void>;
@@ -27,22 +27,22 @@ export interface ControlLife {
 
 export interface ProcessParts extends ChildParts {
   spawn(): ControlLife;
-  /** False at the cloud's first start, where a control plane that fails ends the start with its failure. */
+  /** If false, a control plane that fails before it first listens fails the cloud's start. */
   readonly retriesFirstStart: boolean;
 }
 
 const unresponsiveMs = 5_000;
-/** One that lived so long, and did not fail to start, is restarted at once. */
+/** An instance that started and ran for this long is restarted without a pause. */
 const steadyMs = 5_000;
 /** Less `firstMs`, this gives pauses of 0, 250, 750 and up to 15,000 ms. */
 const restartBackoff = { firstMs: 250, maxMs: 15_250 };
-/** For requests that were let in just before a planned stop, and are still on their way. */
+/** A planned stop waits this long for requests that were just forwarded. */
 const arrivalMs = 500;
 
 export class ControlProcess implements ControlPlaneProcess {
   /** Settles when the API listens for the first time. */
   readonly started: Promise<CloudInfo>;
-  /** Since it last listened. */
+  /** Counted since the API last listened. */
   failedStarts = 0;
   private readonly parts: ProcessParts;
   private readonly first = Promise.withResolvers<CloudInfo>();
@@ -64,7 +64,7 @@ export class ControlProcess implements ControlPlaneProcess {
   constructor(parts: ProcessParts) {
     this.parts = parts;
     this.started = this.first.promise;
-    // A start that fails earlier never asks.
+    // If the start fails earlier, nothing awaits this promise.
     this.started.catch(() => undefined);
   }
 
@@ -81,7 +81,7 @@ export class ControlProcess implements ControlPlaneProcess {
     this.running = this.running.then(() => this.run(signal));
   }
 
-  /** Requests wait from now on. */
+  /** New requests wait until the next start. */
   async stop(how: 'orderly' | 'kill'): Promise<void> {
     const { running, child } = this;
     this.enabled?.abort();
@@ -113,7 +113,7 @@ export class ControlProcess implements ControlPlaneProcess {
     return isThere && !this.isUnresponsive ? this.served : undefined;
   }
 
-  /** Fails `busy`, with the cause, when it is not there within `waitMs` or the caller has left. */
+  /** Fails with `busy` if the stage is not reached within `waitMs`, or if the caller has left. */
   async get(
     stage: Stage,
     waitMs: number,
@@ -146,7 +146,7 @@ export class ControlProcess implements ControlPlaneProcess {
     return { name: 'control plane', state, pid: child?.pid, restarts, lastEnd };
   }
 
-  /** For when it does not answer. */
+  /** Describes why the control plane is unavailable. */
   problem(): string {
     const { child, lastEnd, parts } = this;
     if (this.closing.signal.aborted) return 'control plane is stopping';

@@ -1,4 +1,4 @@
-/** What the two processes give each other at the start of the control plane, and the sockets that they share. */
+/** The values that the two planes exchange when the control plane starts. */
 import type { KeyAndCertificate } from '#common';
 import type { ControlPlaneParts } from '../control-plane/control-plane.ts';
 import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
@@ -7,7 +7,7 @@ import type { CloudInfo } from '../operator/answers.ts';
 import type { RoleContext } from '../process/context.ts';
 import type { ServedRows } from './remote-rows.ts';
 
-/** The control plane's file descriptor of the link. */
+/** The file descriptor of the RPC connection in the control plane's process. */
 export const linkDescriptor = 3;
 
 export interface ServedDataPlane extends Omit<DataPlane, 'tls' | 'tables' | 'gateway'> {
@@ -25,7 +25,7 @@ export interface ServedDataPlane extends Omit<DataPlane, 'tls' | 'tables' | 'gat
 export interface Handover {
   readonly data: ServedDataPlane;
   readonly parts: Omit<ControlPlaneParts, 'folder'>;
-  /** With the settings that the data plane read: a restart of the control plane alone changes none. */
+  /** Includes the data plane's settings, so a restart of the control plane alone changes none. */
   readonly context: Pick<RoleContext, 'clusterId' | 'name' | 'settings'>;
 }
 
@@ -39,7 +39,7 @@ export interface ServedControlPlane {
   startWork(): Promise<void>;
 }
 
-/** The root of the link, at the control plane's end. */
+/** The control plane's root RPC object. */
 export interface ControlRoot {
   ping(): Promise<void>;
   /** Opens the database and identity. */

@@ -1,4 +1,4 @@
-/** Passes a compute host's connection to the control plane's process: one line of JSON says whose it is, and the stream follows. */
+/** Passes a compute host's connection to the control plane: one line of JSON, then the stream. */
 import { connect, createServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { joinStreams, listenPrivately } from '#common';

@@ -1,4 +1,4 @@
-/** `ControlPlane` over the control plane's process. Each call says how long it may wait for one that is restarting. */
+/** The data plane's client of the control plane. Each call sets how long it waits for a restart. */
 
 import { isFailure, systemClock, unlessLate } from '#common';
 import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
@@ -47,7 +47,7 @@ export function remoteControlPlane(
   };
 }
 
-/** Undefined when the control plane is not there, ends, or takes too long. */
+/** Undefined if the control plane is down, exits during the call, or times out. */
 async function unlessAway<Control, T>(
   control: Control | undefined,
   query: (control: Control) => Promise<T>,

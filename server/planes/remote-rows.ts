@@ -1,4 +1,7 @@
-/** Rows for the control plane's process. An update's function cannot run in the data plane, so its result is applied there by compare-and-set. */
+/**
+ * Row access for the control plane's process. An update function cannot run in the data plane, so
+ * its result is applied there by compare-and-set.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { RowChange, RowRef, Rows, StoredRow, UpdateOptions, UpdateOutcome } from '#cluster';
 import { Failure, KeyedLocks } from '#common';
@@ -13,7 +16,7 @@ type Options = Pick<UpdateOptions, 'body' | 'frees'>;
 type Attempt = { readonly seen: Present; readonly next: ReturnType<RowChange> };
 
 export interface ServedRows extends Omit<Rows, 'update'> {
-  /** Applies the attempt if the row is still what it saw; otherwise returns what is there. */
+  /** Applies the attempt if the row is unchanged. Otherwise returns the current row. */
   replace(
     ref: RowRef,
     attempt: Attempt | undefined,
@@ -40,7 +43,7 @@ export function serveRows({ update, ...rest }: Rows): ServedRows {
   };
 }
 
-/** Not by the version: repair and the update itself renew that. */
+/** Versions are not compared, because repair and the update itself change them. */
 function isSameContent(one: Present, other: Present): boolean {
   const contentOf = ({ row }: Present) => row && [row.meta, row.bytes, row.bodyLength, row.body];
   return isDeepStrictEqual(contentOf(one), contentOf(other));
@@ -64,7 +67,7 @@ export function remoteRows({ replace, ...rest }: ServedRows): Rows {
       },
     );
   };
-  // Updates of one row take turns; otherwise all but one of them would start again.
+  // Updates of one row are serialized; otherwise all but one would have to retry.
   const locks = new KeyedLocks();
   return {
     ...rest,

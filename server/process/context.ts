@@ -1,13 +1,13 @@
-/** The components and settings that every role of a process receives. */
+/** The components and settings that every part of a process receives. */
 import type { ProcessContext, ThreadCalls } from '#common';
 import type { WorkerStores } from '#storage-node';
 import type { Settings } from '../settings.ts';
 
-/** Of a cloud's first machine, and of every control plane under `pileus up`. */
+/** The process name of a cloud's first machine, and of every control plane under `pileus up`. */
 export const firstProcessName = 'pileus';
 
 export interface RoleContext extends ProcessContext<Settings> {
-  /** In the main thread of a process that has several workers. */
+  /** Set only in the main thread of a process with several workers. */
   readonly workers?: WorkerThreads | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** `run/data-plane.pid` and `run/control-plane.pid`: the process id, and nothing else, so that `kill $(cat FILE)` works. */
+/** The PID files of the two planes. They hold only the PID, so that `kill $(cat FILE)` works. */
 import * as fs from 'node:fs';
 import { systemClock as clock } from '#common/clock';
 import { ifThere } from '#common/if-there';

@@ -1,9 +1,10 @@
-# Runs the data plane (the arguments after the data folder) and restarts it until it is told to stop. A shell takes 2 MB where Node.js would take 40.
+# Runs the data plane (the arguments after the data folder) and restarts it until it is stopped.
+# A shell takes 2 MB where Node.js would take 40.
 #
-# SIGTERM or SIGINT stops the cloud; a second one kills it. The data plane is told by SIGUSR2, because a terminal or a
-# service manager may have sent it the first signal too. It sends SIGUSR1 when it is ready.
-# A first start that fails is not repeated; a later one is, five times in a row.
-# After exit status 99 this process becomes the launcher again, so a service manager does not notice an upgrade.
+# SIGTERM or SIGINT stops the cloud; a second one kills it. The data plane gets SIGUSR2, because a
+# terminal or a service manager may have sent it the first signal too. It sends SIGUSR1 when ready.
+# A failed first start is not repeated; a later one is, five times in a row. After exit status 99
+# this process becomes the launcher again, so a service manager does not notice an upgrade.
 #
 # The data plane locks the folder through descriptor 9, so the lock lasts as long as this process.
 exec 9<"$1"

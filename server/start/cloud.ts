@@ -1,4 +1,6 @@
-/** One machine's cloud, alone or as a member: every role, on embedded defaults and what the operator's settings change. */
+/**
+ * Opens the cloud of `pileus up`, alone or as a member: the folder, the devices, then the planes.
+ */
 import * as fs from 'node:fs';
 import {
   createLogger,
@@ -59,7 +61,7 @@ export interface RunningCloud {
 export interface CloudComponents {
   readonly random: Random;
   readonly supervisor: Supervisor;
-  /** Hears what the start is about to do. */
+  /** Receives a description of each start step. */
   readonly onStep: (what: string) => void;
 }
 
@@ -82,7 +84,7 @@ export async function openCloud(
     const place = placeOf(existing, choice);
     const only = onlyOf(existing, choice);
     const cluster = existing ?? firstCluster(components.random, place);
-    // Before anything else is made: a first start that dies half-way is continued by the next one.
+    // Written first, so that the next start can resume an interrupted first start.
     remember(folder, cluster, existing ?? place, only);
     const isMember = findMemberId(folder) !== undefined;
     const self = isMember

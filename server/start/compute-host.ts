@@ -1,9 +1,10 @@
 /**
- * `pileus run compute`: a machine that runs guests, joined to a controller elsewhere.
+ * `pileus run compute`: a machine that runs guests for a controller elsewhere.
  *
- *  1. Its hypervisor finds the guests that lived on; a socket for their disks and one for its ovn-controller lead to the controller.
- *  2. It connects to the controller, which asks from then on: guests and ports are made and removed by calls.
- *  3. A connection that ends is recreated, for ever, and in a cluster to the next member. Guests do not notice: they run on, and their disks wait.
+ * 1. The hypervisor adopts running guests. Local sockets relay NBD and OVN to the controller.
+ * 2. The host connects to the controller, which then calls it to manage guests and ports.
+ * 3. A lost connection is retried forever, in a cluster at the next member. Guests keep running,
+ *    and their disk requests wait.
  */
 
 import * as fs from 'node:fs';
@@ -178,13 +179,13 @@ class ComputeRole {
       : this.to(alpn.nbd);
   }
 
-  /** A socket of this machine whose connections go on elsewhere. */
+  /** Listens on a local socket and relays each connection. */
   private async relay(path: string, onwards: () => Socket, opened: Undo): Promise<void> {
     const open = new Set<Socket>();
     const server = createServer((near) => {
       const far = onwards();
       open.add(near);
-      // Who has connected finds out by its connection, and tries again.
+      // The client sees the connection close, and reconnects.
       const end = () => {
         open.delete(near);
         near.destroy();
@@ -227,7 +228,8 @@ class ComputeRole {
         if (!isGreeted) this.log.info('joined');
         isGreeted = true;
         outage.over();
-        // The previous member may be frozen or cut off, and would never close the connections of disks.
+        // The previous member may be frozen or cut off, and would never close the disks'
+        // connections.
         for (const [other, address] of this.sockets)
           if (address !== this.members.current) other.destroy();
         // Only a controller whose term was accepted gets the other calls.

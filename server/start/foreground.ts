@@ -1,4 +1,6 @@
-/** Runs a cloud's data plane in this process, under its supervisor, until a signal ends it. The caller has claimed the folder. */
+/**
+ * The main function of `pileus up` under its supervisor. The caller has claimed the data folder.
+ */
 import { dieWithParent, systemClock, systemRandom } from '#common';
 import { watchIdleMemory } from '#common/system/idle-memory';
 import { type DataFolder, releaseRunning } from '#membership/folder/data-folder';
@@ -10,12 +12,12 @@ import { openCloud } from './cloud.ts';
 import type { StartChoice } from './start-check.ts';
 import { sayStep, tellReady } from './start-steps.ts';
 
-/** After a signal everything is closed in order; after this long the process ends at once. */
+/** The process exits if the orderly close takes longer than this. */
 const closeMsMax = 30_000;
 
 interface RunOptions extends StartChoice {
   readonly supervisor: Supervisor;
-  /** Whether by `only` or as the data folder records it. */
+  /** Set by `--only` or recorded in the data folder. */
   readonly isStorageOnly: boolean;
 }
 
@@ -27,7 +29,7 @@ export async function runCloud(
   dieWithParent(supervisor.pid);
   writePidFile(folder, 'data-plane', process.pid);
   const isFirst = supervisor.restarts === 0;
-  // Otherwise the supervisor starts another, and the folder stays claimed meanwhile.
+  // Whether the supervisor starts no successor. Otherwise the folder stays claimed.
   let isLast = isFirst;
   const stopped = Promise.withResolvers<void>();
   let isCloudStopping = false;
@@ -57,6 +59,6 @@ export async function runCloud(
   } finally {
     if (isLast || isCloudStopping) releaseRunning(folder, supervisor.pid);
   }
-  // Libraries may leave handles open; everything of ours is closed and synced by now.
+  // Libraries may leave handles open. All of our own data is closed and synced.
   process.exit(isCloudStopping ? 0 : process.exitCode);
 }

@@ -1,4 +1,4 @@
-/** The settings file of a compute host: `pileus host add` writes it, `pileus run compute --config FILE` reads it. */
+/** The settings file that `pileus host add` writes and `pileus run compute` reads. */
 import { dirname, resolve } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -10,18 +10,18 @@ const HostConfig = Type.Object(
   {
     clusterId: Type.String({ minLength: 8, maxLength: 64 }),
     name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }),
-    /** Where the controller lets hosts in. */
+    /** The controller's cluster port. */
     controller: Type.Object({
       host: Type.String(),
       port: Type.Integer({ minimum: 1, maximum: 65_535 }),
     }),
-    /** The gateway's own socket, where both are on one machine: guests' disks then do without TLS. */
+    /** The gateway's socket, if it is on this machine. Guests' disks then bypass TLS. */
     gateway: Type.Optional(Type.String()),
     /** Relative paths start at the file's own folder. */
     data: Type.String(),
     /** Holds `authority.pem`, `host.pem` and `host.key`. */
     secrets: Type.String(),
-    /** Its address among the hosts, with the prefix length, and the bridge that leads to them. */
+    /** The host's tunnel address with its prefix length, and the bridge to the other hosts. */
     tunnel: Type.Object({
       address: Type.String({ pattern: '^[0-9.]+/[0-9]+$' }),
       bridge: Type.String({ pattern: '^[a-z0-9-]{1,15}$' }),

@@ -1,11 +1,11 @@
 /**
- * The joining machine's side of `pileus join`: it writes a data folder that `up` can start.
+ * The joining machine's side of `pileus join`. It writes a data folder that `up` can start.
  *
- *  1. The folder, the devices and the ports are checked, before the token is used.
- *  2. The machine stores a random ID, and applies with it. The answer is the cluster record.
- *  3. It writes the shared files, the record, the map and the links to its devices, and `pileus.json` last.
+ * 1. The folder, the devices and the ports are checked before the token is used.
+ * 2. The machine stores a random ID and applies with it. The reply is the cluster record.
+ * 3. It writes the shared files, the record, the map, the device links, and last `pileus.json`.
  *
- * A join that was interrupted before the last step starts over, and the controller replaces the earlier attempt.
+ * An interrupted join starts over, and the controller replaces the earlier attempt.
  */
 
 import * as fs from 'node:fs';
@@ -103,7 +103,7 @@ function hasJoined(folder: DataFolder, { authority }: Invitation): boolean {
   throw new Failure('conflict', 'joined-already', message);
 }
 
-/** The one from which this machine reaches the cluster. */
+/** The address from which this machine reaches the cluster. */
 async function ownAddress(invitation: Invitation): Promise<string> {
   const socket = await connectTrusted(invitation, alpn.memberJoin);
   const address = socket.localAddress ?? '';

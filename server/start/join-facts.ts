@@ -1,4 +1,4 @@
-/** What a joining machine reports about itself, for the checks of `RoleMember.onJoin`. Runs in the `pileus join` command. */
+/** What `pileus join` reports about this machine, for the checks of `RoleMember.onJoin`. */
 import { arch } from 'node:os';
 import { programFacts } from '#failover/managed/install';
 

@@ -86,7 +86,7 @@ export class MemberSwitch implements MemberSlot {
     await member.start();
   }
 
-  /** Machines that asked to join earlier have waited for this. */
+  /** Joins that arrived during the start wait for this call. */
   acceptJoins(plane: OpenedDataPlane): void {
     // The member closes first, which ends the calls that wait for a controller.
     this.opened.add(async () => {
@@ -120,7 +120,7 @@ export class MemberSwitch implements MemberSlot {
     return await this.becoming;
   }
 
-  /** Objects and volumes are served throughout. API requests wait for the control plane's restart. */
+  /** Objects and volumes stay available. API requests wait for the control plane's restart. */
   private async becomeMember(plane: OpenedDataPlane, ownHost: string): Promise<RunningMember> {
     const { context } = this;
     const { folder, membership } = plane;

@@ -1,4 +1,4 @@
-/** The settings file of one process of a cluster whose roles run apart: `pileus run ROLE… --config FILE`. */
+/** The settings file of `pileus run storage` and `pileus run api`. */
 import { dirname, resolve } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -19,20 +19,20 @@ const NodeConfig = Type.Object(
     ring: Type.Optional(Type.String()),
     secrets: Type.String(),
     host: Type.String(),
-    /** A storage process: the port of the node protocol. Others: the port base. */
+    /** For a storage node, the port of the node protocol. For an API node, the port base. */
     port: Port,
-    /** Ring ids of the devices that this process keeps. */
+    /** The ring IDs of this process's devices. */
     devices: Type.Array(Type.Integer({ minimum: 0, maximum: 65_534 })),
-    /** Where the controller lets nodes in; it tells of the ring and of other nodes. */
+    /** The controller's cluster port, from which the node receives the cluster map. */
     controller: Type.Optional(Type.Object({ host: Type.String(), port: Port })),
-    /** The storage processes of the cluster, as long as nobody has told. */
+    /** The storage nodes, until a cluster map is received. */
     nodes: Type.Optional(
       Type.Array(
         Type.Object({
           name: Type.String(),
           host: Type.String(),
           port: Port,
-          /** The node's unix socket, where it may run on this machine. */
+          /** The node's unix socket, if it may run on this machine. */
           socket: Type.Optional(Type.String()),
           devices: Type.Array(Type.Integer()),
         }),

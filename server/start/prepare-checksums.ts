@@ -1,4 +1,4 @@
-/** Puts the native checksum library to use, after building it in the background if necessary. A start neither waits for it nor fails by it. */
+/** Loads the native checksum library, building it in the background if necessary. */
 import { join } from 'node:path';
 import { checksumImplementations, type Logger, messageOf } from '#common';
 import { buildNative, findCompiler, isBuilt, nativeFileIn } from '#common/native/build';

@@ -1,4 +1,4 @@
-/** Roles as processes of their own: a storage process serves its devices, the API node reaches them over the wire. */
+/** `pileus run storage` and `pileus run api`: storage nodes and API nodes as separate processes. */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -49,7 +49,7 @@ function read(path: string): Buffer {
   }
 }
 
-/** An API node with a copy of the first one's certificate follows that one, at the address that `prepare` gave it. */
+/** An API node with a copy of the first node's certificate follows the address in it. */
 function controllerOf(config: NodeConfig): ClusterPort | undefined {
   if (config.controller !== undefined || config.name === 'front') return config.controller;
   const { subject, subjectAltName = '' } = new X509Certificate(
@@ -139,7 +139,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
       log,
     };
     const path = join(config.data, 'run', nodeSocketName);
-    // First, so that who finds the port finds the socket as well and does not pay for TLS.
+    // Listens before the port, so that a local client never falls back to TLS.
     if (settings.wire.transport !== 'grpc' && fitsSocket(path) && hasSalt(config)) {
       nearby = await serveDevices({ ...shared, ...nearbyAt(path, saltOf(config)) });
       opened.add(() => nearby?.close());
@@ -235,7 +235,7 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
       context,
       opened,
     );
-    // Told of nothing more once it closes.
+    // Disconnect first, so that no new map arrives during the close.
     opened.add(() => link.run());
     opening.opened();
   });

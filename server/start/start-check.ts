@@ -1,6 +1,6 @@
 /**
- * What can be known to be wrong before another process is started. The settings are read there, first of all: knowing their
- * declarations means loading every module, which costs seconds of processor time and should be done once.
+ * Checks the folder and the ports before the cloud's process is started. That process checks the
+ * settings, because loading their declarations takes seconds and should happen only once.
  */
 
 import * as fs from 'node:fs';
@@ -23,26 +23,26 @@ import { type Place, portBaseDefault, portOf, type Service } from '#membership/p
 import { findMemberId } from '#membership/record/member-id';
 import { waitForKilledPlanes } from '../process/pid-files.ts';
 
-/** What the person typed; what they did not is remembered by the data folder, or the default. */
+/** The options of `pileus up`. Missing ones come from the data folder or the defaults. */
 export interface StartChoice {
   readonly portBase?: number;
   readonly host?: string;
   readonly only?: Only;
-  /** Of a new folder, in place of the setting `cloud.replicas`. */
+  /** Overrides `cloud.replicas` for a new folder. */
   readonly replicas?: number;
-  /** Of a new folder's devices. */
+  /** The ring region of a new folder's devices. */
   readonly region?: number | undefined;
-  /** Of a new folder: where its disks are mounted. */
+  /** The mount points of a new folder's disks. */
   readonly devices?: readonly string[];
 }
 
-/** Below this the devices of a new cloud would take nothing. */
+/** With less free space, the devices of a new cloud would refuse all writes. */
 const newFreeBytesMin = 512 * 1024 * 1024;
-/** For logs, indexes and the state. A cloud whose devices are full must start: only a running one can delete. */
+/** For logs, indexes and the database. A full cloud must start, so that data can be deleted. */
 const restartFreeBytesMin = 32 * 1024 * 1024;
 
 const essential: readonly Service[] = ['swift', 's3', 'identity', 'nbd', 'admin'];
-/** Without one of these a cloud starts and reports the failed service. They are checked only when the ports are being chosen. */
+/** A cloud starts without these ports, so they are checked only when the ports are chosen. */
 const optional: readonly Service[] = ['dashboard', 'hosts'];
 
 export function placeOf(cluster: ClusterFile | undefined, choice: StartChoice): Place {
@@ -52,7 +52,7 @@ export function placeOf(cluster: ClusterFile | undefined, choice: StartChoice): 
   };
 }
 
-/** A folder can grow from `storage` to `all`. The way back is refused: servers would go on running with nobody to manage them. */
+/** A folder can go from `storage` to `all` but not back, which would leave servers unmanaged. */
 export function onlyOf(cluster: ClusterFile | undefined, choice: StartChoice): Only {
   if (cluster === undefined) return choice.only ?? 'all';
   if (cluster.only !== undefined) return choice.only ?? cluster.only;
@@ -106,7 +106,7 @@ function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: StartC
   throw new Failure('invalid', 'too-few-devices', message);
 }
 
-/** The folder, its free space and the ports. */
+/** Checks the folder, its free space and the ports. */
 export async function checkMachine(
   folder: DataFolder,
   place: Place,
@@ -125,7 +125,7 @@ export async function checkMachine(
     await refuseTaken({ host: place.host, port: portOf(place.portBase, service) });
 }
 
-/** Without these the other members cannot reach it. */
+/** Checks the ports at which the other members connect. */
 export async function checkMemberPorts({ host, portBase }: Place): Promise<void> {
   for (const service of ['hosts', 'storage'] as const)
     await refuseTaken({ host, port: portOf(portBase, service) });

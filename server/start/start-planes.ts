@@ -55,10 +55,10 @@ export async function startPlanes(
   );
   const member = isMember ? await members.open(plane) : undefined;
 
-  // 2. NBD and the cluster port. Guests that the control plane starts look for their disks.
+  // 2. NBD and the cluster port. Guests that the control plane starts need their disks.
   await listenForVolumes(plane, context, opened);
 
-  // 3. The control plane opens its database, checks the copy of identity and creates the first buckets.
+  // 3. The control plane opens the database and identity, and creates the first buckets.
   const pid = supervisor?.pid ?? process.pid;
   const preparesMachine = supervisor !== undefined;
   const input = {

@@ -1,4 +1,4 @@
-/** What a start is doing, in lines of standard error: `up` shows the last one of the process that it waits for. systemd is told when it is over. */
+/** Reports the progress of a start to `pileus up` on standard error, and readiness to systemd. */
 import * as fs from 'node:fs';
 import { ifThere } from '#common/if-there';
 import { tryToolSync } from '#common/system/tools';
@@ -9,7 +9,7 @@ export function sayStep(what: string): void {
   process.stderr.write(`${mark}${what}\n`);
 }
 
-/** The last step in what a starting process has said; before its first one it still reads the program. */
+/** The last step in the log of a starting process. */
 export function lastStep(path: string): string {
   const lines = (ifThere(() => fs.readFileSync(path, 'utf8')) ?? '').split('\n');
   const last = lines.findLast((line) => line.startsWith(mark));
@@ -18,9 +18,9 @@ export function lastStep(path: string): string {
 
 const notifyMsMax = 10_000;
 
-/** When systemd started this process, `systemctl start` returns now, and what is typed next finds the cloud. */
+/** Under systemd, this makes `systemctl start` return. */
 export function tellReady(): void {
-  // Whatever this process starts is no service of systemd's.
+  // Child processes must not notify systemd.
   const { NOTIFY_SOCKET: socket } = process.env;
   delete process.env.NOTIFY_SOCKET;
   if (socket === undefined) return;

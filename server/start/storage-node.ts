@@ -1,4 +1,4 @@
-/** A storage node: its devices, and the map that it was told of last, which outlives it. */
+/** A storage node's devices, and the latest cluster map, which is stored across restarts. */
 
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import type { OwnDevice } from '#membership/disks/own-devices';
@@ -13,9 +13,9 @@ import type { NodeConfig } from './node-config.ts';
 export interface OpenNode {
   readonly devices: ReadonlyMap<number, OwnDevice>;
   readonly epochs: RingEpochs;
-  /** The newest that it was told of. */
+  /** The latest map received. */
   map(): ClusterMap | undefined;
-  /** Whoever goes by an older map is refused from here on; devices that are new are opened. */
+  /** Opens new devices, and from then on refuses clients with an older map. */
   takeUp(map: ClusterMap): Promise<void>;
 }
 

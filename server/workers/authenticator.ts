@@ -1,4 +1,4 @@
-/** Identity as the S3 and Swift proxy asks for it. */
+/** Adapts the copy of identity to the authenticator of S3 and Swift. */
 
 import {
   type Context,
@@ -14,7 +14,10 @@ import type { IdentityLease } from '#membership/members/member-slot';
 import type { Authenticator, Identity } from '#proxy';
 import type { RoleContext } from '../process/context.ts';
 
-/** Administrators of the whole cloud: the `admin` role on the system or on the project `admin`, or on this region's former one if a join renamed it. */
+/**
+ * Cloud administrators have the `admin` role on the system or on this project, even if a join of
+ * regions has renamed it.
+ */
 const cloudProject = 'admin';
 
 /** The data plane's authenticator, which answers from its copy of identity. */

@@ -5,7 +5,7 @@ import { borrowLease } from './borrowed-lease.ts';
 it.each([
   [500, 1],
   [0, 2],
-])('with a grant of %i ms, 100 requests ask the main thread %i times', async (grantMs, calls) => {
+])('with a grant of %i ms, 100 requests call the main thread %i times', async (grantMs, calls) => {
   const clock = new VirtualClock();
   const confirmLease = vi.fn(async () => grantMs);
   const lease = borrowLease({ confirmLease }, clock);
@@ -16,7 +16,7 @@ it.each([
   expect(lease.isCurrent()).toBe(false);
 });
 
-it('fails all who wait, and asks again afterwards', async () => {
+it('a failed renewal fails all waiters, and the next request retries', async () => {
   const confirmLease = vi.fn(async () => 500).mockRejectedValueOnce(new Error('no lease'));
   const lease = borrowLease({ confirmLease }, new VirtualClock());
   const outcomes = await Promise.allSettled([lease.confirm(), lease.confirm()]);

@@ -1,4 +1,4 @@
-/** The main thread has the member's lease. A worker may rely on it for as long as it was sure to last when the worker asked. */
+/** A worker's view of the member's lease. Each grant counts from the time of its request. */
 import type { Clock } from '#common';
 import type { IdentityLease } from '#membership/members/member-slot';
 import type { MainCalls } from './worker-calls.ts';

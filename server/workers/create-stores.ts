@@ -1,4 +1,4 @@
-/** How a worker opens its stores. */
+/** Opens the stores of a worker. */
 import { assert, type Metrics, systemClock, type ThreadCalls } from '#common';
 import { descriptorLimit, OpenFileShares, openBlobFilesMin } from '#common/system/open-files';
 import { type ClusterMap, loadMap } from '#membership/cluster-map';
@@ -31,7 +31,7 @@ export function createStores(
   context: StoreContext,
 ): WorkerStores {
   const { storage } = context.settings;
-  // Limits on what the device takes from the disk and the system are shared by its stores. Row and index caches are not.
+  // A device's stores divide its disk and system limits. Row and index caches are not divided.
   const share = (limit: number) => Math.ceil(limit / threads.count);
   const { freeSlotBytesMax, openBlobFilesMax } = storage;
   const shares = {
@@ -86,13 +86,13 @@ export function openStore(
   );
 }
 
-/** Lets the main thread set a slow disk aside, which takes knowing that the other replicas serve. */
+/** The main thread can set a slow disk aside only if the other replicas are in service. */
 export function followCluster({ metrics }: StoreContext, cluster: KnownCluster): void {
   const quorums = ofWorker.get(metrics)?.disks.quorums;
   if (quorums !== undefined) quorums.cluster = cluster;
 }
 
-/** By the ring, since `cloud.replicas` only shapes the first one. A node that has no map yet assumes replicas. */
+/** The ring decides, since `cloud.replicas` shapes only the first. Without a map, assume true. */
 export function isReplicated(map: ClusterMap | undefined): boolean {
   return map === undefined || Math.max(map.ring.replicaCount, map.next?.replicaCount ?? 0) > 1;
 }

@@ -18,7 +18,7 @@ export interface ServedDevices {
   readonly ringEpochs: RingEpochs;
 }
 
-/** Returns what to call when `ringEpochs` has changed; it resolves when every worker refuses clients of an older ring. */
+/** Call the result after `ringEpochs` changes. It resolves when every worker refuses old rings. */
 export async function serveFromWorkers(
   served: ServedDevices,
   context: RoleContext,
@@ -26,7 +26,7 @@ export async function serveFromWorkers(
 ): Promise<() => Promise<void>> {
   const { workers } = context;
   const { address, tls, ringEpochs } = served;
-  // Another cloud that shares its port too would be let in beside this one.
+  // With SO_REUSEPORT, another cloud could otherwise listen on the same port unnoticed.
   if (workers !== undefined) await ensureFree(systemNet, address);
   const server = await listen(served, workers !== undefined, context);
   const each = (call: (worker: DeviceWorkerCalls) => Promise<void>) => workers?.each(call);

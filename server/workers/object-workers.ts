@@ -32,7 +32,7 @@ export interface ObjectWorkersParts {
 const borrowedLeaseMs = 500;
 const retryMs = 60_000;
 
-/** With one worker there is nobody to call, and only `listen` does anything. */
+/** With a single worker, only `listen` has an effect. */
 export class ObjectWorkers implements Follower {
   private readonly parts: ObjectWorkersParts;
   private readonly context: RoleContext;
@@ -85,7 +85,7 @@ export class ObjectWorkers implements Follower {
     if (workers === undefined)
       return await listenForObjects({ ...parts, workers }, this.context, opened);
     const { place, tls } = parts;
-    // Another cloud that shares its ports too would be let in beside this one.
+    // With SO_REUSEPORT, another cloud could otherwise listen on the same ports unnoticed.
     for (const service of workerServices) await ensureFree(systemNet, addressOf(place, service));
     const own = new Undo();
     opened.add(async () => {

@@ -1,6 +1,6 @@
 /**
- * The disks of this process, as one worker sees them. The main thread finds the file system of each
- * device, gives it a place in shared memory, and monitors it (`storage-node/health/`).
+ * The disks of this process, as one worker sees them. The main thread finds each device's file
+ * system, gives it a slot in shared memory, and monitors it (`storage-node/health/`).
  */
 import * as fs from 'node:fs';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
@@ -40,7 +40,7 @@ interface FileSystem {
   devices: number;
 }
 
-/** File systems of a process, including those that were given up while they hung. */
+/** The limit on file systems, including those that were abandoned while they hung. */
 const slotsMax = 256;
 const tableName = 'pileus disks';
 
@@ -111,7 +111,7 @@ export class ProcessDisks {
     }
   }
 
-  /** Returns what ends it. */
+  /** Returns the function that stops the monitoring. */
   private async monitorDevice(id: number, folder: string): Promise<() => void> {
     const path = (await ifReadable(fs.promises.realpath(folder))) ?? folder;
     const table = await ifReadable(fs.promises.readFile('/proc/self/mountinfo', 'utf8'));
@@ -139,7 +139,7 @@ export class ProcessDisks {
     };
   }
 
-  /** A place is free when no device has it, and no call of an earlier disk still waits. */
+  /** A slot is free when no device uses it and no call to an earlier disk is pending. */
   private freeSlot(): number {
     const taken = new Set([...this.fileSystems.values()].map(({ slot }) => slot));
     for (let slot = 0; slot < slotsMax; slot++)

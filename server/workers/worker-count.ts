@@ -6,7 +6,7 @@ import type { Settings } from '../settings.ts';
 export interface Machine {
   readonly cores: number;
   readonly memoryBytes: number;
-  /** Of this process; 0 for an API node. */
+  /** The devices of this process; 0 for an API node. */
   readonly devices: number;
 }
 

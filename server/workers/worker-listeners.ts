@@ -1,4 +1,4 @@
-/** The S3 and Swift listeners of a worker other than the main thread, at the machine's own address and at a cluster's shared ones. */
+/** A worker thread's S3 and Swift listeners, at the machine's and the cluster's addresses. */
 import { acceptAlsoAt, KeyedLocks, Undo } from '#common';
 import type { Place } from '#membership/ports';
 import { addressOf } from '#membership/ports';
@@ -15,7 +15,7 @@ export class WorkerListeners {
   open(place: Place, listen: (opened: Undo) => Promise<unknown>): Promise<void> {
     return this.inOrder.within('', async () => {
       if (this.place !== undefined) return;
-      // What a failed attempt has left.
+      // Close the listeners left by a failed attempt.
       await this.closeAll();
       await listen(this.own);
       for (const [host, opened] of this.shared) await acceptAt(place, host, opened);
@@ -23,7 +23,7 @@ export class WorkerListeners {
     });
   }
 
-  /** If the worker does not listen yet, it takes effect then. */
+  /** If the worker is not listening yet, the address is added when it starts to. */
   addAddress(host: string): Promise<void> {
     return this.inOrder.within('', async () => {
       await this.shared.get(host)?.run();

@@ -1,4 +1,4 @@
-/** A worker thread. It opens stores, the object API and the device server when the main thread asks for them. */
+/** A worker thread's entry point. It opens stores and servers when the main thread calls. */
 import { parentPort, workerData } from 'node:worker_threads';
 import {
   createLogger,

@@ -1,4 +1,4 @@
-/** How busy each worker is. */
+/** The utilization metrics of workers. */
 import { Counter, type Metrics } from '#common';
 
 /** To be called in the worker's own thread. */

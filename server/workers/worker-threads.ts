@@ -1,4 +1,4 @@
-/** Starts and stops the worker threads of a process. One that fails ends the process, as a failure of the main thread does. */
+/** Starts and stops the worker threads of a process. A failed worker ends the process. */
 import { Worker } from 'node:worker_threads';
 import { type FailingWork, type Metrics, mergeMetrics, ThreadCalls, type Undo } from '#common';
 import { connectThreads, SharedTransport } from '#common/threads/shared-transport';
@@ -17,7 +17,7 @@ import { meterWorker } from './worker-metrics.ts';
 
 export interface WorkersOptions {
   readonly folder: DataFolder;
-  /** How many this process has. */
+  /** The number of devices of this process. */
   readonly devices: number;
   readonly shrinksCaches?: boolean;
 }
@@ -26,7 +26,7 @@ export interface WorkersOptions {
 const terminateMsMax = 2000;
 const blobHoldCounters = 2 ** 16;
 
-/** Returns the context for the roles of this process. With one worker that is the given one. */
+/** Returns the process's context, which with a single worker is the given one. */
 export async function startWorkers(
   context: RoleContext,
   { folder, devices, shrinksCaches = false }: WorkersOptions,
@@ -60,7 +60,7 @@ export async function startWorkers(
     each: (call) => Promise.all(ends.map(({ self }) => call(callsOf(threads, self)))),
   };
   opened.add(async () => void (await workers.each((worker: WorkerCalls) => worker.flushLog())));
-  // In turn, since it sets a flag of V8 for a moment.
+  // One worker at a time, because this briefly sets a V8 flag.
   for (const { self } of ends) await callsOf<WorkerCalls>(threads, self).prepareCollector();
   await workers.each((worker: WorkerCalls) => worker.watchIdleMemory(shrinksCaches));
   log.info({ workers: count }, 'started the workers');

@@ -17,7 +17,7 @@ async function seenBy(monitor: Monitor | undefined): Promise<Sample[]> {
   return samples;
 }
 
-it('a file of its own is a monitor more', async () => {
+it('loads a monitor from a plug-in file, and rejects a malformed one', async () => {
   const file = join(folder, 'room.mjs');
   fs.writeFileSync(
     file,
@@ -37,7 +37,7 @@ it('a file of its own is a monitor more', async () => {
   await expect(plugInMonitors(folder, 'p')).rejects.toThrow('must export a monitor');
 });
 
-it('aborts a plug-in whose data source is silent', async ({ onTestFinished }) => {
+it('aborts a plug-in whose data source does not respond', async ({ onTestFinished }) => {
   fs.writeFileSync(
     join(folder, 'silent.mjs'),
     "export default { name: 'a', unit: '', read: () => new Promise(() => {}) };",

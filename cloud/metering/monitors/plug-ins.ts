@@ -1,4 +1,4 @@
-/** Monitors that operators add: a file each in `monitors/` of the data folder, as docs/user/metering.md shows. */
+/** Loads the operator's monitors from `monitors/` in the data folder (docs/user/metering.md). */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -19,7 +19,7 @@ const Readings = Type.Union([Type.Number(), Type.Record(Type.String(), Type.Numb
 const usualSeconds = 60;
 const alone = 'sensors';
 
-/** What it reads belongs to the project; without a folder there are none. */
+/** The samples belong to `projectId`. A missing folder means no monitors. */
 export async function plugInMonitors(folder: string, projectId: string | null): Promise<Monitor[]> {
   if (!fs.existsSync(folder)) return [];
   const files = fs.readdirSync(folder).filter((file) => /\.(m?js|ts)$/.test(file));

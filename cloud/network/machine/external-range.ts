@@ -1,10 +1,10 @@
-/** A machine's part in the network `public`: whether its range is free, and which of its ports guests may reach. */
+/** Chooses and checks the address range of the network `public` on this machine. */
 import * as os from 'node:os';
 import { Failure, systemNet, type Undo } from '#common';
 import { firstFreeRange } from '../addresses/free-range.ts';
 import { claimRange } from './range-claims.ts';
 
-/** Two clouds with one range would answer for each other's floating addresses: the second is told, and carries no networks. */
+/** Two clouds with one range would answer for each other's floating IPs, so the second fails. */
 export function refuseTakenRange(leg: string | undefined, own: readonly string[]): void {
   if (leg === undefined) return;
   const range = firstFreeRange(leg, []);
@@ -32,7 +32,7 @@ function addressesOfMachine(except: readonly string[] = []): string[] {
   );
 }
 
-/** The next range that neither an interface of this machine nor another cloud on it has. */
+/** The first range from `wanted` on that no interface and no other cloud on this machine uses. */
 export async function chooseRange(wanted: string, claims: Undo | undefined): Promise<string> {
   const taken = addressesOfMachine();
   for (;;) {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { systemNet, Undo } from '#common';
 import { claimRange } from './range-claims.ts';
 
-test('a range is given to one cloud at a time', async () => {
+test('only one cloud at a time can claim a range', async () => {
   const range = `192.0.2.0/24 of ${process.pid}`;
   const [one, other] = [new Undo(), new Undo()];
   expect(await claimRange(systemNet, { range, kind: 'chosen' }, one)).toBe(true);

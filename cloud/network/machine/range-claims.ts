@@ -1,14 +1,14 @@
 /**
- * Clouds on one machine agree on ranges of addresses by names that the kernel gives to one process of a network namespace
- * at a time, and takes back when it ends: between looking for a free range and using it, minutes may pass.
+ * Locks on address ranges among the clouds of one machine, because minutes may pass between
+ * choosing a range and using it. The kernel releases a lock when its process exits.
  */
 import { createServer } from 'node:net';
 import { isFailure, type Net, type Undo } from '#common';
 
-/** `chosen` by a cloud that may never need it, or `carried` on an interface. */
+/** `chosen` reserves a range that may never be used; `carried` is configured on an interface. */
 export type ClaimKind = 'chosen' | 'carried';
 
-/** Whether the range is this process's until `held` is undone. */
+/** Returns false if another process holds the claim. Running `held` releases it. */
 export async function claimRange(
   net: Net,
   claim: { readonly range: string; readonly kind: ClaimKind },

@@ -1,4 +1,4 @@
-/** What a machine needs to carry networks: root, and Open vSwitch and OVN. */
+/** Checks and installs what networking requires: root privileges, Open vSwitch and OVN. */
 
 import * as fs from 'node:fs';
 import { Failure, systemCodeOf } from '#common';
@@ -6,10 +6,10 @@ import { findProgram, installAdvice } from '#common/system/distribution';
 import { commandName } from '#common/system/environment';
 import { installPackages, packagesFor } from '#common/system/packages';
 
-/** Of the folder of all sockets, whose own names have up to 20 more characters; a socket's path may have 107. */
+/** A socket path is limited to 107 characters, and socket names take up to 20. */
 const folderLengthMax = 85;
 
-/** Not the folder of whoever reads it: what root has written there its owner could not use any more. */
+/** The advice names a new folder, since files written by root would lock out its owner. */
 export const needsRoot = {
   reason: 'Open vSwitch and OVN require root',
   advice: `start a separate cloud as root: ${commandName} up --data /srv/pileus`,
@@ -30,7 +30,7 @@ const needsTun = {
 /** CAP_NET_ADMIN and CAP_SYS_ADMIN, as bits. */
 const rightsNeeded = (1n << 12n) | (1n << 21n);
 
-/** Why this process may connect no networks, and what helps; undefined when it may. `status` is what the kernel says of a process. */
+/** Why this process cannot run networks, or undefined. `status` is `/proc/self/status`. */
 export function networkBar(
   uid = process.getuid?.(),
   status = fs.readFileSync('/proc/self/status', 'utf8'),
@@ -53,7 +53,7 @@ function canOpen(device: string): boolean {
   }
 }
 
-/** In the background of a running cloud: installs what is missing, or says what to do. */
+/** Installs missing packages, or fails with a remedy. This can take minutes. */
 export async function prepareNetworkHost(folder: string): Promise<void> {
   if (folder.length > folderLengthMax)
     throw new Failure(

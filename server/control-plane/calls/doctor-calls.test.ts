@@ -4,7 +4,7 @@ import { doctorCalls, doubtfulDocumentsMax, scanMsMax } from './doctor-calls.ts'
 
 const document = { resource: 'price book 1', cause: 'unknown fact', remedy: 'replace it' };
 
-test('each source is bounded in count and time, and one that fails hides no other', async () => {
+test('each scan is limited in count and time, and a failing one does not hide the others', async () => {
   const clock = new VirtualClock();
   const sources: Record<string, DoubtfulSource> = {
     whole: async function* () {

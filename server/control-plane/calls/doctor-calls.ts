@@ -1,4 +1,4 @@
-/** The control call with which `pileus doctor` collects doubtful documents from the services. */
+/** The operator call with which `pileus doctor` scans the services for invalid stored documents. */
 import {
   type Clock,
   type DoubtfulDocument,
@@ -9,7 +9,7 @@ import {
 import type { DoubtfulDocuments } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
-/** Of each source. */
+/** Per source. */
 export const doubtfulDocumentsMax = 100;
 export const scanMsMax = 60_000;
 
@@ -24,7 +24,7 @@ export function doctorCalls(
   };
 }
 
-/** A source that fails or hangs keeps what it has found, and does not hide the others. */
+/** A source that fails or hangs still reports its partial results. */
 async function scan(
   kind: string,
   source: DoubtfulSource,

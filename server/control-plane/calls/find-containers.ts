@@ -1,4 +1,4 @@
-/** Containers of a project by a part of their name, for whoever may list them by the object store's own rules. */
+/** Searches a project's containers by name, under the object store's own access rules. */
 
 import type { FindContainers } from '#cloud/control';
 import type { Identity } from '#cloud/identity';
@@ -11,7 +11,7 @@ export interface FindContainersParts {
   readonly identity: Identity;
 }
 
-/** So many names are looked through for a part of them; of more only beginnings are found. */
+/** A substring search covers this many names. Beyond them only prefixes match. */
 const scannedMax = 1_000;
 
 export function containerFinder({ objects, identity: room }: FindContainersParts): FindContainers {

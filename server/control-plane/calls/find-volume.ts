@@ -1,4 +1,4 @@
-/** Volumes of the command line: found by name or id, and shown. */
+/** Finds volumes by name or ID for `pileus volume`, and formats them. */
 
 import type { VolumeInfo } from '#block-gateway';
 import type { AdminCredentials, Identity } from '#cloud/identity';
@@ -9,7 +9,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { VolumeLine } from '../../operator/answers.ts';
 
-/** On the command line a name is as good as an id. */
+/** The command line accepts a name in place of an ID, so names must be unique. */
 export async function checkNameFree(parts: VolumeCallParts, name: string): Promise<void> {
   if ((await parts.gateway.volumes.find(await projectOf(parts), name)) === undefined) return;
   throw new Failure(
@@ -47,7 +47,7 @@ export async function lineOf(parts: VolumeCallParts, info: VolumeInfo): Promise<
   };
 }
 
-/** Volumes made on the command line belong to the administrator's project. */
+/** Volumes created on the command line belong to the administrator's project. */
 export async function projectOf(parts: VolumeCallParts): Promise<string> {
   const access = await parts.identity.s3Secret(parts.admin.accessKey);
   if (access?.scope.kind === 'project') return access.scope.id;
@@ -69,5 +69,5 @@ export interface VolumeCallParts {
   readonly endpoints: Endpoints;
 }
 
-/** The attachment by which `show` and `create --export` say where a volume is. */
+/** The attachment whose export `volume show` and `volume create --export` print. */
 export const operatorAttachment = 'operator';

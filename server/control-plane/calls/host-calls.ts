@@ -1,4 +1,4 @@
-/** The control calls behind `pileus host …`. */
+/** The operator calls of `pileus host`. */
 
 import * as os from 'node:os';
 import type { Networks } from '#cloud/network';
@@ -26,16 +26,16 @@ export interface HostCallsParts {
   readonly clusterId: string;
   readonly random: Random;
   networks(): Networks;
-  /** Since when the host is connected. */
+  /** When the host connected. */
   sinceUs(name: string): number | undefined;
-  /** Cuts its connections. */
+  /** Closes the host's connections. */
   dismiss(name: string): Promise<void>;
-  /** Where hosts come in, as they reach it. */
+  /** The cluster port's address, as hosts reach it. */
   readonly address: { readonly host: string; readonly port: number };
   readonly gateway: Pick<GatewayCalls, 'socketOf' | 'admit'>;
   readonly tunnelRange: string;
   readonly tunnelNic: string;
-  /** How many hosts this machine plays. */
+  /** The number of compute hosts that run on this machine. */
   readonly played: number;
 }
 

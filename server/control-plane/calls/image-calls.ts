@@ -1,4 +1,4 @@
-/** The control calls behind `pileus image …`. */
+/** The operator calls of `pileus image`. */
 import * as fs from 'node:fs';
 import type { Identity } from '#cloud/identity';
 import type { LocalImage, LocalImages } from '#cloud/image';
@@ -59,7 +59,7 @@ async function* counted(
   }
 }
 
-/** The guest image while it is not there yet: what is being done, or what to do. */
+/** The entry for a guest image that is not registered yet, with its progress or a remedy. */
 async function unregistered(
   images: LocalImages,
   operations: Operations,

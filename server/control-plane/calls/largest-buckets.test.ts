@@ -3,7 +3,7 @@ import { VirtualClock } from '#common';
 import { until } from '#common/testing/until';
 import { largestBuckets } from './largest-buckets.ts';
 
-test('a request waits for the first buckets, and the scan goes on to the last', async () => {
+test('a request returns after the first buckets, and the scan continues to the end', async () => {
   const clock = new VirtualClock();
   const total = 30_000;
   const late = Promise.withResolvers<void>();

@@ -1,6 +1,6 @@
 /**
  * The largest buckets of all projects. Each bucket costs a read, so a scan's result is reused. A
- * request waits for the first buckets only; the scan goes on behind it, and keeps only the largest.
+ * request waits only for the first buckets, and the scan continues in the background.
  */
 import type { Identity } from '#cloud/identity';
 import type { Clock } from '#common';
@@ -16,10 +16,10 @@ interface ScanParts {
   readonly clock: Clock;
 }
 
-/** Buckets and projects that a request waits for. */
+/** A request waits for this many buckets and projects. */
 const awaitedMax = 20_000;
 const listedMax = 1_000;
-/** A result is reused for so many times as long as its scan took. */
+/** A result is reused for this multiple of its scan's duration. */
 const reuseRatio = 20;
 
 export function largestBuckets(
@@ -55,7 +55,7 @@ export function largestBuckets(
       });
     }
     await awaited;
-    // The next request is told of a scan that failed behind its own.
+    // A scan that failed in the background fails the next request.
     const failed = failure;
     failure = undefined;
     if (failed !== undefined) throw failed.error;

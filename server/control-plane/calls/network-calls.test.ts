@@ -14,13 +14,13 @@ const having = (values: Partial<typeof drift> | object) => ({
   status: () => ({ state: 'ready' as const, drift: { ...drift, ...values } }),
 });
 
-test('networks that nobody touched are not spoken of', () => {
+test('networks without drift report no repairs and no problems', () => {
   expect(networkRepairs(having({}))).toEqual([]);
   expect(networkRepairs({ status: () => ({ state: 'off' }) })).toEqual([]);
   expect(networkProblems(having({}))).toEqual([]);
 });
 
-test('what was repaired is, with when', () => {
+test('repairs are reported with their time', () => {
   const changed = having({ repaired: 3, lastRepairedAtUs: 1_000_000, restarts: 2 });
   expect(networkRepairs(changed)).toEqual([
     'networks: 3 rows or rules changed by another program, last at 1970-01-01T00:00:01.000Z',
@@ -28,22 +28,22 @@ test('what was repaired is, with when', () => {
   ]);
 });
 
-test('what could not be done is a problem', () => {
+test('changes that could not be applied are reported as problems', () => {
   const lines = networkProblems(having({ lastError: 'OVN is silent' }));
   expect(lines).toEqual(['networks could not be updated: OVN is silent']);
 });
 
-test('hosts that nobody reaches are a problem', () => {
+test('unreachable hosts are reported as problems', () => {
   const hosts = [{ host: 'rack2', reason: 'nobody answers' }];
   const status = () => ({ state: 'ready' as const, hosts });
   expect(networkProblems({ status })).toEqual(['the network of host rack2: nobody answers']);
   expect(networkStatus({ status }, undefined)).toEqual({ state: 'ready', hosts });
 });
 
-test('who may not start OVN is not told that the first port will', () => {
+test('the status names missing privileges before the first port is created', () => {
   const off = { status: () => ({ state: 'off' as const }) };
   const all = 'Name:\tnode\nCapEff:\t000001ffffffffff\n';
-  // What a container's root has by default.
+  // The default capabilities of root in a container.
   const few = 'Name:\tnode\nCapEff:\t00000000a80425fb\n';
   expect(networkStatus(off, networkBar(0, all, '/dev/null'))).toEqual({ state: 'off' });
   const missing = (reason: string, advice: string) => ({

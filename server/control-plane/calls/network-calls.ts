@@ -1,4 +1,4 @@
-/** How networks are: for `pileus network status`, as lines of `pileus status`, and as metrics. */
+/** The state of networks, for `pileus network status`, `pileus status` and the metrics. */
 import type { Networks } from '#cloud/network';
 import { networkBar } from '#cloud/network/machine/requirements';
 import { Counter, Gauge, type Metrics } from '#common';
@@ -15,7 +15,7 @@ export function networkCalls(
   return { 'network-status': async () => networkStatus(networks, bar) };
 }
 
-/** `bar`: why the first port or router would start nothing. */
+/** `bar` is the reason why this process cannot start OVN, if there is one. */
 export function networkStatus(
   networks: Pick<Networks, 'status'>,
   bar: ReturnType<typeof networkBar>,

@@ -15,7 +15,7 @@ export const stackCalls = (stacks: StackOperators): Handlers<'stack-'> => ({
           property,
           before,
           replaces,
-          // What is not known yet has no value at all.
+          // A value that is not known yet is omitted.
           ...(after === undefined ? {} : { after }),
         })),
       }),

@@ -1,4 +1,4 @@
-/** The control calls behind `pileus volume …`. */
+/** The operator calls of `pileus volume`. */
 import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import type { StoredBytes } from '#block-gateway';
@@ -87,7 +87,7 @@ async function withSource<T>(
   );
   try {
     if (request.object !== undefined) return await withObject(parts, request.object, report, use);
-    // A clone of the volume that the image has already: no byte is copied.
+    // Clones the image's backing volume, so no data is copied.
     if (request.image !== undefined)
       return await use({ from: { volume: (await parts.images.volumeOf(request.image)).volumeId } });
     if (request.file === undefined) return await use({});
@@ -98,7 +98,7 @@ async function withSource<T>(
   }
 }
 
-/** The bytes of a disk are shared; a file of another format is unpacked. */
+/** A raw disk shares the object's blobs. Other formats are converted. */
 async function withObject<T>(
   parts: VolumeCallParts,
   path: string,
@@ -124,7 +124,7 @@ async function withObject<T>(
   return await withCopy(parts, reader, report, (file) => use({ from: { file } }));
 }
 
-/** QEMU's own format is the only other one that volumes are made of. */
+/** qcow2 is the only other format from which volumes are created. */
 async function isRaw({ read, sizeBytes }: StoredContent): Promise<boolean> {
   const chunks: Buffer[] = [];
   for await (const chunk of read(0, Math.min(markBytes, sizeBytes)))
@@ -134,7 +134,7 @@ async function isRaw({ read, sizeBytes }: StoredContent): Promise<boolean> {
   return mark.toString('latin1', 0, 4) !== 'QFI\xfb';
 }
 
-/** Image tools read files: the object is copied to one that is gone afterwards. */
+/** Image tools need a file, so the object is copied to a temporary one. */
 async function withCopy<T>(
   parts: VolumeCallParts,
   { read, sizeBytes: total }: StoredContent,

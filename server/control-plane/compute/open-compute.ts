@@ -1,4 +1,4 @@
-/** The compute service, and the hypervisor of this machine. */
+/** Opens the compute service and this machine's hypervisors. */
 
 import { authenticatorFor } from '#cloud/identity';
 import type { Images } from '#cloud/image';
@@ -34,7 +34,7 @@ export interface ComputeParts
   readonly volumes: ServerVolumes;
   readonly networks: Networks;
   readonly services: ServiceCalls;
-  /** The one address, for links to consoles. */
+  /** The API's base URL, for console links. */
   readonly api: string;
   readonly status: () => Promise<CloudStatus>;
 }
@@ -51,7 +51,7 @@ export async function openCompute(
   for (const [at, name] of parts.localHosts.entries()) {
     const hypervisor = await openHypervisor(guestsFolder(parts.folder, at), context);
     opened.add(() => hypervisor.close());
-    // Both modules know a host by the same name.
+    // Compute and networking use the same host names.
     const network = networks.hosts.get(name);
     hosts.push({
       name,
@@ -71,7 +71,7 @@ export async function openCompute(
     images: parts.images.forVolumes,
     volumes: parts.volumes,
     services: parts.services,
-    // Without hosts that can be plugged into, ports would never come up.
+    // Without a network backend, ports would never become active.
     ...(settings.network.backend === 'none' ? {} : { ports: networks.servers }),
     hosts,
     settings: settings.compute,

@@ -6,7 +6,7 @@ const image = { reason: 'it is not built yet', verb: 'built', possible: true } a
 const ended = (state: 'running' | 'failed', message?: string) =>
   ({ state, error: message === undefined ? undefined : { message } }) as Operation;
 
-it('says that a preparation is under way', () => {
+it('reports an installation that is in progress', () => {
   expect(preparation({ ...image, last: ended('running'), byHand: '' })).toEqual({
     reason: 'it is not built yet',
     advice: 'it is being built: pileus operation list',
@@ -14,17 +14,17 @@ it('says that a preparation is under way', () => {
   });
 });
 
-it('says why one failed, and does not let anybody wait for it', () => {
+it('reports why an installation failed, and does not mark it as coming', () => {
   const lack = preparation({ ...image, last: ended('failed', 'no space left'), byHand: '' });
   expect(lack).toMatchObject({ reason: 'it could not be built: no space left', coming: false });
 });
 
-it('says what to type where it cannot come by itself', () => {
+it('gives the command to run where automatic installation is impossible', () => {
   const lack = preparation({ ...image, possible: false, last: undefined, byHand: 'as root: …' });
   expect(lack).toMatchObject({ advice: 'as root: …', coming: false });
 });
 
-it('says why networks are refused, and nothing of those that nobody needs yet', () => {
+it('reports why networks failed to start, and nothing while none is needed', () => {
   const why = { reason: 'the range is taken', advice: 'stop the other cloud' };
   expect(refusedNetworks({ status: () => ({ state: 'missing', ...why }) })).toEqual([
     { what: 'networks', ...why, coming: false },

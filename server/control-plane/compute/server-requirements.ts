@@ -81,7 +81,7 @@ export async function missingRequirementsOf({
   return missing;
 }
 
-/** Networks that were needed and could not be connected, in the words of who tried. */
+/** Networking that was needed and failed to start, with the network service's reason. */
 export function refusedNetworks(networks: RequirementParts['networks']): MissingRequirement[] {
   const status = networks.status();
   if (status.state !== 'missing') return [];

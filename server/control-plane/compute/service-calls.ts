@@ -1,4 +1,4 @@
-/** How compute asks the image, volume and network services by their APIs, with the token of the caller. */
+/** Compute's calls to the image, volume and network APIs, with the caller's token. */
 import type { AskNeighbour } from '#cloud/api';
 import type { ServiceCalls } from '#compute-hooks';
 import type { Endpoints } from '#membership/endpoints';
@@ -29,7 +29,7 @@ export function serviceCalls(
   };
 }
 
-/** What is not JSON says nothing that anybody here reads. */
+/** Callers read only JSON bodies, so any other body counts as empty. */
 function parsed(text: string): Readonly<Record<string, unknown>> {
   try {
     const value: unknown = JSON.parse(text);

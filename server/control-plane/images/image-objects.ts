@@ -1,4 +1,4 @@
-/** Objects of the cloud's users as sources of images: found by their URL, read as the proxy would let them be, shared by reference. */
+/** Users' objects as image sources: found by URL, authorized as in the proxy, and not copied. */
 
 import type { Identity } from '#cloud/identity';
 import type { SourceObject, SourceReader, StoredContent, UserObjects } from '#cloud/image';
@@ -24,7 +24,7 @@ export interface UserObjectsParts {
   readonly objects: ObjectStore;
   readonly identity: Identity;
   readonly endpoints: Endpoints;
-  /** Where images themselves are kept, beside what is kept for volumes: nobody's to name. */
+  /** The account of image and volume data, which no caller may name as a source. */
   readonly imageAccount: string;
   readonly imageContainer: string;
 }
@@ -93,7 +93,7 @@ async function readable(
   const follow = { service: objects, mayRead, hopsMax: hopsMaxDefault };
   const { stored, at } = await followLinks(follow, first, container.account);
   const location = at ?? { account: container.account, container: container.name, object };
-  // Its segments are found again later, without the caller: only who may read all of the account names a manifest.
+  // Segments are resolved later without the caller, so a manifest needs account-wide access.
   if (isManifest(stored) && !(await objects.mayRead(identity, location.account, undefined)))
     throw notThere();
   const etag = publicEtag(stored.info);
@@ -113,7 +113,7 @@ async function openContainer(
   return await objects.containers.resolve(bucket, own);
 }
 
-/** Segments of a manifest are those of its own account: whoever names it was asked for that. */
+/** Limits a manifest's segments to its own account, for which the caller was authorized. */
 export function within(service: ObjectStore, account: string): AssembleOptions {
   const mayRead = (container: Container) => {
     if (container.account !== account) throw notThere();
@@ -121,7 +121,7 @@ export function within(service: ObjectStore, account: string): AssembleOptions {
   return { service, account, mayRead };
 }
 
-/** An object of an account itself, for whoever may read all of it. */
+/** Makes no access check: the caller must be allowed to read the whole account. */
 export async function findOwnObject(
   objects: ObjectStore,
   account: string,
@@ -148,7 +148,10 @@ export async function openObject(
   return { sizeBytes: size, read };
 }
 
-/** Invariant: an ETag alone does not say that an object is the same; a manifest can have any, and names what its reader may not read. */
+/**
+ * Invariant: the ETag alone never identifies the object. A manifest can have any ETag, and can name
+ * segments that the caller may not read.
+ */
 export async function openSource(
   objects: ObjectStore,
   source: SourceObject,
@@ -170,7 +173,7 @@ export async function openSource(
   );
 }
 
-/** The objects whose bytes, one after the other, are the source's; undefined when some of them are not whole objects. */
+/** The objects that make up the source, or undefined if any piece is only part of an object. */
 export async function piecesOf(
   objects: ObjectStore,
   source: SourceObject,

@@ -1,6 +1,6 @@
 /**
- * Where the image service keeps its bytes: objects of the `service` project in a container of their own. A content of more
- * than one object may hold is cut into pieces `NAME`, `NAME.1`, `NAME.2` …; all but the last are `pieceBytes` long.
+ * Stores image data as objects of the `service` project. Large images are split into `NAME`,
+ * `NAME.1`, `NAME.2` and so on; all pieces but the last are `pieceBytes` long.
  */
 
 import { createHash } from 'node:crypto';
@@ -19,7 +19,7 @@ export function imageStore(
   pieceBytes = 4 * 1024 ** 3,
 ): ContentStore {
   const account = accountOf(project);
-  // Made at the first image, so that a start costs nothing.
+  // Created with the first image, to keep it out of the start.
   const container = async (): Promise<Container> => {
     try {
       return await objects.containers.open(account, imageContainer);
@@ -71,7 +71,7 @@ export function imageStore(
     },
     delete: async (name) => {
       const at = await container();
-      // From the end: while the first is there, so may the others be.
+      // Delete the first piece last, so that an interrupted deletion stays discoverable.
       const { entries } = await objects.containers.list(at, {
         prefix: `${name}.`,
         limit: piecesMax,
@@ -101,7 +101,7 @@ async function* readPieces(
   }
 }
 
-/** A stream that is read in several goes of so many bytes each. */
+/** Splits one stream into consecutive streams of a given length. */
 class PieceSource {
   private readonly iterator: AsyncIterator<Buffer>;
   private readonly seen: (chunk: Buffer) => void;
@@ -130,7 +130,7 @@ class PieceSource {
     for (let left = bytes; left > 0; ) {
       const chunk = await this.next();
       if (chunk === undefined) return;
-      // Whole where it can be: it was lent, and a part of it gives nothing back.
+      // Pass the chunk itself if possible: a slice cannot be returned to the buffer pool.
       const piece = chunk.length <= left ? chunk : chunk.subarray(0, left);
       this.rest = chunk.subarray(piece.length);
       left -= piece.length;

@@ -1,4 +1,4 @@
-/** The image service over the object store: its bytes are objects of the `service` project, in a container of their own. */
+/** Opens the image service over the object store and the block gateway. */
 
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createImages, type Images, type ImageVolumes } from '#cloud/image';
@@ -66,7 +66,7 @@ export async function openImages(
   return images;
 }
 
-/** Volumes of images have the id of their content, so that a half-made one is found again; nobody may write to them. */
+/** Read-only backing volumes. They have their content's ID, so a partial one is found again. */
 function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes {
   const find = (name: string) => volumes.find(project, name);
   return {

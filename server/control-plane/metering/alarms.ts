@@ -1,4 +1,4 @@
-/** The alarm service: it reads measures within the process, and tells whoever an alarm names. */
+/** Opens the alarm service, which reads measures in this process and runs the alarms' actions. */
 import { type Alarms, type CallAction, createAlarms, type Readings } from '#cloud/alarm';
 import { authenticatorFor } from '#cloud/identity';
 import { postOut } from '#cloud/image';
@@ -54,7 +54,7 @@ const readingsOf = (measures: Measures): Readings => ({
 const answerTimeoutMs = 30_000;
 const signals = `${metadataAddress}/signals/`;
 
-/** Addresses of this cloud are asked within the process; all others must be public, or named by the operator. */
+/** This cloud's URLs are called in-process. Others must be public or allowed by the operator. */
 function actionsBy(
   { endpoints, ask, takeSignal }: AlarmParts,
   { settings }: RoleContext,

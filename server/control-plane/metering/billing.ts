@@ -1,4 +1,4 @@
-/** What usage costs, for callers of identity. */
+/** Opens the billing service and its budget checks. */
 import type { MountableService } from '#cloud/api';
 import {
   BillingCore,

@@ -1,4 +1,4 @@
-/** What the cloud measures by itself, under the names and in the units that Ceilometer has. */
+/** The built-in monitors, with Ceilometer's meter names and units. */
 
 import type { Identity } from '#cloud/identity';
 import type { Meter, Monitor, Sample } from '#cloud/metering';
@@ -21,39 +21,39 @@ export interface MonitorParts {
   readonly traffic: Pick<ObjectTraffic, 'take'>;
   readonly outside: Pick<OutsideWatch, 'take'> | undefined;
   readonly clock: Clock;
-  /** Between two looks at servers. */
+  /** The polling interval for servers. */
   readonly seconds: number;
 }
 
-/** What changes slowly is looked at so many times as seldom. */
-const seldom = 5;
+/** Slowly changing values are polled at this multiple of the interval. */
+const slowFactor = 5;
 
 export function cloudMonitors(parts: MonitorParts): Monitor[] {
-  const slowly = { everySeconds: parts.seconds * seldom };
+  const slowly = { everySeconds: parts.seconds * slowFactor };
   const ofUsage = (kind: UsageKind, type: string, samples: (span: UsageSpan) => Sample) => ({
     name: type,
     ...slowly,
     tellsAll: [type],
     look: async function* () {
-      for await (const span of present(parts, kind)) yield samples(span);
+      for await (const span of openSpans(parts, kind)) yield samples(span);
     },
   });
   const { compute, outside } = parts;
-  // A monitor that reported nothing would end the resources of its types, so it is left out instead.
+  // An empty report would end all resources of a monitor's types, so the monitor is omitted.
   const ofOthers: Monitor[] = [];
   if (compute !== undefined)
     ofOthers.push({
       name: 'servers',
       everySeconds: parts.seconds,
       tellsAll: ['instance', 'instance_disk', 'instance_network_interface'],
-      look: serversSeen(compute, parts.clock),
+      look: pollServers(compute, parts.clock),
     });
   if (outside !== undefined)
     ofOthers.push({
       name: 'network',
       ...slowly,
       tellsAll: ['network'],
-      look: () => leading(parts, outside),
+      look: () => externalTraffic(parts, outside),
     });
   return [
     ...ofOthers,
@@ -82,7 +82,10 @@ const meter = (name: string, unit: string, value: unknown): Meter => ({
 
 const pageSpans = 1_000;
 
-async function* present({ state, clock }: MonitorParts, kind: UsageKind): AsyncIterable<UsageSpan> {
+async function* openSpans(
+  { state, clock }: MonitorParts,
+  kind: UsageKind,
+): AsyncIterable<UsageSpan> {
   const nowUs = clock.nowUs();
   const query = { kind, fromUs: nowUs, toUs: Number.MAX_SAFE_INTEGER, limit: pageSpans };
   for (let after: UsageSpan | undefined; ; ) {
@@ -96,8 +99,8 @@ async function* present({ state, clock }: MonitorParts, kind: UsageKind): AsyncI
   }
 }
 
-/** Remembers each server's processor time, for the percentage since the last look. */
-function serversSeen(compute: Pick<Compute, 'measured'>, clock: Clock): Monitor['look'] {
+/** Keeps each server's CPU time, to compute the utilization since the last poll. */
+function pollServers(compute: Pick<Compute, 'measured'>, clock: Clock): Monitor['look'] {
   let before = new Map<string, { readonly cpuNs: number; readonly atUs: number }>();
   return async function* () {
     const seen: typeof before = new Map();
@@ -107,7 +110,7 @@ function serversSeen(compute: Pick<Compute, 'measured'>, clock: Clock): Monitor[
       const atUs = clock.nowUs();
       if (load !== undefined) seen.set(id, { cpuNs: load.cpuNs, atUs });
       const used = load === undefined || last === undefined ? undefined : load.cpuNs - last.cpuNs;
-      // A guest that was started again counts from zero.
+      // A restarted guest counts from zero.
       const percent =
         used === undefined || last === undefined || used < 0 || atUs <= last.atUs
           ? undefined
@@ -144,7 +147,7 @@ function instance(server: MeasuredServer, cpuPercent: number | undefined): Sampl
       meter('memory', 'MB', flavor.memoryMib),
       meter('disk.root.size', 'GB', flavor.diskGib),
       meter('disk.ephemeral.size', 'GB', flavor.ephemeralGib),
-      // 1 runs, 4 is off, as libvirt counts.
+      // libvirt's codes: 1 is running, 4 is shut down.
       meter('power.state', 'state', server.isRunning ? 1 : 4),
       ...(load === undefined ? [] : [meter('cpu', 'ns', load.cpuNs)]),
       ...(cpuPercent === undefined ? [] : [meter('cpu_util', '%', cpuPercent)]),
@@ -186,8 +189,8 @@ function* partsOf({ id, projectId, userId, load, ports }: MeasuredServer): Itera
     };
 }
 
-/** Floating addresses and routers, with what went through them. */
-async function* leading(
+/** Floating IPs and routers, with their external traffic. */
+async function* externalTraffic(
   parts: MonitorParts,
   outside: Pick<OutsideWatch, 'take'>,
 ): AsyncIterable<Sample> {
@@ -201,7 +204,7 @@ async function* leading(
       meter('network.external.outgoing.bytes', 'B', sums.outgoingBytes),
     ];
   };
-  for await (const { resourceId: id, projectId } of present(parts, 'floating-ip'))
+  for await (const { resourceId: id, projectId } of openSpans(parts, 'floating-ip'))
     yield {
       type: 'network',
       id,
@@ -234,7 +237,7 @@ async function* stored({ identity, objects, traffic }: MonitorParts): AsyncItera
         total.objects += entry.objects;
         total.bytes += entry.bytes;
         yield {
-          // A slash would end the id in addresses.
+          // IDs appear in URL paths, so the separator is not a slash.
           type: 'swift_account',
           id: `${projectId}_${entry.name}`,
           projectId,
@@ -261,7 +264,7 @@ async function* stored({ identity, objects, traffic }: MonitorParts): AsyncItera
   }
 }
 
-/** Where nothing happened, nothing is written. */
+/** No traffic produces no measures. */
 const trafficMeters = (prefix: string, traffic: Traffic | undefined): Meter[] =>
   traffic === undefined
     ? []

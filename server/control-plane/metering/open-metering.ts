@@ -1,4 +1,4 @@
-/** The metering service: its measures are stored in the cluster's rows, beside objects. */
+/** Opens the metering service, whose measures are stored in the cluster's rows. */
 import type { RequestLine } from '#cloud/api';
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createMetering, type Metering, type Monitor, tokensByCredential } from '#cloud/metering';
@@ -52,7 +52,7 @@ export function startMeasuring(
   metering.monitor([...own, ...added]);
 }
 
-/** Gnocchi's rules ask who created something: a user in a project. */
+/** Gnocchi's policy rules identify a creator as `USER:PROJECT`. */
 function authenticatorOf(identity: Identity) {
   const authenticate = authenticatorFor(identity, 'metric');
   return async (token: string, line: RequestLine) => {

@@ -6,12 +6,12 @@ import { TrafficCounts } from '#proxy';
 import { TestDatabase } from '../../../cloud/state/testing/engines.ts';
 import { ObjectTraffic } from './traffic.ts';
 
-it('traffic is added to the day of its project, and of each floating address and router', async () => {
+it('traffic is added to the daily usage of its project, floating IP or router', async () => {
   const database = new TestDatabase('sqlite');
   try {
     const state = await database.open([usageMigrations]);
     const parts = { state, clock: systemClock, log: silentLogger };
-    const told = async () => {
+    const recorded = async () => {
       const all = { fromUs: 0, toUs: Number.MAX_SAFE_INTEGER, limit: 100 };
       const sums = new Map<string, Record<string, number>>();
       // A test that runs at midnight has two days.
@@ -40,7 +40,7 @@ it('traffic is added to the day of its project, and of each floating address and
     await traffic.write();
     await traffic.write();
     const stored = { requests: 3, incoming_bytes: 0, outgoing_bytes: 30 };
-    expect(await told()).toEqual({ 'object-traffic p': stored });
+    expect(await recorded()).toEqual({ 'object-traffic p': stored });
     expect(traffic.take().get('AUTH_p')?.get('photos')?.requests).toBe(2);
     expect(traffic.take().size).toBe(0);
 
@@ -60,8 +60,8 @@ it('traffic is added to the day of its project, and of each floating address and
           })),
       },
     });
-    // What was counted before it began, then more, a host that is away, one more router, a switch that was started again.
-    const looks: (typeof seen)[] = [
+    // A baseline, an increase, a host that is down, a new router, and a restarted switch.
+    const polls: (typeof seen)[] = [
       seen,
       [['r', 1_010]],
       [],
@@ -71,12 +71,12 @@ it('traffic is added to the day of its project, and of each floating address and
       ],
       [['r', 5]],
     ];
-    for (const look of looks) {
-      seen = look;
+    for (const poll of polls) {
+      seen = poll;
       await outside.write();
     }
     const of = (incoming_bytes: number) => ({ incoming_bytes, outgoing_bytes: 0 });
-    expect(await told()).toMatchObject({
+    expect(await recorded()).toMatchObject({
       'network-traffic r': of(35),
       'network-traffic new': of(7),
     });

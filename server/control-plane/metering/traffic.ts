@@ -1,7 +1,6 @@
 /**
- * Traffic as usage: once a minute what was counted since is added to the day of its project. The monitors take the same amounts for their measures.
- *
- * What was not yet written when a process is killed has cost nobody anything; at a regular end all of it is written.
+ * Records S3 and Swift traffic as usage once a minute, and passes the same amounts to metering. An
+ * orderly stop writes everything; after a kill the unwritten traffic is not billed.
  */
 import type { State } from '#cloud/state';
 import { addUsage, type CountedUse } from '#cloud/usage';
@@ -13,12 +12,12 @@ export interface TrafficParts {
   readonly state: State;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Whether measures are taken, and so will ask for it. */
+  /** Whether the metering service calls `take`. */
   readonly isMeasured: boolean;
 }
 
 export interface ObjectTrafficParts extends TrafficParts {
-  /** Takes what S3 and Swift have counted. */
+  /** Returns and resets the counters of S3 and Swift. */
   collect(): Promise<TrafficByContainer>;
 }
 
@@ -26,21 +25,21 @@ type Containers = ReadonlyMap<string, Traffic>;
 
 const writeEveryMs = 60_000;
 const prefix = accountOf('');
-/** In one transaction. */
+/** Per transaction. */
 const accountsAtOnce = 200;
 
 export class ObjectTraffic {
   /** Collected and not yet written. */
   private readonly counts = new TrafficCounts();
-  /** What no measure tells of yet. */
-  private readonly untold = new TrafficCounts();
+  /** Written, and not yet taken by metering. */
+  private readonly unreported = new TrafficCounts();
   private readonly parts: ObjectTrafficParts;
 
   constructor(parts: ObjectTrafficParts) {
     this.parts = parts;
   }
 
-  /** Begins to write; what is opened later may still be counted while it closes. */
+  /** The last write is at the close, so it includes components that were opened later. */
   follow(opened: Undo): void {
     const { clock, log } = this.parts;
     let isFirst = true;
@@ -70,21 +69,21 @@ export class ObjectTraffic {
       try {
         await addUsage(this.parts, some.flatMap(useOf));
       } catch (error) {
-        // Whether the answer of a database that went away was a yes nobody knows, and nobody shall pay twice.
+        // If the database was unreachable the commit may have succeeded: never bill twice.
         this.counts.add(taken.slice(isFailure(error, 'unreachable') ? next : at));
         throw error;
       }
-      if (this.parts.isMeasured) this.untold.add(some);
+      if (this.parts.isMeasured) this.unreported.add(some);
     }
   }
 
-  /** For measures: all that was written since the last time. */
+  /** The traffic written since the last call. */
   take(): TrafficByContainer {
-    return this.untold.take();
+    return this.unreported.take();
   }
 }
 
-/** Accounts of services belong to no project alone. */
+/** Service accounts belong to no project and are not billed. */
 function useOf([account, containers]: readonly [string, Containers]): readonly CountedUse[] {
   if (!account.startsWith(prefix)) return [];
   const projectId = account.slice(prefix.length);

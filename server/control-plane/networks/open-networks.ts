@@ -1,4 +1,4 @@
-/** The network service, and the external network `public` that a new cloud begins with. */
+/** Opens the network service, and creates the external network `public` of a new cloud. */
 
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import {
@@ -67,7 +67,7 @@ export async function openNetworks(
   meterNetworks(networks, context.metrics);
   const admin = await parts.identity.projectId('admin');
   if (settings.externalNetwork && admin !== undefined) {
-    // Who may not connect networks takes no range from those who may.
+    // A process that cannot run networks must not take a range from one that can.
     const claims = settings.backend === 'auto' && networkBar() === undefined ? opened : undefined;
     const leg = await networks.hostAddress();
     if (leg === undefined)
@@ -103,7 +103,7 @@ async function connectMembers(
   });
 }
 
-/** This machine, with daemons in the data folder; and a second host, where the machine is to play one, by a wire. */
+/** Connects a single machine's hosts. A second, simulated host is joined by a veth pair. */
 async function connect(
   networks: Networks,
   { folder, members, place: { portBase } }: NetworkParts,
@@ -116,7 +116,7 @@ async function connect(
   const external = () => leg;
   const names = hostNames(context.settings.compute.hosts);
   const alone = names.length === 1;
-  // Others than those that this machine plays.
+  // Whether compute hosts on other machines are registered.
   const others = (await members.list()).length > 0;
   const { tunnelRange, tunnelNic } = context.settings.network;
   const guestPorts = guestPortsOf(context.settings.network.guestPorts, portBase);
@@ -142,11 +142,11 @@ async function connect(
         : { uplink: { device: `up${at}`, address: `10.255.255.${at + 1}`, prefixLength: 24 } }),
     })),
     prepare: async () => {
-      // By now `public` may have another subnet: that is what whoever was refused is told to do.
+      // The operator may have replaced the subnet of `public`, as the conflict error advises.
       leg = await networks.hostAddress();
       refuseTakenRange(leg, [`px-${tag}`]);
       await prepareNetworkHost(root);
-      // Installing may have taken minutes, in which another cloud did the same.
+      // The installation can take minutes, in which another cloud may have taken the range.
       refuseTakenRange(leg, [`px-${tag}`]);
       const range = leg === undefined ? undefined : firstFreeRange(leg, []);
       if (range !== undefined && range !== carried) {

@@ -1,4 +1,4 @@
-/** Joins the comparisons of the services. The order matters: each may repair what the next one reads. */
+/** Compares each service with the store. A comparison may repair what the next one reads. */
 
 import type { Identity } from '#cloud/identity';
 import type { Images } from '#cloud/image';
@@ -45,7 +45,7 @@ export async function* compareAll(
     services = sources.services();
   } catch (error) {
     if (!isFailure(error)) throw error;
-    // Without one service's records, its data would look like nobody's.
+    // Without a service's records, its data would appear orphaned.
     const detail = `could not be compared: ${error.message}`;
     yield { resource: 'database', id: 'all', kind: 'unchecked', atRisk: true, detail };
     return;
@@ -101,7 +101,7 @@ async function* withoutService(imageIds: AsyncIterable<string>): Differences {
     };
 }
 
-/** Copies of keys that are no secret and that no volume or catalogued backup uses. */
+/** Key copies that have no secret, and that no volume or cataloged backup uses. */
 async function* unusedKeys(parts: CompareParts, projects: readonly string[]): Differences {
   const keys = parts.secrets.forVolumes;
   const unused = new Set<string | null | undefined>();
@@ -165,7 +165,7 @@ async function attachmentsOf(
   return index;
 }
 
-/** Image data is an object of the service project, a read-only volume of it, or both under one id. */
+/** Image data is an object or a read-only volume of the service project, or both with one ID. */
 async function* imageData(
   { objects, gateway }: CompareParts,
   service: string,

@@ -1,4 +1,6 @@
-/** Checks at the start whether the database was restored, repairs what is safe, and from then on keeps the generation moving. */
+/**
+ * Detects a restored database at the start, makes the safe repairs, and advances the generation.
+ */
 
 import { Generation } from '#cloud/recovery/generation';
 import { Recovery } from '#cloud/recovery/recovery';
@@ -20,10 +22,10 @@ export interface OpenRecoveryParts
 
 const checkEveryMs = 1_000;
 const copiesEveryMs = 5_000;
-/** The start waits so long for the check and the repairs; they then continue in the background. */
+/** After this time the start proceeds, and the check and repairs continue in the background. */
 const startWaitMs = 20_000;
 
-/** Call it when every service has added its workflows. */
+/** Must be called after every service has registered its workflows. */
 export async function openRecovery(
   parts: OpenRecoveryParts,
   context: RoleContext,

@@ -1,4 +1,4 @@
-/** The known compute hosts and the disks of their guests. It is separate from compute, so that guests keep their disks while compute is not running. */
+/** The registry of compute hosts and guest disks, which must work while compute is down. */
 import { membersOf, serverDisksOf } from '#compute-hooks';
 import { MemberHosts } from '#membership/hosts/members/member-hosts';
 import { hostNames, memberIdOf, takeOverList } from '#membership/hosts/registry';

@@ -1,4 +1,4 @@
-/** The sessions of compute hosts, and the `pileus host` commands. Their port is the data plane's. */
+/** The sessions of compute hosts, and the `pileus host` calls. The data plane owns their port. */
 import { systemClock } from '#common';
 import type { ComputeHost } from '#compute-hooks';
 import { watchHosts } from '#membership/hosts/host-status';
@@ -16,7 +16,7 @@ export const open: OpenService<'hosts'> = async (parts) => {
   const networks = () => services.get('network').networks;
   const registry = services.find('host-registry');
   const members = registry?.memberHosts;
-  // After a failover all hosts register at once, and a status asks every machine.
+  // Cached, because all hosts register at once after a failover and status queries every machine.
   let measured: { atMs: number; space: ReturnType<ComputeHost['space']> } | undefined;
   const space: ComputeHost['space'] = () => {
     const atMs = systemClock.monotonicMs();

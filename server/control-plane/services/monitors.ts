@@ -1,4 +1,4 @@
-/** The operator's own monitors. They are a service of their own, so that a broken file does not stop metering. */
+/** Monitor plug-ins. They are a separate service, so that a broken file does not stop metering. */
 import { plugInMonitors } from '#cloud/metering';
 import type { OpenService } from './service.ts';
 

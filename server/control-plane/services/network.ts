@@ -26,7 +26,7 @@ export const open: OpenService<'network'> = async (parts) => {
     isMeasured: settings.metering.sweepSeconds > 0,
   });
   outside.follow(opened);
-  // The API refuses new ones, so `status` only has to look at these again.
+  // The API rejects new ones, so `status` only has to recheck these.
   const foreign = await networks.foreignInterfaces();
   for (const { portId, problem } of foreign) log.warn({ port: portId }, problem);
   const foreignProblems = async () =>

@@ -1,4 +1,4 @@
-/** Why a service is not running, in the words of `status`, the API and the commands. */
+/** Describes why a service is not running, for `status`, the API and the commands. */
 
 import { printable } from '#common/documents/printable';
 import { Failure, isFailure, messageOf } from '#common/failure';
@@ -23,7 +23,7 @@ export function failedOutage(name: string, error: unknown): Outage {
   return { name, state: 'failed', cause: printable(messageOf(error)), remedy };
 }
 
-/** It has the cause and the remedy of the service that failed. */
+/** Inherits the cause and the remedy of the service that failed. */
 export const waitingOutage = (name: string, needed: Outage): Outage => ({
   ...needed,
   name,

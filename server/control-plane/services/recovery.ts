@@ -1,4 +1,4 @@
-/** Recovery after a restore of the database. It is opened last, when every service has added its workflows. */
+/** Recovery after a database restore. It opens after every service has registered its workflows. */
 
 import { recoveryCalls } from '../calls/recovery-calls.ts';
 import { openRecovery } from '../recovery/open-recovery.ts';

@@ -1,10 +1,10 @@
-/** What is known about each service of the control plane without loading it. */
+/** The control plane's services, described without loading their code. */
 import type { Only } from '#membership/endpoints';
 import type { OpenService, ServiceName } from './service.ts';
 
 export interface ServiceEntry<Name extends ServiceName = ServiceName> {
   load(): Promise<{ open: OpenService<Name> }>;
-  /** It is not opened while one of these is not running. It may use any other service through `find` and `get`. */
+  /** Services without which it is not opened. It may use any other through `find` and `get`. */
   readonly needs?: readonly ServiceName[];
   /** It also runs with `--only storage`. */
   readonly inStorage?: true;

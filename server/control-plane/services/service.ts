@@ -1,4 +1,4 @@
-/** What the function that opens a service gets, and what it returns. */
+/** The parameters and the result of a service's `open` function. */
 import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
 import type { BareMetal } from '#cloud/baremetal';
 import type { ApiServer } from '#cloud/identity';
@@ -74,7 +74,7 @@ export interface OpenedService<Name extends ServiceName> {
   readonly rawHandlers?: Readonly<Record<string, RawHandler>>;
   readonly upgrades?: Readonly<Record<string, UpgradeHandler>>;
   readonly calls?: ControlCalls;
-  /** What `doctor` scans. */
+  /** The sources that `doctor` scans for invalid stored documents. */
   readonly doubtful?: Readonly<Record<string, DoubtfulSource>>;
   status?(): Promise<Partial<ControlStatus>>;
   /** Opens its own port: before operations continue and the API listens, or after that. */

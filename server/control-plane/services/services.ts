@@ -1,8 +1,7 @@
 /**
- * Opens the control plane's services in order. A service's module is loaded only when it is opened.
- *
- * A service that fails to start is closed again, and its workflows are withdrawn, so its stored operations stay as they are.
- * Services that need it are not opened. All others start as usual.
+ * Opens the control plane's services in order, and loads each module only then. A service that
+ * fails to start is closed and its workflows are withdrawn, so its stored operations stay
+ * unchanged. Services that depend on it are not opened; all others start as usual.
  */
 
 import assert from 'node:assert/strict';
@@ -80,7 +79,7 @@ export class Services implements OtherServices {
     }
   }
 
-  /** Opens the services' own ports. Invariant: no service needs one that has a port, since it can still fail here. */
+  /** Invariant: no service depends on one with its own port, since that can still fail here. */
   async listenBeforeApi(): Promise<void> {
     for (const [name, { listen }] of this.running)
       if (listen?.beforeApi !== undefined) await this.attempt(name, listen.beforeApi);
@@ -149,7 +148,7 @@ export class Services implements OtherServices {
     );
   }
 
-  /** One table of what all running services have under `key`. */
+  /** Merges the tables under `key` of all running services. */
   joined<Key extends Joined>(key: Key): NonNullable<OpenedService<ServiceName>[Key]> {
     return Object.assign({}, ...[...this.running.values()].map((service) => service[key]));
   }
@@ -164,7 +163,7 @@ export class Services implements OtherServices {
     return calls;
   }
 
-  /** What the API port answers for the services that are not running, by path prefix. */
+  /** The API's responses for services that are not running, by path prefix. */
   unavailable(): Record<string, UnavailableService> {
     const all: Record<string, UnavailableService> = {};
     for (const [name, outage] of this.outages)
@@ -189,7 +188,7 @@ export class Services implements OtherServices {
       try {
         return (await service.status?.()) ?? {};
       } catch (error) {
-        // Storage works without the database, and its status is still wanted.
+        // Storage works without the database, so its status must still be reported.
         if (!isFailure(error, 'unreachable')) throw error;
         return { outages: [`service ${name} cannot report its status: ${error.sentence}`] };
       }

@@ -1,4 +1,7 @@
-/** Requests of stacks to Swift's own HTTP handler, over a connection in memory: the token, ACLs, quotas and locks count as for any client. */
+/**
+ * Sends a stack's requests to the Swift handler over an in-memory connection, so that tokens, ACLs,
+ * quotas and locks apply as for any client.
+ */
 import { createServer, type IncomingMessage, request } from 'node:http';
 import { duplexPair } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';

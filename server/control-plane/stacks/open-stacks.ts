@@ -1,4 +1,4 @@
-/** Stacks: other services are asked within the process, with the rights of a stack's author. */
+/** Opens the orchestration service, which calls other services in-process as the stack's author. */
 
 import type { AskNeighbour, RawHandler } from '#cloud/api';
 import { authenticatorFor, regionId } from '#cloud/identity';
@@ -26,7 +26,7 @@ type Parts = Pick<Controller, 'state' | 'operations' | 'identity' | 'sealer' | '
   readonly swiftHandler: RawHandler;
 };
 
-/** Between two looks at the schedules of scaling groups. */
+/** The interval for checking the schedules of scaling groups. */
 const schedulesEveryMs = 20_000;
 
 export function openStacks(
@@ -61,7 +61,7 @@ export function openStacks(
   return orchestration;
 }
 
-/** Sum and number of what the resources had, asked for apart. */
+/** The sum and the count of the resources' measures are separate queries. */
 const loadIn =
   (readings: Readings): LoadHistory =>
   async (projectId, { metric, resourceType, query, ...span }) => {
@@ -104,7 +104,7 @@ function callsTo(endpoints: Endpoints, ask: AskNeighbour, objectStore: CallServi
   };
 }
 
-/** Some answers are no JSON: there is nothing in them that anybody reads. */
+/** Callers read only JSON bodies, so any other body is ignored. */
 function parsed(text: string): unknown {
   try {
     return JSON.parse(text);

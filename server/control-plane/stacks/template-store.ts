@@ -1,4 +1,4 @@
-/** Templates and their files out of the object store, as far as the caller may read them there; and from other hosts that a setting names. */
+/** Reads templates from the object store with the caller's rights, or from allowed hosts. */
 
 import type { Identity } from '#cloud/identity';
 import { download } from '#cloud/image';
@@ -64,7 +64,7 @@ export function templateStore(
   };
 }
 
-/** Whoever may not read the container is refused at its first object; an empty one tells nothing. */
+/** Access is checked at the first object. An empty container reveals nothing. */
 async function listed(objects: ObjectStore, account: string, name: string) {
   try {
     const container = await objects.containers.open(account, name);
@@ -103,7 +103,7 @@ async function bytesOf(body: AsyncIterable<Uint8Array>, bytesMax: number): Promi
   return Buffer.concat(chunks);
 }
 
-/** With the guard of image downloads: no address within, unless the setting names its host. */
+/** As for image downloads, internal addresses are refused unless the setting names the host. */
 async function elsewhere(
   text: string,
   hosts: string,

@@ -1,4 +1,7 @@
-/** Objects as the content of volumes: their blobs, kept by a borrowing object of the `service` project for as long as a volume or its clones need them. */
+/**
+ * Objects as the content of volumes. An object of the `service` project holds the shared blobs for
+ * as long as the volume or its clones need them.
+ */
 import type { StoredBytes } from '#block-gateway';
 import type { SourceObject } from '#cloud/image';
 import type { VolumeObjects } from '#cloud/volume';
@@ -12,7 +15,7 @@ import {
   userObjects,
 } from '../images/image-objects.ts';
 
-/** Of the first bytes: every format's mark is in them. */
+/** Enough to contain the magic number of every image format. */
 const headBytes = 1_024;
 
 export function volumeObjects(parts: UserObjectsParts): VolumeObjects {

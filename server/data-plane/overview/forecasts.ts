@@ -1,4 +1,4 @@
-/** What the loss of a device or a zone, or the join of a machine, would do. Neither changes anything. */
+/** Forecasts the effect of losing a device or a zone, or of joining a machine. */
 
 import { Failure } from '#common';
 import { nodeName } from '#membership/membership';

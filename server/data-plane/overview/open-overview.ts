@@ -1,4 +1,4 @@
-/** The data plane's part of the operator's overview: the history, and the calls that forecast a failure or a join. */
+/** The data plane's part of the dashboard overview: metrics history and forecasts. */
 
 import { readCounters } from '#cloud/dashboard/history/counters';
 import { spans } from '#cloud/dashboard/history/history';
@@ -25,7 +25,7 @@ export interface OverviewParts {
   readonly policies: readonly CodingPolicy[];
   readonly traffic: TrafficCounts;
   status(): Promise<CloudStatus>;
-  /** Of all workers. */
+  /** The sum over all workers. */
   allMetrics(): Promise<Metrics>;
 }
 

@@ -1,4 +1,4 @@
-/** What a bucket's S3 replication rules still have to send. */
+/** The backlog of a bucket's S3 replication rules. */
 import type { ObjectService } from '#objects';
 import type { ReplicationBacklog } from '../../operator/answers.ts';
 

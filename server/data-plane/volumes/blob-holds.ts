@@ -1,4 +1,4 @@
-/** An object of the `service` project holds the blobs that a volume shares with the object it was made from. */
+/** Holds the blobs that a volume shares with its source object, through a `service` object. */
 import type { BlobHolds } from '#block-gateway';
 import { isFailure } from '#common';
 import type { ObjectService } from '#objects';

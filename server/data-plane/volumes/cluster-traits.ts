@@ -1,4 +1,4 @@
-/** What the gateway needs to know of the cluster, from the current map. */
+/** The properties of the cluster that the gateway needs, from the current map. */
 import type { ClusterTraits } from '#block-gateway';
 import type { Membership } from '#membership/membership';
 import { machineOf } from '#ring';

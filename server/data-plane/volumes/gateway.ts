@@ -1,4 +1,4 @@
-/** The block gateway: volumes over the cluster, served by NBD on TCP and on a unix socket in the data folder. */
+/** Opens the block gateway, which serves volumes over NBD and iSCSI. */
 
 import * as fs from 'node:fs';
 import { totalmem } from 'node:os';
@@ -34,11 +34,11 @@ export interface GatewayParts {
   readonly isDiskAt: NonNullable<VolumeExportsOptions['isAt']>;
 }
 
-/** As in head rows. */
+/** The name that a volume's head row records as its holder. */
 export const gatewayName = (clusterId: string, processName: string): string =>
   `${clusterId}/${processName}`;
 
-/** What this process may have: all there is, or what its control group leaves it. */
+/** The machine's memory, or the cgroup's limit if that is lower. */
 function memoryBytes(): number {
   const constrained = process.constrainedMemory();
   return constrained === 0 ? totalmem() : Math.min(constrained, totalmem());

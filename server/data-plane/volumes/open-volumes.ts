@@ -34,7 +34,7 @@ export async function openVolumes(
   return gateway;
 }
 
-/** While the key manager is unavailable, an encrypted volume opens with the stored copy of its key. */
+/** While the key manager is unavailable, an encrypted volume opens with its key's stored copy. */
 function keySourcesOf(store: StoredKeysParts, control: ControlPlane): KeySources {
   const stored = new StoredKeys('volume-key', store);
   const find = async (keyId: string) => {

@@ -52,7 +52,7 @@ test('an index that was lost with the faster disk is never used again', async ()
   expect(fs.readdirSync(now)).toEqual([]);
 });
 
-test('a move that was interrupted is finished or begun again', async () => {
+test('an interrupted move is completed or restarted', async () => {
   const { path, fast, locate, content } = setUp();
   const target = await locate(fast);
   // Between the two renames.

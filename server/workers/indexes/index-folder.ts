@@ -1,8 +1,8 @@
 /**
- * Keeps a store's index on its device, or in `storage.indexFolder` behind a symbolic link on the device.
+ * Keeps a store's index on its device, or in `storage.indexFolder` behind a symbolic link.
  *
- * Only that link says which index is the store's, and each target has a new name. So neither an empty disk nor a store whose
- * index was rebuilt meanwhile can adopt an outdated index. A move survives a crash at any point:
+ * Only that link identifies the store's index, and each target has a new name. So neither an empty
+ * disk nor a store with a rebuilt index can adopt an outdated one. A move survives any crash:
  *
  * 1. The index is copied and synced, and becomes `index.new`: a link, or a folder on the device.
  * 2. `index` is renamed to `index.old`, and `index.new` to `index`.
@@ -29,7 +29,7 @@ export interface IndexFolderOptions {
   readonly log: Logger;
 }
 
-/** Returns the folder that holds the index which the store knows as `path`, after moving it if the setting has changed. */
+/** Returns the real folder of the index at `path`, after moving it if the setting has changed. */
 export async function locateIndex(path: string, options: IndexFolderOptions): Promise<string> {
   try {
     return await locate(path, options);
@@ -69,7 +69,7 @@ async function prepare(
     await fs.rename(`${path}.part`, `${path}.new`);
     return path;
   }
-  // Those of a disk that this one replaced, or of a move that was interrupted.
+  // Delete the indexes of a replaced disk or of an interrupted move.
   for (const other of await fs.readdir(indexFolder))
     if (isTarget(other, name) && other !== basename(from ?? ''))
       await fs.rm(join(indexFolder, other), { recursive: true });
@@ -101,7 +101,7 @@ function isTarget(path: string, name: string): boolean {
   return basename(path).startsWith(`${name}.`);
 }
 
-/** Undefined unless `path` is a link that was made here. An operator's own link counts as the folder itself. */
+/** Undefined unless this module created the link. An operator's link counts as the folder. */
 async function targetOf(path: string, name: string): Promise<string | undefined> {
   if (!(await isThere(path, fs.lstat)) || !(await fs.lstat(path)).isSymbolicLink())
     return undefined;

@@ -1,4 +1,4 @@
-/** The index process of one disk. Arguments: the path of its socket, and its parent's process ID. It prints a line when it listens. */
+/** The index process of one disk. Its arguments are its socket's path and the parent's PID. */
 import { createServer } from 'node:net';
 import { systemClock, type Timer } from '#common/clock';
 import { listenPrivately } from '#common/net';
@@ -6,7 +6,7 @@ import { dieWithParent } from '#common/system/parent-death';
 import { LookupPolicy, serveIndex } from '#storage-node/serve-index';
 import { pinFolder } from './pin-folder.ts';
 
-/** It ends when its disk has had no open store for so long. */
+/** The process exits when its disk has had no open store for this long. */
 const idleMsMax = 60_000;
 
 const [path = '', parent] = process.argv.slice(2);

@@ -1,4 +1,4 @@
-/** The main thread's index processes, one for each disk. A process starts when a store needs it, also after a crash. */
+/** Starts one index process for each disk on demand, and again after a crash. */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { backoffMs, type Clock, Failure, type Logger } from '#common';
@@ -15,7 +15,7 @@ const flags = [
 /** For cold lookups, scans, and batches that LevelDB holds back during a compaction. */
 const poolThreads = 16;
 const restartBackoff = { firstMs: 500, maxMs: 30_000 };
-/** A process that ran for so long starts again at once. */
+/** A process that ran for this long is restarted without a pause. */
 const steadyMs = 60_000;
 
 export interface IndexProcessParts {
@@ -77,7 +77,7 @@ export class IndexProcesses {
       child.once('error', (error) => ended(`could not start (${error.message})`));
       child.once('exit', (status, signal) => ended(`ended with ${signal ?? `status ${status}`}`));
       child.stdout?.once('data', () => {
-        // One that waits for a hung disk cannot be killed, and must not keep this process alive.
+        // A child on a hung disk cannot be killed, and must not keep this process alive.
         child.stdout.destroy();
         child.unref();
         resolve(disk.socket);

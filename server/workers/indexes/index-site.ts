@@ -40,7 +40,7 @@ export function indexSiteOf(parts: IndexSiteParts): IndexSite {
   };
 }
 
-/** The main thread opens the first store of each device, so it makes the offer before a worker calls. */
+/** The main thread opens each device's first store, so this runs before any worker calls. */
 function offerProcesses({ threads, folder, log }: IndexSiteParts): void {
   const socketOf = (number: number) => folder.path('run', `index-${number}`);
   const processes =

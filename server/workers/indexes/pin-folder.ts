@@ -1,8 +1,8 @@
-/** Gives a folder a path of this process's own, through a descriptor. */
+/** Opens a folder and returns a path to it through `/proc/self/fd`. */
 import { open } from 'node:fs/promises';
 import type { PinnedFolder } from '#storage-node/serve-index';
 
-/** By device and inode. LevelDB's lock excludes other processes, but within one it compares paths. */
+/** By device and inode, because within one process LevelDB's lock compares only paths. */
 const pinned = new Set<string>();
 
 export async function pinFolder(path: string): Promise<PinnedFolder> {

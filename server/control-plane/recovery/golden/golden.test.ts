@@ -25,7 +25,7 @@ test('a generation of version 1 reveals an older database', async () => {
   expect(begun).toEqual([['generation', 7]]);
 });
 
-test('a project and a volume backup of version 1', async () => {
+test('reads project and volume backup records of version 1', async () => {
   expect(await new StoredProjects(tables).list()).toEqual(['p']);
   expect(await backupCatalog(tables).find('b1')).toMatchObject({
     volume_id: 'v1',
