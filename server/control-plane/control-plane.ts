@@ -57,7 +57,7 @@ interface IdentityParts extends ControlPlaneParts {
 }
 
 export interface OpenedIdentity extends IdentityParts {
-  readonly controller: Controller;
+  readonly core: Controller;
   readonly traffic: ObjectTraffic;
   readonly access: AdminAccess;
 }
@@ -85,7 +85,7 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
     (await (
       await import('#failover/database-access')
     ).databaseAccess({ folder, salt, member, tables: data.tables }, context, opened));
-  const controller = await openController(
+  const core = await openController(
     folder,
     context,
     {
@@ -98,7 +98,7 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
     },
     opened,
   );
-  const { identity, state, admin } = controller;
+  const { identity, state, admin } = core;
   if (parts.preparesMachine)
     await createBuckets({ identity, admin, objects }, findCluster(folder)?.firstBuckets ?? []);
   const common = { state, clock: systemClock, log };
@@ -127,15 +127,15 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
       ...clientCa(folder, settings.api, tls?.authority),
     },
   });
-  return { ...parts, controller, traffic, access };
+  return { ...parts, core, traffic, access };
 }
 
 export async function openServices(
   parts: OpenedIdentity & { readonly objectApi: ObjectApi },
   opened: Undo,
 ): Promise<OpenedControlPlane> {
-  const { place, controller, data, access, objectApi } = parts;
-  const { identity, admin } = controller;
+  const { place, core, data, access, objectApi } = parts;
+  const { identity, admin } = core;
   const { objects, tls } = data;
   const services = new Services(parts, opened);
   const mirrors = () => services.get('volume').mirrors();
@@ -152,7 +152,7 @@ export async function openServices(
   const calls: ControlCalls = {
     info: () => access.info(),
     ...userCalls(identity, access),
-    ...operationCalls(controller),
+    ...operationCalls(core),
     ...firstBucketCalls({ identity, admin, objects }),
     'largest-buckets': largestBuckets({ identity, objects, clock: systemClock }),
     ...services.calls(),
@@ -185,14 +185,14 @@ export async function openServices(
     info: () => access.info(),
     listen: async () => {
       await services.listenBeforeApi();
-      const api = await controller.listen({
+      const api = await core.listen({
         ...addressOf(place, 'identity'),
         ...secure,
         socketPath: parts.apiSocket,
         services: services.joined('apis'),
         unavailable: {
           byPrefix: services.unavailable(),
-          isValidToken: async (token) => (await controller.authenticate(token)) !== undefined,
+          isValidToken: async (token) => (await core.authenticate(token)) !== undefined,
         },
         // S3 and Swift are also served here, so that one address serves the whole cloud.
         rawHandlers: {

@@ -6,9 +6,9 @@ import type { Controller } from '../controller.ts';
 const usual = 100;
 
 export function operationCalls(
-  controller: Pick<Controller, 'operations' | 'events' | 'audit'>,
+  core: Pick<Controller, 'operations' | 'events' | 'audit'>,
 ): Handlers<'operation-' | 'event-' | 'audit-'> {
-  const { operations, events, audit } = controller;
+  const { operations, events, audit } = core;
   return {
     'operation-list': async ({ state, workflow, resource, limit = usual }) => {
       const query = new URLSearchParams({ limit: String(limit) });

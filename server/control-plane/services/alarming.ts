@@ -4,10 +4,10 @@ import type { OpenService } from './service.ts';
 import { signalsToStacks } from './signals.ts';
 
 export const open: OpenService<'alarming'> = async (parts) => {
-  const { controller, data, services, context, opened } = parts;
+  const { core, data, services, context, opened } = parts;
   const { readings } = services.get('metric');
   const alarms = openAlarms(
-    { ...controller, endpoints: data.endpoints, readings, takeSignal: signalsToStacks(parts) },
+    { ...core, endpoints: data.endpoints, readings, takeSignal: signalsToStacks(parts) },
     context,
     opened,
   );

@@ -7,13 +7,7 @@ import { PayloadCipher } from '#cloud/secret';
 import { isFailure, startWorker, systemClock } from '#common';
 import type { OpenService } from './service.ts';
 
-export const open: OpenService<'baremetal'> = async ({
-  controller,
-  data,
-  services,
-  context,
-  opened,
-}) => {
+export const open: OpenService<'baremetal'> = async ({ core, data, services, context, opened }) => {
   const { random, settings } = context;
   const log = context.log.child({ room: 'baremetal' });
   const images = services.get('image').forVolumes;
@@ -21,8 +15,8 @@ export const open: OpenService<'baremetal'> = async ({
   const cipher = new PayloadCipher(data.objects.keys, random);
   const bareMetal = createBareMetal(
     {
-      state: controller.state,
-      operations: controller.operations,
+      state: core.state,
+      operations: core.operations,
       settings: settings.baremetal,
       clock: systemClock,
       random,
@@ -53,7 +47,7 @@ export const open: OpenService<'baremetal'> = async ({
         read: (id, part) => volumes.read(id, part),
       },
     },
-    authenticatorFor(controller.identity, 'baremetal'),
+    authenticatorFor(core.identity, 'baremetal'),
   );
   await services.get('compute').followNodes(bareMetal.forServers);
   return {

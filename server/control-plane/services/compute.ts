@@ -12,18 +12,18 @@ import type { OpenService } from './service.ts';
 import { signalsToStacks } from './signals.ts';
 
 export const open: OpenService<'compute'> = async (parts) => {
-  const { controller, data, folder, services, context, opened } = parts;
+  const { core, data, folder, services, context, opened } = parts;
   const { settings } = context;
-  const { operations } = controller;
+  const { operations } = core;
   const { gateway, endpoints, status } = data;
   const images = services.get('image');
   const volumes = services.get('volume');
   const { networks } = services.get('network');
   const { localHosts, memberHosts: hosts, members: registry } = services.get('host-registry');
-  await beginUsage(controller.state, 'server', systemClock.nowUs(), serversNow);
+  await beginUsage(core.state, 'server', systemClock.nowUs(), serversNow);
   const compute = await openCompute(
     {
-      ...controller,
+      ...core,
       folder,
       localHosts,
       takeSignal: signalsToStacks(parts),
@@ -33,7 +33,7 @@ export const open: OpenService<'compute'> = async (parts) => {
       networks,
       status,
       api: endpoints.api,
-      services: serviceCalls(endpoints, controller.ask),
+      services: serviceCalls(endpoints, core.ask),
       volumes: volumes.forServers,
     },
     context,
@@ -61,7 +61,7 @@ export const open: OpenService<'compute'> = async (parts) => {
         images: images.local,
         operations,
       }),
-      ...(await hostStatus(controller.state)),
+      ...(await hostStatus(core.state)),
     }),
     startWork: async () => {
       const leases = parts.member?.hosts?.leases;

@@ -8,11 +8,11 @@ import { dashboardOf } from '../dashboard.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'dashboard'> = async (parts) => {
-  const { controller, data, folder, place, salt, context } = parts;
-  const { events, authenticate } = controller;
+  const { core, data, folder, place, salt, context } = parts;
+  const { events, authenticate } = core;
   const log = context.log.child({ room: 'dashboard' });
   const live = new Live({ events, authenticate, clock: systemClock, log });
-  controller.onAnswered((record) => live.answered(record));
+  core.onAnswered((record) => live.answered(record));
   return {
     provides: { stored: (account) => live.stored(account) },
     listen: {
@@ -20,7 +20,7 @@ export const open: OpenService<'dashboard'> = async (parts) => {
         // The port is part of the cookie's name, which must not change in a failover.
         const [first = place] = (await parts.member?.members()) ?? [];
         const dashboard = await dashboardOf(
-          controller,
+          core,
           { ...context, log },
           {
             address: addressOf(first, 'dashboard'),

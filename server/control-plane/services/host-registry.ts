@@ -5,8 +5,8 @@ import { hostNames, memberIdOf, takeOverList } from '#membership/hosts/registry'
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'host-registry'> = async (parts) => {
-  const { controller, data, folder, context, member } = parts;
-  const members = membersOf(controller.state);
+  const { core, data, folder, context, member } = parts;
+  const members = membersOf(core.state);
   const localHosts = member === undefined ? hostNames(context.settings.compute.hosts) : [];
   for (const name of localHosts) await data.gateway.admit(name);
   await takeOverList(folder, members);
@@ -17,5 +17,5 @@ export const open: OpenService<'host-registry'> = async (parts) => {
     for (const { name, fingerprint } of await members.list())
       await (memberIdOf(fingerprint) ? members.remove(name) : data.gateway.admit(name));
   }
-  return { provides: { members, localHosts, memberHosts, disks: serverDisksOf(controller.state) } };
+  return { provides: { members, localHosts, memberHosts, disks: serverDisksOf(core.state) } };
 };

@@ -8,18 +8,18 @@ import { openImages } from '../images/open-images.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'image'> = async (parts) => {
-  const { controller, data, folder, context, opened } = parts;
+  const { core, data, folder, context, opened } = parts;
   const { objects, gateway, endpoints } = data;
   const stores = { folder, objects, gateway, endpoints };
-  await beginUsage(controller.state, 'image', systemClock.nowUs(), imagesNow);
-  const images = await openImages({ ...controller, ...stores }, context, opened);
+  await beginUsage(core.state, 'image', systemClock.nowUs(), imagesNow);
+  const images = await openImages({ ...core, ...stores }, context, opened);
   return {
     provides: images,
     apis: { '/image': images.service },
-    calls: imageCalls(images.local, controller),
+    calls: imageCalls(images.local, core),
     startWork: async () => {
       if (parts.preparesMachine && context.settings.image.guest)
-        await registerGuest({ ...controller, images });
+        await registerGuest({ ...core, images });
     },
   };
 };

@@ -4,13 +4,8 @@ import { authenticatorFor } from '#cloud/identity';
 import { systemClock } from '#common';
 import type { OpenService } from './service.ts';
 
-export const open: OpenService<'load-balancer'> = async ({
-  controller,
-  services,
-  context,
-  opened,
-}) => {
-  const { state, quotas, events, identity, ask } = controller;
+export const open: OpenService<'load-balancer'> = async ({ core, services, context, opened }) => {
+  const { state, quotas, events, identity, ask } = core;
   const balancers = createBalancers({
     state,
     quotas,

@@ -3,8 +3,8 @@ import { openMetering, startMeasuring } from '../metering/open-metering.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'metric'> = async (parts) => {
-  const { controller, data, traffic, services, context, opened } = parts;
-  const metering = openMetering({ ...controller, tables: data.tables }, context, opened);
+  const { core, data, traffic, services, context, opened } = parts;
+  const metering = openMetering({ ...core, tables: data.tables }, context, opened);
   const sources = {
     objects: data.objects,
     traffic,
@@ -15,6 +15,6 @@ export const open: OpenService<'metric'> = async (parts) => {
   return {
     provides: metering,
     apis: { '/metric': metering.service },
-    startWork: async () => startMeasuring({ ...controller, ...sources, metering }, context),
+    startWork: async () => startMeasuring({ ...core, ...sources, metering }, context),
   };
 };

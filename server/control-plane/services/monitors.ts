@@ -2,7 +2,7 @@
 import { plugInMonitors } from '#cloud/metering';
 import type { OpenService } from './service.ts';
 
-export const open: OpenService<'monitors'> = async ({ controller, folder }) => {
-  const admin = (await controller.identity.projectId('admin')) ?? null;
+export const open: OpenService<'monitors'> = async ({ core, folder }) => {
+  const admin = (await core.identity.projectId('admin')) ?? null;
   return { provides: await plugInMonitors(folder.path('monitors'), admin) };
 };

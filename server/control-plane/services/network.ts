@@ -9,17 +9,17 @@ import { openNetworks } from '../networks/open-networks.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'network'> = async (parts) => {
-  const { controller, folder, place, context, opened } = parts;
+  const { core, folder, place, context, opened } = parts;
   const { settings, log } = context;
   const { members, memberHosts } = parts.services.get('host-registry');
-  await beginUsage(controller.state, 'floating-ip', systemClock.nowUs(), floatingNow);
+  await beginUsage(core.state, 'floating-ip', systemClock.nowUs(), floatingNow);
   const networks = await openNetworks(
-    { ...controller, folder, place, members, memberHosts, masterKeys: parts.data.objects.keys },
+    { ...core, folder, place, members, memberHosts, masterKeys: parts.data.objects.keys },
     context,
     opened,
   );
   const outside = new OutsideWatch({
-    state: controller.state,
+    state: core.state,
     clock: systemClock,
     log,
     networks,

@@ -4,10 +4,10 @@ import { openStacks } from '../stacks/open-stacks.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'orchestration'> = async (parts) => {
-  const { controller, data, services, context, opened } = parts;
+  const { core, data, services, context, opened } = parts;
   const stacks = openStacks(
     {
-      ...controller,
+      ...core,
       objects: data.objects,
       swiftHandler: parts.objectApi.swift,
       billing: { hourlyPrice: async (ids) => services.get('rating').hourlyPrice(ids) },

@@ -2,8 +2,8 @@
 import { openBilling } from '../metering/billing.ts';
 import type { OpenService } from './service.ts';
 
-export const open: OpenService<'rating'> = async ({ controller, context, opened }) => {
-  const billing = openBilling(controller, context, opened);
+export const open: OpenService<'rating'> = async ({ core, context, opened }) => {
+  const billing = openBilling(core, context, opened);
   return {
     provides: billing,
     apis: { '/rating': billing.service },

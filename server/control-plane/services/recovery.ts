@@ -5,11 +5,11 @@ import { openRecovery } from '../recovery/open-recovery.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'recovery'> = async (parts) => {
-  const { controller, data, folder, services, context, opened } = parts;
+  const { core, data, folder, services, context, opened } = parts;
   const { gateway, objects, tables } = data;
   const recovery = await openRecovery(
     {
-      ...controller,
+      ...core,
       folder,
       gateway,
       objects,
@@ -31,7 +31,7 @@ export const open: OpenService<'recovery'> = async (parts) => {
   );
   return {
     provides: undefined,
-    calls: recoveryCalls(recovery, controller),
+    calls: recoveryCalls(recovery, core),
     status: async () => ({ problems: await recovery.problems() }),
   };
 };

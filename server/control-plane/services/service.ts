@@ -58,7 +58,7 @@ export interface OtherServices {
 }
 
 export interface ServiceParts extends ControlPlaneParts {
-  readonly controller: Controller;
+  readonly core: Controller;
   readonly data: DataPlane;
   readonly objectApi: ObjectApi;
   readonly traffic: ObjectTraffic;

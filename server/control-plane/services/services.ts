@@ -63,7 +63,7 @@ export class Services implements OtherServices {
   }
 
   private async openOne(name: ServiceName, own: Undo): Promise<void> {
-    const { operations, policies } = this.parts.controller;
+    const { operations, policies } = this.parts.core;
     const entry = serviceTable[name];
     const before = operations.workflowNames();
     try {

@@ -7,9 +7,9 @@ import type { ServiceParts } from './service.ts';
  * Stacks create servers and servers signal stacks, so orchestration is looked up for each signal.
  * While it is not running the signal is refused, so that the sender retries.
  */
-export const signalsToStacks = ({ controller, services }: ServiceParts): TakeSignal =>
+export const signalsToStacks = ({ core, services }: ServiceParts): TakeSignal =>
   signalRouter({
-    state: controller.state,
-    events: controller.events,
+    state: core.state,
+    events: core.events,
     deliver: async (signal) => services.get('orchestration').takeSignal(signal),
   });

@@ -10,13 +10,13 @@ import { openBlockStorage } from '../volumes/block-storage.ts';
 import type { OpenService, OtherServices } from './service.ts';
 
 export const open: OpenService<'volume'> = async (parts) => {
-  const { controller, data, folder, services, context } = parts;
+  const { core, data, folder, services, context } = parts;
   const { objects, gateway, endpoints } = data;
   for (const kind of ['volume', 'snapshot', 'backup'] as const)
-    await beginUsage(controller.state, kind, systemClock.nowUs(), volumesNow(kind));
+    await beginUsage(core.state, kind, systemClock.nowUs(), volumesNow(kind));
   const blockStorage = await openBlockStorage(
     {
-      ...controller,
+      ...core,
       objects,
       gateway,
       endpoints,
@@ -29,7 +29,7 @@ export const open: OpenService<'volume'> = async (parts) => {
       regions: {
         ...serviceLink<MirrorPeer>(data, 'mirrors'),
         engine: gateway.volumes,
-        isJoined: controller.identity.isJoined,
+        isJoined: core.identity.isJoined,
       },
     },
     context,
@@ -39,7 +39,7 @@ export const open: OpenService<'volume'> = async (parts) => {
     if (await services.find('host-registry')?.disks.hasVolume(volumeId))
       await services.get('compute').diskGrown(volumeId, sizeGib);
   });
-  const { identity, admin } = controller;
+  const { identity, admin } = core;
   return {
     provides: blockStorage,
     apis: { '/volume': blockStorage.service },
