@@ -1,6 +1,6 @@
 /**
- * Opens the data plane, without listeners. Each step uses only the results of earlier ones. The data
- * plane imports nothing of the control plane, and reaches it only through `ControlPlane`.
+ * Opens the data plane, without listeners. Each step uses only the results of earlier ones. The
+ * data plane imports nothing of the control plane, and reaches it only through `ControlPlane`.
  */
 import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
 import type { Metrics, Undo } from '#common';

@@ -156,5 +156,3 @@ function identityOf(clusterId: string, id: number): string {
     .digest('hex')
     .slice(0, 32);
 }
-
-export { ensureMap } from '#membership/ring/first-map';

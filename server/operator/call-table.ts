@@ -1,4 +1,4 @@
-/** Every operator call, with the schema of its arguments and the type of its result. Commands and the control API use the same calls. */
+/** The argument schema and result type of every operator call, for commands and the control API. */
 
 import { Type } from 'typebox';
 import type { BackupRecord } from '#block-gateway/backups';
@@ -124,7 +124,7 @@ export const callTable = {
     id: name,
     as: optional(text(1_024)),
   }).returns<{ object: string }>(),
-  // Between the two planes of a joined region: see regions/plane-calls.ts.
+  // Between the two planes of a joined region: see `interfaces/region-calls.ts`.
   'to-control-plane': takes(invocation).returns<unknown>(),
   'to-regions': takes(invocation).returns<unknown>(),
 

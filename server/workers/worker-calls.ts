@@ -1,4 +1,4 @@
-/** What the main thread and the other workers ask of each other, apart from requests for data. */
+/** The control calls between the main thread and the other workers. */
 import type { FailingWork, JobStatus, KeyAndCertificate, ThreadCalls } from '#common';
 import type { ThreadEnd } from '#common/threads/shared-transport';
 import type { MapFile } from '#membership/cluster-map';
@@ -46,7 +46,7 @@ export interface WorkerCalls {
   flushLog(): Promise<void>;
 }
 
-/** Of a worker in an API node. */
+/** Offered by the workers of an API node. */
 export interface ObjectWorkerCalls {
   openObjects(start: ObjectsStart): Promise<void>;
   follow(map: MapFile, member: string | undefined): Promise<void>;
@@ -64,7 +64,7 @@ export interface ObjectWorkerCalls {
   closeCluster(): Promise<void>;
 }
 
-/** Of a worker whose devices other nodes use. */
+/** Offered by the workers of a process that serves devices to other nodes. */
 export interface DeviceWorkerCalls {
   serveDevices(address: { host: string; port: number }, epochs: RingEpochs): Promise<void>;
   /** Resolves when no client of an older ring is connected. */
@@ -72,10 +72,10 @@ export interface DeviceWorkerCalls {
   closeDeviceServer(): Promise<void>;
 }
 
-/** Of the main thread, in an API node. */
+/** Offered by the main thread of an API node. */
 export interface MainCalls
   extends Pick<ControlPlane, 'logIn' | 'validateLentToken' | 'publishIdentity'> {
-  /** Waits for the member's lease on its copy of identity, and returns for how long that will hold. */
+  /** Waits for the member's lease on its copy of identity, and returns its remaining time. */
   confirmLease(): Promise<number>;
   stored(accounts: readonly string[]): Promise<void>;
   clientCertificate(): Promise<TlsIdentity>;

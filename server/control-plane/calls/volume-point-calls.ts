@@ -1,4 +1,4 @@
-/** The control calls behind `pileus volume snapshot|clone|branch|revert|extend|set|attach|backup|restore …`. */
+/** The operator calls for the snapshots, clones, attachments and backups of volumes. */
 
 import type { VolumeInfo } from '#block-gateway';
 import { folderBackups } from '#block-gateway/backup-stores/folder-backups';
@@ -33,65 +33,65 @@ export function volumePointCalls(
     async (args: Args, report: (progress: Progress) => void): Promise<Result> =>
       await work(await findVolume(parts, args.volume), args, report);
   return {
-    'volume-snapshot': on(({ id }, wanted) =>
-      volumes.snapshot(id, wanted.name === undefined ? {} : { name: wanted.name }),
+    'volume-snapshot': on(({ id }, request) =>
+      volumes.snapshot(id, request.name === undefined ? {} : { name: request.name }),
     ),
     'volume-snapshots': on(({ id }) => volumes.listSnapshots(id)),
     'volume-snapshot-delete': on(async ({ id }, { snapshot }) =>
       volumes.deleteSnapshot(id, await snapshotId(parts, id, snapshot)),
     ),
-    'volume-clone': on(async ({ id, project }, wanted) => {
-      const { snapshot, size } = wanted;
-      await checkNameFree(parts, wanted.name);
+    'volume-clone': on(async ({ id, project }, request) => {
+      const { snapshot, size } = request;
+      await checkNameFree(parts, request.name);
       const point =
         snapshot === undefined
-          ? wanted.atMs === undefined
+          ? request.atMs === undefined
             ? {}
-            : { atMs: wanted.atMs }
+            : { atMs: request.atMs }
           : { snapshot: await snapshotId(parts, id, snapshot) };
-      const made = await volumes.create({
-        name: wanted.name,
+      const created = await volumes.create({
+        name: request.name,
         project,
         from: { volume: id, ...point },
         ...(size === undefined ? {} : { sizeBytes: size }),
       });
-      return lineOf(parts, made);
+      return lineOf(parts, created);
     }),
-    'volume-revert': on(async ({ id }, wanted) => {
-      const { snapshot } = wanted;
+    'volume-revert': on(async ({ id }, request) => {
+      const { snapshot } = request;
       if (snapshot !== undefined)
         return lineOf(
           parts,
           await volumes.revert(id, { snapshot: await snapshotId(parts, id, snapshot) }),
         );
-      return lineOf(parts, await volumes.revert(id, { atMs: wanted.atMs ?? 0 }));
+      return lineOf(parts, await volumes.revert(id, { atMs: request.atMs ?? 0 }));
     }),
     'volume-extend': on(async ({ id }, { size, reconnect }) => {
       const larger = await volumes.extend(id, size);
       if (reconnect === true) await volumes.reconnect(id);
       return await lineOf(parts, larger);
     }),
-    'volume-set': on(async ({ id, qos }, wanted) => {
-      const { volume: _named, iops, bytesPerS, burstS, unlimited, ...change } = wanted;
+    'volume-set': on(async ({ id, qos }, request) => {
+      const { volume: _named, iops, bytesPerS, burstS, unlimited, ...change } = request;
       const limits = {
         ...(unlimited === true ? {} : qos),
         ...defined({ iops, bytesPerS, burstS }),
       };
       return lineOf(parts, await volumes.change(id, { ...change, qos: limits }));
     }),
-    'volume-attach': on(({ id }, wanted) =>
+    'volume-attach': on(({ id }, request) =>
       volumes.attach({
         volume: id,
-        mode: wanted.readOnly === true ? 'ro' : 'rw',
-        ...(wanted.id === undefined ? {} : { id: wanted.id }),
+        mode: request.readOnly === true ? 'ro' : 'rw',
+        ...(request.id === undefined ? {} : { id: request.id }),
       }),
     ),
-    'volume-export': on(({ id }, wanted) => exportVolume(parts, { ...wanted, volume: id })),
+    'volume-export': on(({ id }, request) => exportVolume(parts, { ...request, volume: id })),
     'volume-attachments': on(({ id }) => volumes.listAttachments(id)),
     'volume-detach': on(({ id }, { attachment, force = false }) =>
       volumes.detach(id, attachment, { force }),
     ),
-    'volume-backup': on((info, wanted, report) => backUp(parts, info, wanted, report)),
+    'volume-backup': on((info, request, report) => backUp(parts, info, request, report)),
     'volume-restore': async (args, report) => await restore(parts, args, report),
   };
 }
@@ -124,8 +124,8 @@ function defined(limits: Readonly<Record<string, number | undefined>>): Record<s
 
 async function snapshotId(parts: VolumeCallParts, id: string, idOrName: string): Promise<string> {
   const all = await parts.gateway.volumes.listSnapshots(id);
-  const found = all.find((one) => one.id === idOrName) ?? all.find((one) => one.name === idOrName);
-  if (found !== undefined) return found.id;
+  const match = all.find((one) => one.id === idOrName) ?? all.find((one) => one.name === idOrName);
+  if (match !== undefined) return match.id;
   throw new Failure(
     'missing',
     'snapshot-missing',
@@ -151,16 +151,16 @@ async function storeOf(
 
 const recordOf = (prefix: string) => `${prefix}/record`;
 
-/** Incremental where the target holds a backup of this volume already whose snapshot is still there. */
+/** Incremental if the target has a backup of this volume whose snapshot still exists. */
 async function backUp(
   parts: VolumeCallParts,
   info: VolumeInfo,
-  wanted: CallArguments<'volume-backup'>,
+  request: CallArguments<'volume-backup'>,
   report: (progress: Progress) => void,
 ): Promise<BackupRecord> {
   const { volumes } = parts.gateway;
-  const store = await storeOf(parts, wanted);
-  const parent = wanted.full === true ? undefined : await latest(parts, store, info.id);
+  const store = await storeOf(parts, request);
+  const parent = request.full === true ? undefined : await latest(parts, store, info.id);
   const id = new Date(systemClock.nowUs() / 1000).toISOString().replaceAll(/[:.]/g, '-');
   const snapshot = `backup-${id}`;
   await volumes.snapshot(info.id, { id: snapshot, name: `backup ${id}` });
@@ -200,20 +200,22 @@ async function latest(
 /** `backup`: VOLUME-ID/BACKUP-ID, or VOLUME-ID for its latest. */
 async function restore(
   parts: VolumeCallParts,
-  wanted: CallArguments<'volume-restore'>,
+  request: CallArguments<'volume-restore'>,
   report: (progress: Progress) => void,
 ): Promise<VolumeLine> {
-  await checkNameFree(parts, wanted.name);
-  const store = await storeOf(parts, wanted);
-  const place = wanted.backup.includes('/') ? recordOf(wanted.backup) : `${wanted.backup}/latest`;
-  const record = decodeBackupRecord(await store.get(place));
-  const made = await parts.gateway.volumes.restore({
+  await checkNameFree(parts, request.name);
+  const store = await storeOf(parts, request);
+  const location = request.backup.includes('/')
+    ? recordOf(request.backup)
+    : `${request.backup}/latest`;
+  const record = decodeBackupRecord(await store.get(location));
+  const created = await parts.gateway.volumes.restore({
     record,
     store,
-    name: wanted.name,
+    name: request.name,
     project: await projectOf(parts),
     onProgress: ({ doneBytes, totalBytes }) =>
       report({ what: 'Restoring', done: doneBytes, total: totalBytes, unit: 'bytes' }),
   });
-  return lineOf(parts, made);
+  return lineOf(parts, created);
 }

@@ -55,7 +55,7 @@ export const open: OpenService<'volume'> = async (parts) => {
   };
 };
 
-/** Looked up at each use, as the keys are: volumes that have no image or key work without those services. */
+/** Looked up at each use, like keys, so that other volumes work while those services are down. */
 function imagesOf(services: OtherServices): VolumeImages {
   const images = () => services.get('image').forVolumes;
   return {

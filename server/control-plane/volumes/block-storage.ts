@@ -1,4 +1,4 @@
-/** The volume service over the block gateway; backups are objects of the project they belong to. */
+/** Opens the volume service over the block gateway. Backups are objects of the volume's project. */
 
 import { checkPlace, findPlace } from '#block-gateway/backup-stores/backup-targets';
 import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
@@ -36,7 +36,7 @@ export interface BlockStorageParts
   readonly images: VolumeImages;
   readonly keys: VolumeKeys;
   readonly endpoints: Endpoints;
-  /** Other systems that backups may go to, by name. */
+  /** External backup targets, by name. */
   readonly backupTargets: BackupTargets;
   readonly backupCatalog: BackupCatalog;
   readonly regions: MirrorLink;
@@ -82,20 +82,20 @@ export async function openBlockStorage(
   });
 }
 
-/** `TARGET:BUCKET` is a bucket of another system; everything else a container of the project. */
+/** `TARGET:BUCKET` is an external bucket; any other name is a container of the project. */
 function backupStores(objects: ObjectStore, targets: BackupTargets): BackupStores {
   return {
     check: (project, container) => checkPlace(targets, project, container),
     open: (project, container) => {
-      const place = findPlace(targets, container);
-      return place === undefined
+      const location = findPlace(targets, container);
+      return location === undefined
         ? backupStore(objects, accountOf(project), container)
-        : s3Backups(place, { clock: systemClock, random: systemRandom });
+        : s3Backups(location, { clock: systemClock, random: systemRandom });
     },
   };
 }
 
-/** A container of the project's own account, made when the first backup goes there. */
+/** A container in the project's account, created with the first backup. */
 function backupStore(objects: ObjectStore, account: string, name: string): EngineBackupStore {
   const open = () => objects.containers.open(account, name);
   const ensure = async (): Promise<Container> => {
@@ -112,9 +112,9 @@ function backupStore(objects: ObjectStore, account: string, name: string): Engin
       await objects.objects.put({ container: await ensure(), name: object, body });
     },
     get: async (object) => {
-      const found = await objects.objects.get({ container: await open(), name: object });
+      const stored = await objects.objects.get({ container: await open(), name: object });
       const chunks: Buffer[] = [];
-      for await (const chunk of found.read(0, found.info.size)) chunks.push(Buffer.from(chunk));
+      for await (const chunk of stored.read(0, stored.info.size)) chunks.push(Buffer.from(chunk));
       return Buffer.concat(chunks);
     },
     has: (object) =>
