@@ -12,7 +12,7 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import { deviceLines } from '#membership/status/device-status';
 import type { CodingPolicy, ObjectService } from '#objects';
 import type { TrafficCounts } from '#proxy/traffic';
-import type { Replicator } from '#replicator';
+import { expectedBytesPerSecond, type Replicator } from '#replicator';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { RoleContext } from '../../process/context.ts';
 import { replicationBacklog } from './replication-backlog.ts';
@@ -68,14 +68,21 @@ export async function openOverview(
     { clock, log, restRatio: 0, idleMs: spans.minutes.stepS * 1_000 },
   );
   opened.add(() => worker.stop().then(() => recorder.save()));
-  const forecasts = () => import('./forecasts.ts');
+  const limits = {
+    partitionsMax: settings.cloud.waveMovesMax,
+    bytesPerSecond: expectedBytesPerSecond(settings.replicator),
+  };
   return {
     recorder,
     calls: {
       history: async ({ span }) =>
         reportOf(recorder.history, span, Math.floor(clock.nowUs() / 1e6)),
-      'forecast-loss': async (loss) => (await forecasts()).forecastLoss(parts, loss),
-      'forecast-join': async (join) => (await forecasts()).forecastJoin(parts, settings, join),
+      'forecast-loss': async (loss) =>
+        (await import('#membership/status/forecasts')).forecastLoss(parts, loss),
+      'forecast-join': async ({ deviceBytes }) => {
+        const { forecastJoin } = await import('#membership/record/join-forecast');
+        return await forecastJoin({ ...parts, ...limits }, deviceBytes);
+      },
       'replication-backlog': (request) => replicationBacklog(parts.objects, request),
     },
   };

@@ -1,43 +1,25 @@
-/** Forecasts the effect of losing a device or a zone, or of joining a machine. */
-
+/** Forecasts the ring change for one more member, in a zone of its own. */
 import { Failure } from '#common';
-import { nodeName } from '#membership/membership';
-import type { MemberEntry } from '#membership/record/cluster-record';
-import { formRing } from '#membership/record/form-ring';
-import { planRing, type RingPlan } from '#membership/ring/ring-plan';
-import { findUnhealthy } from '#membership/ring/unhealthy-devices';
-import type { CloudStatus } from '#membership/status/cloud-status';
-import { deviceLines } from '#membership/status/device-status';
-import { forecastOf, storageStateOf } from '#membership/status/machine-status';
-import type { LossForecast } from '#membership/status/machine-types';
-import { storageConsequences } from '#membership/status/storage-loss';
-import { codesInUse } from '#membership/status/watch-status';
-import { expectedBytesPerSecond } from '#replicator';
-import type { CallArguments } from '../../operator/call-table.ts';
-import type { RoleContext } from '../../process/context.ts';
-import type { OverviewParts } from './open-overview.ts';
+import type { Replicator } from '#replicator';
+import type { Membership } from '../membership.ts';
+import { nodeName } from '../membership.ts';
+import { planRing, type RingPlan } from '../ring/ring-plan.ts';
+import { findUnhealthy } from '../ring/unhealthy-devices.ts';
+import type { CloudStatus } from '../status/cloud-status.ts';
+import type { MemberEntry } from './cluster-record.ts';
+import { formRing } from './form-ring.ts';
 
-export async function forecastLoss(
-  parts: OverviewParts,
-  { of, name }: CallArguments<'forecast-loss'>,
-): Promise<LossForecast> {
-  const devices = await deviceLines(parts);
-  const lost = [...devices].flatMap(([id, one]) =>
-    (of === 'device' ? one.name : `r${one.region}z${one.zone}`) === name ? id : [],
-  );
-  if (lost.length === 0) {
-    const message = `The ring has no ${of} ${name}. Name a device like d1, and a zone like r1z2`;
-    throw new Failure('missing', 'no-such-device', message);
-  }
-  const state = storageStateOf({ membership: parts.membership, devices, codes: codesInUse(parts) });
-  return forecastOf(storageConsequences(state, { of, devices: new Set(lost) }));
+export interface JoinForecastParts {
+  readonly membership: Membership;
+  readonly replicator: Replicator;
+  readonly partitionsMax: number;
+  readonly bytesPerSecond: number;
+  status(): Promise<CloudStatus>;
 }
 
-/** The plan for one more member, in a zone of its own. */
 export async function forecastJoin(
-  parts: OverviewParts,
-  settings: RoleContext['settings'],
-  { deviceBytes }: CallArguments<'forecast-join'>,
+  parts: JoinForecastParts,
+  deviceBytes: readonly number[],
 ): Promise<RingPlan> {
   const { membership, replicator } = parts;
   const { ring } = membership.map;
@@ -62,13 +44,13 @@ export async function forecastJoin(
     replicator,
     nodeOf: (id) => (id < ring.devices.length ? nodeName(membership, id) : newcomer.name),
     unwell: await findUnhealthy(membership.devices),
-    partitionsMax: settings.cloud.waveMovesMax,
-    bytesPerSecond: expectedBytesPerSecond(settings.replicator),
+    partitionsMax: parts.partitionsMax,
+    bytesPerSecond: parts.bytesPerSecond,
   });
 }
 
 function presentMembers(
-  { membership }: OverviewParts,
+  { membership }: JoinForecastParts,
   { machines, devices, capacity }: CloudStatus,
 ): MemberEntry[] {
   const sharers = (name: string) =>

@@ -1,0 +1,27 @@
+/** Forecasts the effect of losing a device or a zone. */
+import { Failure } from '#common';
+import type { Membership } from '../membership.ts';
+import { deviceLines } from './device-status.ts';
+import { forecastOf, storageStateOf } from './machine-status.ts';
+import type { LossForecast } from './machine-types.ts';
+import { storageConsequences } from './storage-loss.ts';
+import { codesInUse } from './watch-status.ts';
+
+type LossParts = Parameters<typeof deviceLines>[0] &
+  Parameters<typeof codesInUse>[0] & { readonly membership: Membership };
+
+export async function forecastLoss(
+  parts: LossParts,
+  { of, name }: { readonly of: 'device' | 'zone'; readonly name: string },
+): Promise<LossForecast> {
+  const devices = await deviceLines(parts);
+  const lost = [...devices].flatMap(([id, one]) =>
+    (of === 'device' ? one.name : `r${one.region}z${one.zone}`) === name ? id : [],
+  );
+  if (lost.length === 0) {
+    const message = `The ring has no ${of} ${name}. Name a device like d1, and a zone like r1z2`;
+    throw new Failure('missing', 'no-such-device', message);
+  }
+  const state = storageStateOf({ membership: parts.membership, devices, codes: codesInUse(parts) });
+  return forecastOf(storageConsequences(state, { of, devices: new Set(lost) }));
+}
