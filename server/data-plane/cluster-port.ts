@@ -6,8 +6,8 @@ import { admit, nodeCalls } from '#membership/nodes/node-calls';
 import { repairingNodes } from '#membership/nodes/repair-calls';
 import { addressOf } from '#membership/ports';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { ensureClusterCa } from '#membership/tls/certificates';
-import { renewalOf } from '#membership/tls/node-certificate';
+import { ensureCa } from '#membership/tls/certificates';
+import { renewalResponse } from '#membership/tls/node-certificate';
 import type { Gateway } from '../interfaces/gateway.ts';
 import type { ControlCalls } from '../interfaces/plane-interfaces.ts';
 import type { RoleContext } from '../process/context.ts';
@@ -27,9 +27,10 @@ export interface ClusterPort {
 
 export async function openClusterPort(
   parts: ClusterPortParts,
-  { clusterId, random, log }: RoleContext,
+  context: RoleContext,
   opened: Undo,
 ): Promise<ClusterPort> {
+  const { clusterId, random, log, net } = context;
   const { folder, membership, links, members } = parts;
   opened.add(() => links.close());
   membership.tells([links]);
@@ -40,9 +41,10 @@ export async function openClusterPort(
   const listener = new HostsListener({
     ...parts,
     log,
+    net,
     address,
     tls: parts.certificates,
-    renew: async (old) => renewalOf(old, await ensureClusterCa(folder, random, clusterId), random),
+    renew: async (old) => renewalResponse(old, await ensureCa(folder, context), context),
     nodes: {
       isNode: (certificate) => links.isNode(certificate),
       welcome: (socket) => links.welcome(socket),

@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { createMetrics, silentLogger, systemRandom } from '#common';
+import { createMetrics, silentLogger, systemClock, systemRandom } from '#common';
 import { saveMap } from '#membership/cluster-map';
 import { closeDevices } from '#membership/disks/close-devices';
 import { dataFolder } from '#membership/folder/data-folder';
@@ -29,11 +29,11 @@ test.each([
     saveMap(folder, { ...map, epoch: 2, ring: changed });
     const context = { clusterId, settings, random: systemRandom, log: silentLogger };
     const open = () => openDevices(folder, [1], { ...context, metrics: createMetrics() });
-    await closeDevices(await open());
+    await closeDevices(await open(), systemClock);
     fs.rmSync(folder.path('devices', 'd2'), { recursive: true });
     const devices = await open();
     const status = await devices.get(1)?.status();
-    await closeDevices(devices);
+    await closeDevices(devices, systemClock);
     expect([status?.state, status?.refilling]).toEqual(['ok', refilling]);
   },
 );
@@ -44,7 +44,7 @@ test('an empty mount point is not mistaken for a new disk', async () => {
   await ensureMap(folder, clusterId, settings);
   const context = { clusterId, settings, random: systemRandom, log: silentLogger };
   const open = () => openDevices(folder, [1], { ...context, metrics: createMetrics() });
-  await closeDevices(await open());
+  await closeDevices(await open(), systemClock);
   const place = fs.realpathSync(folder.path('devices', 'd2'));
   fs.mkdirSync(folder.path('ring', 'mount-points'));
   fs.writeFileSync(folder.path('ring', 'mount-points', 'd2'), place);
@@ -56,6 +56,6 @@ test('an empty mount point is not mistaken for a new disk', async () => {
   fs.renameSync(`${place}.disk`, place);
   const devices = await open();
   const status = await devices.get(1)?.status();
-  await closeDevices(devices);
+  await closeDevices(devices, systemClock);
   expect([status?.state, status?.refilling]).toEqual(['ok', undefined]);
 });

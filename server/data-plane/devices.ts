@@ -16,12 +16,12 @@ import {
 } from '#common';
 import { checkDescriptors } from '#common/system/open-files';
 import { type ClusterMap, loadMap } from '#membership/cluster-map';
-import { deviceName } from '#membership/device-ids';
 import { closeDevices } from '#membership/disks/close-devices';
 import { DiskMarks } from '#membership/disks/disk-marks';
 import { checkMounted, recordMount } from '#membership/disks/expected-mounts';
 import type { OwnDevice } from '#membership/disks/own-devices';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { deviceName } from '#membership/folder/device-name';
 import { disksInUse } from '#membership/map-copies';
 import {
   awaitDevices,
@@ -86,7 +86,7 @@ export async function openDevices(
     await marks.write();
   } catch (error) {
     // The first failure is the one to report.
-    await Promise.allSettled([closeDevices(devices)]);
+    await Promise.allSettled([closeDevices(devices, systemClock)]);
     throw error;
   }
   return devices;

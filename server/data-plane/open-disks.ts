@@ -2,8 +2,8 @@
 import { systemClock, type Undo } from '#common';
 import { diskCalls } from '#membership/disks/disk-calls';
 import { meterDisks, meterJobs } from '#membership/disks/disk-metrics';
-import type { NodeJob } from '#membership/nodes/peer-work';
 import { deviceLines, withRebuilds } from '#membership/status/device-status';
+import type { NodeJob } from '#membership/status/peer-work';
 import { codesInUse } from '#membership/status/watch-status';
 import type { Handlers } from '../operator/call-table.ts';
 import { dispatch } from '../operator/dispatch.ts';

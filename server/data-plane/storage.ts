@@ -2,10 +2,10 @@
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
 import { DeviceIds } from '#membership/device-ids';
+import { changeIn } from '#membership/folder/change-file';
 import { Links } from '#membership/nodes/links';
-import { changeIn } from '#membership/ring/change-file';
 import { RingChange } from '#membership/ring/ring-change';
-import { keepRenewed, nbdCertificates } from '#membership/tls/certificates';
+import { ensureNbdCertificate, keepRenewed } from '#membership/tls/certificates';
 import { type CodingPolicy, parseCodingPolicies } from '#objects';
 import type { Replicator } from '#replicator';
 import type { TlsIdentity } from '#wire';
@@ -36,7 +36,7 @@ export async function openStorage(
   opened: Undo,
 ): Promise<Storage> {
   const { folder, membership, members } = parts;
-  const { settings, log } = context;
+  const { settings, log, clock } = context;
   const cluster = openCluster({ ...parts, workers: context.workers }, context, opened);
   const workers = new ObjectWorkers({ ...parts, lease: () => members?.hooks()?.lease }, context);
   await workers.open(opened);
@@ -54,9 +54,9 @@ export async function openStorage(
     log,
     partitionsMax: settings.cloud.waveMovesMax,
   });
-  const renew = () => nbdCertificates(folder, context.random, context.clusterId);
+  const renew = () => ensureNbdCertificate(folder, context);
   return {
-    certificates: keepRenewed(await renew(), { renew, log }, opened),
+    certificates: keepRenewed(await renew(), { renew, log, clock }, opened),
     cluster,
     workers,
     replicator,

@@ -1,6 +1,6 @@
 /** Metrics of background work that keeps failing. */
 import { type Clock, Gauge, type Metrics } from '#common';
-import type { NodeWork } from '#membership/nodes/peer-work';
+import type { NodeWork } from '#membership/status/peer-work';
 
 export function meterWork(
   failing: () => Promise<readonly NodeWork[]>,

@@ -6,7 +6,7 @@ import type { HistoryReport } from '#cloud/dashboard/history/history-report';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '#cloud/recovery/report';
 import { failoverCallTable } from '#failover/call-table';
 import { machine, membershipCallTable } from '#membership/call-table';
-import type { RingPlan } from '#membership/ring/ring-plan';
+import type { RingPlan } from '#membership/call-types';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { LossForecast } from '#membership/status/machine-types';
 import type { ImportStatus, ShardState } from '#objects';

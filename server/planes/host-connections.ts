@@ -2,7 +2,7 @@
 import { connect, createServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { joinStreams, listenPrivately } from '#common';
-import type { HostConnection } from '#membership/hosts/protocols';
+import type { HostConnection } from '#membership/cluster-port';
 import { readLine } from '#wire/rpc/read-line';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
 

@@ -13,7 +13,6 @@ import {
   WorkHealth,
 } from '#common';
 import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
-import { deviceName } from '#membership/device-ids';
 import { closeDevices } from '#membership/disks/close-devices';
 import { OwnDevices } from '#membership/disks/own-devices';
 import type { Only } from '#membership/endpoints';
@@ -29,13 +28,14 @@ import {
   randomSecret,
   writePrivate,
 } from '#membership/folder/data-folder';
+import { deviceName } from '#membership/folder/device-name';
 import { keepFiles, startKeeping } from '#membership/folder/kept-files';
 import { linkDevices } from '#membership/folder/link-device';
+import { findMemberId } from '#membership/folder/member-id';
 import { copyMap, takeNewerMap } from '#membership/map-copies';
 import { Membership, noSuchDevice } from '#membership/membership';
 import { connectNodes, openControllerCertificate } from '#membership/nodes/node-connections';
 import type { Place } from '#membership/ports';
-import { findMemberId } from '#membership/record/member-id';
 import { ensureMap } from '#membership/ring/first-map';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { readFirstStart } from '../control-plane/first-start.ts';
@@ -122,7 +122,7 @@ export async function openCloud(
     const context = await startWorkers(main, machine, opened);
     onStep(`opening ${own.length} storage devices`);
     const devices = await openDevices(folder, own, context);
-    opened.add(() => closeDevices(devices));
+    opened.add(() => closeDevices(devices, systemClock));
     const nodeTls = await openControllerCertificate(folder, context, opened);
     const membership = new Membership({
       map,

@@ -25,14 +25,13 @@ import {
 } from '#common';
 import { installPackages } from '#common/system/packages';
 import { hypervisorCalls } from '#compute-hooks';
+import { alpn, tlsTo } from '#membership/cluster-port';
 import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
 import { KnownMembers } from '#membership/hosts/known-members';
 import { metadataRelay } from '#membership/hosts/metadata-relay';
-import { alpn } from '#membership/hosts/protocols';
 import { hostTag, uplinkOf } from '#membership/hosts/registry';
-import { tlsTo } from '#membership/nodes/node-link';
 import { Outage } from '#membership/nodes/outage';
-import { workCalls } from '#membership/nodes/peer-work';
+import { workCalls } from '#membership/status/peer-work';
 import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
 import { abilities, releaseMismatch, releaseOf, version } from '#membership/version';
 import { type CallHandler, isProtocolRefused, serveCalls, type TlsIdentity } from '#wire';
@@ -92,7 +91,7 @@ class ComputeRole {
     const work = new WorkHealth(log, systemClock);
     const renewal = { secrets: config.secrets, name: 'host', random: systemRandom, log };
     openNodeCertificate(
-      { ...renewal, controllers: () => [this.members.current] },
+      { ...renewal, clock: systemClock, controllers: () => [this.members.current] },
       opened,
       this.tls,
     );

@@ -103,6 +103,7 @@ export class MemberSwitch implements MemberSlot {
     await serveJoin(socket, {
       folder: plane.folder,
       log: this.context.log,
+      clock: this.context.clock,
       admit: async (application, ownHost) =>
         (await this.ensureMember(plane, ownHost)).admit(application),
     });

@@ -16,12 +16,13 @@ import {
 } from '#common';
 import { watchIdleMemory } from '#common/system/idle-memory';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
+import type { ClusterPort } from '#membership/cluster-port';
 import { closeDevices } from '#membership/disks/close-devices';
 import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
 import { Membership } from '#membership/membership';
 import { ApiNodeStartup } from '#membership/nodes/api-node-startup';
 import { connectNodes } from '#membership/nodes/node-connections';
-import { type ClusterPort, stayLinked } from '#membership/nodes/node-link';
+import { stayLinked } from '#membership/nodes/node-link';
 import { NodeRepair } from '#membership/nodes/node-repair';
 import { fitsSocket, nearbyAt, nodeSocketName } from '#membership/nodes/node-socket';
 import { addressOf, portOf } from '#membership/ports';
@@ -125,7 +126,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
     const machine = { folder, devices: Math.max(1, config.devices.length) };
     const context = await startWorkers(contextOf(config), machine, opened);
     const node = await openNode(folder, config, context);
-    opened.add(() => closeDevices(node.devices));
+    opened.add(() => closeDevices(node.devices, context.clock));
     const { devices, epochs } = node;
     const { settings, log } = context;
     let nearby: DeviceServer | undefined;
@@ -172,6 +173,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
         controllers,
         tls,
         log,
+        clock: context.clock,
         takeUp,
         refused: (mismatch) => refusal.abort(mismatch),
         calls: repair.calls,
@@ -211,7 +213,10 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
       const takeUp = (map: ClusterMap) => opening.takeUp(map);
       const unheard = () => opening.unheard();
       const parts = { name, role: 'front', controllers, takeUp, unheard, refused } as const;
-      stayLinked({ ...parts, tls, log: context.log, ...workOf(context) }, link);
+      stayLinked(
+        { ...parts, tls, log: context.log, clock: context.clock, ...workOf(context) },
+        link,
+      );
       await opening.begin(systemClock);
       refusal.signal.throwIfAborted();
     }

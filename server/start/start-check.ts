@@ -19,8 +19,8 @@ import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { keepFiles } from '#membership/folder/kept-files';
 import { checkPlaces, linkedDevices } from '#membership/folder/link-device';
+import { findMemberId } from '#membership/folder/member-id';
 import { type Place, portBaseDefault, portOf, type Service } from '#membership/ports';
-import { findMemberId } from '#membership/record/member-id';
 import { waitForKilledPlanes } from '../process/pid-files.ts';
 
 /** The options of `pileus up`. Missing ones come from the data folder or the defaults. */

@@ -2,9 +2,9 @@
 import { assert, type Metrics, systemClock, type ThreadCalls } from '#common';
 import { descriptorLimit, OpenFileShares, openBlobFilesMin } from '#common/system/open-files';
 import { type ClusterMap, loadMap } from '#membership/cluster-map';
-import { deviceName } from '#membership/device-ids';
 import type { KnownCluster } from '#membership/disks/ring-quorums';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { deviceName } from '#membership/folder/device-name';
 import {
   type DeviceStore,
   openDevice,

@@ -59,7 +59,11 @@ export function deviceWorkerCalls(
     serveDevices: async (address, epochs) => {
       follow(epochs);
       const renew = callsOf<MainDeviceCalls>(threads, 0).serverCertificate;
-      const tls = keepRenewed(await renew(), { renew, log: context.log }, opened);
+      const tls = keepRenewed(
+        await renew(),
+        { renew, log: context.log, clock: context.clock },
+        opened,
+      );
       const server = await listen({ devices, address, tls, ringEpochs }, true, context);
       opened.add(() => server.close());
       endStale = server.endStale;

@@ -6,12 +6,12 @@ import * as fs from 'node:fs';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { type Disk, Failure, ifThere, systemClock, systemDisk, type ThreadCalls } from '#common';
 import { loadMap, viewOf } from '#membership/cluster-map';
-import { deviceName } from '#membership/device-ids';
 import { ifReadable } from '#membership/disks/block-devices';
 import { DiskInventory } from '#membership/disks/disk-inventory';
-import { findMount } from '#membership/disks/mount-table';
 import { RingQuorums } from '#membership/disks/ring-quorums';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { deviceName } from '#membership/folder/device-name';
+import { findMount } from '#membership/folder/mount-table';
 import type { RingView } from '#ring';
 import {
   type DeviceStore,

@@ -13,7 +13,7 @@ import {
   tunnelAddress,
   uplinkOf,
 } from '#membership/hosts/registry';
-import { ensureClusterCa, fingerprintOf } from '#membership/tls/certificates';
+import { ensureCa, fingerprintOf } from '#membership/tls/certificates';
 import { issueCertificate } from '#wire';
 import type { GatewayCalls } from '../../interfaces/storage-calls.ts';
 import type { HostAdded, HostLine } from '../../operator/answers.ts';
@@ -94,7 +94,7 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
       `The host name ${name} belongs to this machine (${os.hostname()}). Choose another name`,
     );
   await refuseMember(members, name);
-  const authority = await ensureClusterCa(folder, random, clusterId);
+  const authority = await ensureCa(folder, { clock: systemClock, random, clusterId });
   const issued = await issueCertificate({
     authority,
     random,

@@ -54,7 +54,7 @@ export async function openNetworks(
     settings,
     meshOverhead:
       memberHosts && settings.tunnelNic === ''
-        ? meshOverhead(await ipOf(memberHosts.controller.self.host))
+        ? meshOverhead(await ipOf(memberHosts.controller.self.host, context.clock))
         : 0,
     cipher: new PayloadCipher(parts.masterKeys, context.random),
     authenticate: authenticatorFor(parts.identity, 'network'),
@@ -91,7 +91,12 @@ async function connectMembers(
   const members = async () => {
     const addresses = [];
     for (const { name, member } of await hosts.list())
-      if (member) addresses.push({ name, ip: await ipOf(member.host), portBase: member.portBase });
+      if (member)
+        addresses.push({
+          name,
+          ip: await ipOf(member.host, systemClock),
+          portBase: member.portBase,
+        });
     return addresses;
   };
   await networks.connect({

@@ -68,7 +68,7 @@ export const open: OpenService<'compute'> = async (parts) => {
       // Each member installs its own packages, and is reconciled when it connects.
       if (hosts !== undefined && leases !== undefined)
         return startRecovery(
-          { hosts, leases, registry, compute, networks, log: context.log },
+          { hosts, leases, registry, compute, networks, log: context.log, clock: context.clock },
           opened,
         );
       await compute.reconcile();

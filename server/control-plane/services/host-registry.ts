@@ -9,7 +9,7 @@ export const open: OpenService<'host-registry'> = async (parts) => {
   const members = membersOf(core.state);
   const localHosts = member === undefined ? hostNames(context.settings.compute.hosts) : [];
   for (const name of localHosts) await data.gateway.admit(name);
-  await takeOverList(folder, members);
+  await takeOverList(folder, members, context.clock);
   const memberHosts = member && new MemberHosts(member, members, context);
   if (member !== undefined) await memberHosts?.ensure(member.self.id);
   else {

@@ -60,7 +60,15 @@ export const open: OpenService<'hosts'> = async (parts) => {
       }),
     },
     ...(registry &&
-      compute && { status: watchHosts({ ...registry, compute, sessions, log: context.log }) }),
+      compute && {
+        status: watchHosts({
+          ...registry,
+          compute,
+          sessions,
+          log: context.log,
+          clock: context.clock,
+        }),
+      }),
     listen: {
       beforeApi: async () => {
         await data.hosts.listen();

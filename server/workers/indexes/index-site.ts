@@ -2,8 +2,8 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { diskFailure, type Logger, type Random, systemClock, type ThreadCalls } from '#common';
-import { deviceName } from '#membership/device-ids';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { deviceName } from '#membership/folder/device-name';
 import type { IndexSite, StorePlace } from '#storage-node';
 import { locateIndex } from './index-folder.ts';
 import { IndexProcesses } from './index-processes.ts';
