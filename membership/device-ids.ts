@@ -19,8 +19,8 @@ export class DeviceIds {
 
   give(map: ClusterMap, count: number): readonly number[] {
     const path = this.folder.path('ring', 'next-device');
-    const given = Number(ifThere(() => fs.readFileSync(path, 'utf8'))) || 0;
-    const first = Math.max(given, nextDeviceId(this.folder, map));
+    const stored = Number(ifThere(() => fs.readFileSync(path, 'utf8'))) || 0;
+    const first = Math.max(stored, nextDeviceId(this.folder, map));
     fs.mkdirSync(this.folder.path('ring'), { recursive: true });
     writePrivate(path, `${first + count}\n`);
     return Array.from({ length: count }, (_, at) => first + at);
@@ -30,9 +30,9 @@ export class DeviceIds {
 /** Above all that were ever given. */
 function nextDeviceId(folder: DataFolder, { ring, next, nodes }: ClusterMap): number {
   // A ring has a place for each id that was given, also when the device has gone.
-  const places = [ring, next].map((one) => one?.devices.length ?? 0);
+  const ringLengths = [ring, next].map((one) => one?.devices.length ?? 0);
   const onNodes = nodes.flatMap(({ devices }) => devices.map((id) => id + 1));
-  return Math.max(...places, ...onNodes, ...traces(folder));
+  return Math.max(...ringLengths, ...onNodes, ...traces(folder));
 }
 
 /** Rings of the first version lost the places after their last device. What else tells of devices that were there: */

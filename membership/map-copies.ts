@@ -22,7 +22,7 @@ const Copy = Type.Object({
 });
 type Copy = Static<typeof Copy>;
 
-interface FoundCopy extends Copy {
+interface StoredCopy extends Copy {
   readonly device: string;
 }
 
@@ -52,17 +52,19 @@ async function copyNow(
   log: Logger,
 ): Promise<void> {
   const files = await readDevices(folder);
-  const found = copiesIn(files, map.clusterId);
-  const newest = newestOf(found);
-  const wanted = Object.fromEntries(disks);
-  const isSame = newest !== undefined && textOf(newest.disks) === textOf(wanted);
+  const stored = copiesIn(files, map.clusterId);
+  const newest = newestOf(stored);
+  const expected = Object.fromEntries(disks);
+  const isSame = newest !== undefined && textOf(newest.disks) === textOf(expected);
   const serial = (newest?.serial ?? 0) + (isSame ? 0 : 1);
-  const copy: Copy = { version: 1, serial, disks: wanted, map: encodeMap(map) };
+  const copy: Copy = { version: 1, serial, disks: expected, map: encodeMap(map) };
   const lacking = files.filter(({ device, identity }) => {
-    const own = found.find((one) => one.device === device);
+    const own = stored.find((one) => one.device === device);
     if (own?.serial === serial && own.map.epoch === map.epoch) return false;
     // Another cluster's, or a disk that was replaced and is back.
-    return identity?.cluster === map.clusterId && (identity.mark ?? '') === (wanted[device] ?? '');
+    return (
+      identity?.cluster === map.clusterId && (identity.mark ?? '') === (expected[device] ?? '')
+    );
   });
   const text = `${JSON.stringify(copy)}\n`;
   await Promise.all(
@@ -114,9 +116,9 @@ export async function takeNewerMap(
   await writeDevicesInUse(folder, new Map(Object.entries(newest.disks)));
   // It leads from the older ring to one that may be older as well.
   fs.rmSync(folder.path('ring', 'change.json'), { force: true });
-  const told = `ring/map.json: was older (${epoch}) than the devices' (${newest.map.epoch}), taken from ${newest.device}`;
-  noteRestored(folder, [told]);
-  log.warn(told);
+  const note = `ring/map.json: was older (${epoch}) than the devices' (${newest.map.epoch}), taken from ${newest.device}`;
+  noteRestored(folder, [note]);
+  log.warn(note);
 }
 
 /** As `ring/` has them; where a disk is the one that the newest copy names, `ring/` is what is out of date. */
@@ -129,11 +131,11 @@ export async function disksInUse(folder: DataFolder, clusterId: string): Promise
   return new Map([...known, ...readDevicesInUse(folder), ...present]);
 }
 
-function newestOf(copies: readonly FoundCopy[]): FoundCopy | undefined {
+function newestOf(copies: readonly StoredCopy[]): StoredCopy | undefined {
   return copies.toSorted((a, b) => b.map.epoch - a.map.epoch || b.serial - a.serial)[0];
 }
 
-function copiesIn(files: readonly DeviceFiles[], clusterId: string): FoundCopy[] {
+function copiesIn(files: readonly DeviceFiles[], clusterId: string): StoredCopy[] {
   return files.flatMap(({ device, copy }) =>
     Value.Check(Copy, copy) && copy.map.clusterId === clusterId ? [{ ...copy, device }] : [],
   );

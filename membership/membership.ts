@@ -49,22 +49,22 @@ export interface SharedMap {
   commit(map: ClusterMap): Promise<void>;
 }
 
-interface Way {
+interface NodeConnection {
   readonly node: ClusterNode;
   readonly client: NodeClient;
   readonly devices: Map<number, DeviceService>;
 }
 
-const againMs = 500;
+const retryMs = 500;
 
 export class Membership {
   readonly devices = new Map<number, DeviceService>();
   private readonly parts: MembershipParts;
-  private readonly ways = new Map<string, Way>();
-  private now: ClusterMap;
-  private seen: RingView;
+  private readonly connections = new Map<string, NodeConnection>();
+  private current: ClusterMap;
+  private currentView: RingView;
   private followers: readonly Follower[] = [];
-  private told: readonly Told[] = [];
+  private publishers: readonly Told[] = [];
   private publishing: Promise<unknown> = Promise.resolve();
   /** Who has not taken up the map in force, as far as that matters. */
   waitsFor: readonly string[] = [];
@@ -78,17 +78,17 @@ export class Membership {
   constructor(parts: MembershipParts) {
     this.parts = parts;
     this.member = parts.member;
-    this.now = parts.map;
-    this.seen = viewOf(parts.map);
-    this.takeWays(this.now, this.seen);
+    this.current = parts.map;
+    this.currentView = viewOf(parts.map);
+    this.updateConnections(this.current, this.currentView);
   }
 
   get map(): ClusterMap {
-    return this.now;
+    return this.current;
   }
 
   get view(): RingView {
-    return this.seen;
+    return this.currentView;
   }
 
   get clock(): Clock {
@@ -122,20 +122,20 @@ export class Membership {
 
   /** Whether a node of the map cannot be reached, or refuses this process. */
   isDisconnected(node: string): boolean {
-    return this.ways.get(node)?.client.connected === false;
+    return this.connections.get(node)?.client.connected === false;
   }
 
   followedBy(followers: readonly Follower[]): void {
     this.followers = followers;
   }
 
-  tells(told: readonly Told[]): void {
-    this.told = told;
+  tells(publishers: readonly Told[]): void {
+    this.publishers = publishers;
   }
 
   /** The node that a device is on; undefined for this process's own, unless it is a member. */
   nodeOf(device: number): ClusterNode | undefined {
-    return this.now.nodes.find(({ devices }) => devices.includes(device));
+    return this.current.nodes.find(({ devices }) => devices.includes(device));
   }
 
   addLocal(id: number, device: DeviceService): void {
@@ -150,9 +150,9 @@ export class Membership {
     this.mustLead();
     await this.whileUnchanged(async () => {
       await this.spread(signal);
-      const map = { ...by(this.now), epoch: this.now.epoch + 1 };
+      const map = { ...by(this.current), epoch: this.current.epoch + 1 };
       if (this.shared !== undefined) await this.shared.commit(map);
-      await this.takeUp(map);
+      await this.activate(map);
       await this.spread(signal);
     });
   }
@@ -166,7 +166,7 @@ export class Membership {
   adopt(map: ClusterMap): Promise<void> {
     this.isLed = true;
     return this.whileUnchanged(async () => {
-      if (map.epoch > this.now.epoch) await this.takeUp(map);
+      if (map.epoch > this.current.epoch) await this.activate(map);
     });
   }
 
@@ -179,18 +179,20 @@ export class Membership {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.ways.values()].map(({ client }) => client.close()));
+    await Promise.all([...this.connections.values()].map(({ client }) => client.close()));
   }
 
-  private async takeUp(map: ClusterMap): Promise<void> {
+  private async activate(map: ClusterMap): Promise<void> {
     await this.parts.keep(map);
     const view = viewOf(map);
-    this.takeWays(map, view);
+    this.updateConnections(map, view);
     await Promise.all(this.followers.map((one) => one.follow(view, this.devices, map)));
-    await Promise.all([...this.ways.values()].map(({ client }) => client.announce(map.epoch)));
+    await Promise.all(
+      [...this.connections.values()].map(({ client }) => client.announce(map.epoch)),
+    );
     // Not before: a node that comes in the midst of it is told of the map in force, and would send away all that still goes by the one before.
-    this.now = map;
-    this.seen = view;
+    this.current = map;
+    this.currentView = view;
     this.parts.log.info({ epoch: map.epoch, moving: map.next !== undefined }, 'the ring changed');
   }
 
@@ -200,30 +202,33 @@ export class Membership {
       signal.throwIfAborted();
       this.mustLead();
       const names = new Set<string>();
-      for (const told of this.told) for (const name of await told.tell(this.now)) names.add(name);
-      const missing = this.now.nodes.filter(({ name }) => !names.has(name));
-      this.waitsFor = isCovered(this.now, missing) ? [] : missing.map(({ name }) => name);
+      for (const publishers of this.publishers)
+        for (const name of await publishers.tell(this.current)) names.add(name);
+      const missing = this.current.nodes.filter(({ name }) => !names.has(name));
+      this.waitsFor = isCovered(this.current, missing) ? [] : missing.map(({ name }) => name);
       if (this.waitsFor.length === 0) return;
-      await this.parts.clock.sleep(againMs, signal);
+      await this.parts.clock.sleep(retryMs, signal);
     }
   }
 
-  private takeWays({ nodes, epoch }: ClusterMap, view: RingView): void {
+  private updateConnections({ nodes, epoch }: ClusterMap, view: RingView): void {
     const { local } = this.parts;
-    for (const [name, way] of this.ways) {
+    for (const [name, connection] of this.connections) {
       const node = nodes.find((one) => one.name === name);
-      if (node !== undefined && isSamePlace(node, way.node)) continue;
-      this.ways.delete(name);
-      way.client.close().catch((error: unknown) => this.parts.log.warn({ err: error }, name));
+      if (node !== undefined && isSameAddress(node, connection.node)) continue;
+      this.connections.delete(name);
+      connection.client
+        .close()
+        .catch((error: unknown) => this.parts.log.warn({ err: error }, name));
     }
     this.devices.clear();
     for (const node of nodes) {
       if (node.name === this.member) continue;
-      const way = this.wayTo(node, epoch);
+      const connection = this.connectionTo(node, epoch);
       for (const id of node.devices) {
         if (view.devices[id] === undefined) continue;
-        const device = way.devices.get(id) ?? way.client.device(id);
-        way.devices.set(id, device);
+        const device = connection.devices.get(id) ?? connection.client.device(id);
+        connection.devices.set(id, device);
         this.devices.set(id, device);
       }
     }
@@ -231,29 +236,29 @@ export class Membership {
       if (view.devices[id] !== undefined) this.devices.set(id, device);
   }
 
-  private wayTo(node: ClusterNode, epoch: number): Way {
-    const known = this.ways.get(node.name);
+  private connectionTo(node: ClusterNode, epoch: number): NodeConnection {
+    const known = this.connections.get(node.name);
     if (known !== undefined) return known;
-    const way = { node, client: this.parts.connect(node, epoch), devices: new Map() };
-    this.ways.set(node.name, way);
-    return way;
+    const connection = { node, client: this.parts.connect(node, epoch), devices: new Map() };
+    this.connections.set(node.name, connection);
+    return connection;
   }
 }
 
-function isSamePlace(a: ClusterNode, b: ClusterNode): boolean {
+function isSameAddress(a: ClusterNode, b: ClusterNode): boolean {
   return a.host === b.host && a.port === b.port && a.socket === b.socket;
 }
 
 /** Whether those who did not hear of a map are too few to be a majority of the owners of any partition, by it or by the one before. */
 function isCovered(map: ClusterMap, missing: readonly ClusterNode[]): boolean {
   if (missing.length === 0) return true;
-  const deaf = new Set(missing.flatMap(({ devices }) => devices));
+  const stale = new Set(missing.flatMap(({ devices }) => devices));
   const view = viewOf(map);
   const rings = view instanceof JointRing ? [view.before, view.after] : [view];
   return rings.every((ring) => {
     for (let partition = 0; partition < ring.partitionCount; partition++) {
       const owners = ring.primaries(partition);
-      const unaware = owners.filter(({ id }) => deaf.has(id)).length;
+      const unaware = owners.filter(({ id }) => stale.has(id)).length;
       if (unaware > Math.floor(owners.length / 2)) return false;
     }
     return true;

@@ -28,9 +28,9 @@ export function portOf(base: number, service: Service): number {
 
 /** Where a service of a cloud listens. */
 export const addressOf = (
-  place: { readonly host: string; readonly portBase: number },
+  base: { readonly host: string; readonly portBase: number },
   service: Service,
-) => ({ host: place.host, port: portOf(place.portBase, service) });
+) => ({ host: base.host, port: portOf(base.portBase, service) });
 
 export interface Place {
   readonly portBase: number;

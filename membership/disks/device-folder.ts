@@ -15,20 +15,20 @@ export interface FolderFacts {
 }
 
 export async function examineFolder(path: string, clock: Clock): Promise<FolderFacts> {
-  const found = await unlessLate(clock, answerMsMax, read(path)).catch((cause: unknown) => {
+  const details = await unlessLate(clock, answerMsMax, read(path)).catch((cause: unknown) => {
     const message =
       systemCodeOf(cause) === 'ENOENT'
         ? `The folder ${path} does not exist. Create it, and mount the disk there`
         : `The folder ${path} cannot be read: ${messageOf(cause)}. Mount a working disk there`;
     throw new Failure('missing', 'no-such-folder', message, { cause });
   });
-  if (found !== undefined) return found;
+  if (details !== undefined) return details;
   const message = `The disk of ${path} does not answer. Mount a working disk on another folder, and name that folder`;
   throw new Failure('unreachable', 'disk-error', message);
 }
 
-async function read(given: string): Promise<FolderFacts> {
-  const path = await fs.realpath(given);
+async function read(input: string): Promise<FolderFacts> {
+  const path = await fs.realpath(input);
   const names = (await fs.readdir(path)).filter((name) => name !== 'lost+found');
   const holds = names.includes('device.json') ? 'device' : 'other files';
   return {

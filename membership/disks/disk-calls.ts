@@ -74,8 +74,8 @@ export function diskCalls(parts: DiskCallsParts): MembershipHandlers<'disk-'> {
         return { device };
       }),
     'disk-start': ({ device }) => withDevice(device, (own) => start(parts, own)),
-    'disk-replace': (wish) => withDevice(wish.device, (own) => replace(parts, own, wish)),
-    'disk-accept-loss': (wish, report) => acceptLoss(parts, wish, report),
+    'disk-replace': (request) => withDevice(request.device, (own) => replace(parts, own, request)),
+    'disk-accept-loss': (request, report) => acceptLoss(parts, request, report),
     'disk-check': async ({ device, action, force }) => {
       parts.membership.mustLead();
       if (force === true) return {};
@@ -136,21 +136,21 @@ async function start(parts: DiskCallsParts, own: Own): Promise<MembershipResult<
 async function replace(
   parts: DiskCallsParts,
   own: Own,
-  wish: MembershipArguments<'disk-replace'>,
+  request: MembershipArguments<'disk-replace'>,
 ): Promise<MembershipResult<'disk-replace'>> {
   const { folder, membership, clock, log } = parts;
   const { name } = own;
   const link = folder.path('devices', name);
-  const target = await examineFolder(wish.path ?? link, parts.clock);
+  const target = await examineFolder(request.path ?? link, parts.clock);
   checkEmpty(target, name);
-  const isMoved = wish.path !== undefined && wish.path !== link;
+  const isMoved = request.path !== undefined && request.path !== link;
   if (isMoved) await checkRelink(folder, name, target.path);
   const lines = await deviceLines(parts, (id) => membership.local.has(id));
-  if (wish.allowShared !== true) await checkUnshared(parts, target, { name, lines });
+  if (request.allowShared !== true) await checkUnshared(parts, target, { name, lines });
   await parts.askController('disk-check', {
     device: name,
     action: 'replace',
-    force: wish.force === true,
+    force: request.force === true,
   });
   await close(parts, own);
   const nowUs = clock.nowUs();

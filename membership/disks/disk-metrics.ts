@@ -58,10 +58,10 @@ export function meterDisks(devices: () => Promise<readonly DeviceLine[]>, metric
 
 function infoOf({ disk, lastDisk }: DeviceLine): Sample[] {
   const { mountPoint = '', blockDevice = '', drives = [] } = disk ?? lastDisk ?? {};
-  const place = { mount_point: mountPoint, block_device: blockDevice };
-  if (drives.length === 0) return [[{ ...place, drive: '', model: '', serial: '' }, 1]];
+  const location = { mount_point: mountPoint, block_device: blockDevice };
+  if (drives.length === 0) return [[{ ...location, drive: '', model: '', serial: '' }, 1]];
   return drives.map(({ path, model = '', serial = '' }) => [
-    { ...place, drive: path, model, serial },
+    { ...location, drive: path, model, serial },
     1,
   ]);
 }

@@ -13,8 +13,8 @@ const recordOf = (folder: DataFolder, name: string) => folder.path('ring', 'moun
 const readRecord = (folder: DataFolder, name: string) =>
   ifReadable(fs.readFile(recordOf(folder, name), 'utf8'));
 
-async function locate(given: string): Promise<{ path: string; mountPoint: string } | undefined> {
-  const path = await ifReadable(fs.realpath(given));
+async function locate(input: string): Promise<{ path: string; mountPoint: string } | undefined> {
+  const path = await ifReadable(fs.realpath(input));
   const table = await ifReadable(fs.readFile(mountTablePath, 'utf8'));
   const mount = path === undefined ? undefined : findMount(table ?? '', path);
   return path === undefined || mount === undefined ? undefined : { path, ...mount };

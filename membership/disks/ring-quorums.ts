@@ -24,7 +24,7 @@ export class RingQuorums implements Quorums {
   private readonly answers = new WeakMap<RingView, Map<string, boolean>>();
   /** When each device last reported that it serves. */
   private readonly usableMs = new Map<number, number>();
-  private readonly asked = new Set<number>();
+  private readonly queried = new Set<number>();
   private polledMs = Number.NEGATIVE_INFINITY;
   private pollingSinceMs = 0;
 
@@ -53,7 +53,7 @@ export class RingQuorums implements Quorums {
     if (nowMs - this.polledMs > answerMsMax) this.pollingSinceMs = nowMs;
     if (nowMs - this.polledMs >= pollMs) {
       this.polledMs = nowMs;
-      for (const [id, device] of devices) void this.ask(id, device);
+      for (const [id, device] of devices) void this.query(id, device);
     }
     // The first answers are still on their way.
     if (nowMs - this.pollingSinceMs < pollMs) return undefined;
@@ -63,11 +63,11 @@ export class RingQuorums implements Quorums {
     return view.devices.flatMap((one) => (one === undefined || isUsable(one.id) ? [] : one.id));
   }
 
-  private async ask(id: number, device: DeviceService): Promise<void> {
-    if (this.asked.has(id)) return;
-    this.asked.add(id);
+  private async query(id: number, device: DeviceService): Promise<void> {
+    if (this.queried.has(id)) return;
+    this.queried.add(id);
     const [answer] = await Promise.allSettled([device.status()]);
-    this.asked.delete(id);
+    this.queried.delete(id);
     if (answer.status === 'fulfilled' && servesAll(answer.value))
       this.usableMs.set(id, this.clock.monotonicMs());
     else this.usableMs.delete(id);
@@ -79,11 +79,11 @@ const servesAll = ({ state, refilling, disk }: DeviceStatus): boolean =>
   state === 'ok' && refilling !== true && (disk?.health ?? 'healthy') === 'healthy';
 
 function quorumsSurvive(view: RingView, devices: readonly number[], lost: readonly number[]) {
-  const [own, gone] = [new Set(devices), new Set([...devices, ...lost])];
+  const [own, absent] = [new Set(devices), new Set([...devices, ...lost])];
   for (let partition = 0; partition < view.partitionCount; partition++) {
     const primaries = view.primaries(partition);
     if (!primaries.some(({ id }) => own.has(id))) continue;
-    if (2 * primaries.filter(({ id }) => !gone.has(id)).length <= primaries.length) return false;
+    if (2 * primaries.filter(({ id }) => !absent.has(id)).length <= primaries.length) return false;
   }
   return true;
 }

@@ -11,7 +11,7 @@ import { type DataFolder, writePrivate } from './data-folder.ts';
 import { machineClock } from './machine-clock.ts';
 
 const magic = 'pileus-kept 1';
-const keptBytesMax = 16 * 1024 * 1024;
+const fileBytesMax = 16 * 1024 * 1024;
 const restoredMax = 20;
 const everyMs = 20_000;
 /** File systems tell times apart by some milliseconds only: a file that was written just now may be written again without a sign of it. */
@@ -91,16 +91,16 @@ function list(path: string): string[] {
 }
 
 /** True when it had to be restored. */
-function keepFile(folder: DataFolder, name: string, found: Version | undefined): boolean {
+function keepFile(folder: DataFolder, name: string, current: Version | undefined): boolean {
   const path = folder.path(name);
   const copyPath = folder.path('kept', 'files', name);
-  if (found === undefined) return false;
+  if (current === undefined) return false;
   const copy = readCopy(copyPath);
-  const isSame = copy?.content.equals(found.content) === true;
-  if (isSame && copy?.changed === found.changed) return false;
-  const isRotten = !isSame && copy?.changed === found.changed;
+  const isSame = copy?.content.equals(current.content) === true;
+  if (isSame && copy?.changed === current.changed) return false;
+  const isRotten = !isSame && copy?.changed === current.changed;
   if (isRotten) writePrivate(path, copy.content);
-  const now = isRotten ? readFile(path) : found;
+  const now = isRotten ? readFile(path) : current;
   if (now !== undefined && isSettled(now)) writeCopy(copyPath, now);
   return isRotten;
 }
@@ -120,7 +120,7 @@ function readFile(path: string): Version | undefined {
   }
   try {
     const stat = fs.fstatSync(file, { bigint: true });
-    if (!stat.isFile() || stat.size > keptBytesMax) return undefined;
+    if (!stat.isFile() || stat.size > fileBytesMax) return undefined;
     return { changed: String(stat.mtimeNs), content: fs.readFileSync(file) };
   } finally {
     fs.closeSync(file);
@@ -132,7 +132,7 @@ async function readDeviceFile(path: string): Promise<Version | undefined> {
     const file = await fs.promises.open(path, 'r');
     try {
       const stat = await file.stat({ bigint: true });
-      if (!stat.isFile() || stat.size > keptBytesMax) return undefined;
+      if (!stat.isFile() || stat.size > fileBytesMax) return undefined;
       return { changed: String(stat.mtimeNs), content: await file.readFile() };
     } finally {
       await file.close();

@@ -17,16 +17,16 @@ export interface NewPlace {
 /** `device` is its name, such as `d5`. */
 export function linkDevice(
   folder: DataFolder,
-  { device, ...place }: NewPlace & { readonly device: string },
+  { device, ...location }: NewPlace & { readonly device: string },
 ): void {
-  checkPlace(place);
+  checkPlace(location);
   fs.mkdirSync(folder.path('devices'), { recursive: true });
   const link = folder.path('devices', device);
   if (fs.existsSync(link)) {
     const message = `${link} already exists. Move it away and add the device again`;
     throw new Failure('conflict', 'folder-not-empty', message);
   }
-  fs.symlinkSync(resolve(place.path), link);
+  fs.symlinkSync(resolve(location.path), link);
   syncFolder(folder.path('devices'));
 }
 

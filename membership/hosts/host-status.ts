@@ -45,7 +45,8 @@ export function watchHosts(parts: HostStatusParts): () => Promise<Partial<Contro
         machines.push({ name, up, kind: 'compute', ifLost: forecast ? manual(forecast) : [] });
       else if (own.member !== undefined && forecast !== undefined) {
         machines.push({ name: own.member.name, ifLost: automatic(forecast) });
-        if (forecast.unplaced > 0) notes.push(`if ${own.member.name} failed, ${lack(forecast)}`);
+        if (forecast.unplaced > 0)
+          notes.push(`if ${own.member.name} failed, ${memoryShortage(forecast)}`);
       }
     }
     const reachable = (await parts.memberHosts?.controller.hosts?.reachable()) ?? [];
@@ -83,7 +84,7 @@ function cachedForecasts({ compute, log, clock = systemClock }: HostStatusParts)
 
 const servers = (count: number): string => `${count} server${count === 1 ? '' : 's'}`;
 
-const lack = ({ unplaced, unplacedMib }: HostForecast): string =>
+const memoryShortage = ({ unplaced, unplacedMib }: HostForecast): string =>
   `the other hosts would lack memory for ${servers(unplaced)} (${unplacedMib} MiB)`;
 
 const outage = (text: string, remedy: string): Consequence => ({
@@ -95,20 +96,21 @@ const outage = (text: string, remedy: string): Consequence => ({
 
 function automatic(forecast: HostForecast): Consequence[] {
   const { restarted, waiting, unplaced } = forecast;
-  const found: Consequence[] = [];
+  const consequences: Consequence[] = [];
   if (restarted > 0) {
     const text = `${servers(restarted)} would restart on other machines`;
-    found.push({ subject: 'servers', severity: 'degraded', text });
+    consequences.push({ subject: 'servers', severity: 'degraded', text });
   }
-  if (unplaced > 0) found.push(outage(lack(forecast), 'add memory or a host, or shelve servers'));
+  if (unplaced > 0)
+    consequences.push(outage(memoryShortage(forecast), 'add memory or a host, or shelve servers'));
   if (waiting > 0)
-    found.push(
+    consequences.push(
       outage(
         `${servers(waiting)} with HA_Enabled=False or a local volume would wait for an operator`,
         'unset HA_Enabled, and give their volumes the durability replicated',
       ),
     );
-  return found;
+  return consequences;
 }
 
 function manual({ restarted, waiting, unplaced }: HostForecast): Consequence[] {

@@ -14,7 +14,7 @@ export function metadataRelay(connect: () => Promise<Duplex>, log: Logger) {
       response.end();
     };
     const forward = (socket: Duplex): void => {
-      const asked = httpRequest({
+      const upstream = httpRequest({
         createConnection: () => socket,
         method: request.method,
         path: `${metadataPath}${request.url ?? '/'}`,
@@ -25,13 +25,13 @@ export function metadataRelay(connect: () => Promise<Duplex>, log: Logger) {
           'pileus-address': guest.address,
         },
       });
-      asked.once('response', (answer) => {
+      upstream.once('response', (answer) => {
         response.writeHead(answer.statusCode ?? 502, answer.headers);
         pipeline(answer, response).catch(() => response.destroy());
       });
-      asked.on('error', fail);
+      upstream.on('error', fail);
       // If the guest hangs up, `asked` reports it.
-      pipeline(request, asked).catch(() => asked.destroy());
+      pipeline(request, upstream).catch(() => upstream.destroy());
     };
     connect()
       .then((socket) => {

@@ -42,11 +42,11 @@ export const hostNames = (count: number): string[] =>
   Array.from({ length: count }, (_, at) => hostname() + (at === 0 ? '' : `-${at + 1}`));
 
 /** The address at this place of the range, with its prefix length. */
-export function tunnelAddress(range: string, place: number): string {
+export function tunnelAddress(range: string, index: number): string {
   const [first = '', bits = '24'] = range.split('/');
-  const number = first.split('.').reduce((sum, part) => sum * 256 + Number(part), 0) + place;
+  const number = first.split('.').reduce((sum, part) => sum * 256 + Number(part), 0) + index;
   const parts = [24, 16, 8, 0].map((shift) => Math.floor(number / 2 ** shift) % 256);
-  if (place >= 2 ** (32 - Number(bits)) - 1)
+  if (index >= 2 ** (32 - Number(bits)) - 1)
     throw new Failure(
       'busy',
       'tunnel-range-full',
@@ -61,8 +61,8 @@ export function tunnelAddress(range: string, place: number): string {
 /** The next one that no host has. */
 export function freeTunnel(range: string, hosts: readonly Member[]): string {
   const taken = new Set(hosts.map(({ tunnel }) => tunnel));
-  for (let place = 2; ; place++) {
-    const address = tunnelAddress(range, place);
+  for (let index = 2; ; index++) {
+    const address = tunnelAddress(range, index);
     if (!taken.has(address)) return address;
   }
 }

@@ -112,8 +112,8 @@ export class HostSessions {
     const { RemoteHypervisor, directMigration } = await import('#compute-hooks');
     // One that comes again before it was noticed that it had gone takes its own place.
     this.joined.get(name)?.leave();
-    const asking = new Asking(socket, { clock: this.parts.context.clock });
-    const hello = await asking.call('hello', {
+    const client = new Asking(socket, { clock: this.parts.context.clock });
+    const hello = await client.call('hello', {
       ...(await members?.greeting()),
       ...(own && { identity: { name, tunnel, tag: own.tag } }),
     });
@@ -125,52 +125,52 @@ export class HostSessions {
       );
     const mismatch = own
       ? undefined
-      : releaseMismatch(`Compute host ${name}`, await hostRelease(hello, asking));
+      : releaseMismatch(`Compute host ${name}`, await hostRelease(hello, client));
     if (mismatch !== undefined) {
       // Its connections for disks and networks are still served, so its guests keep running.
       if (!this.refused.has(name)) context.log.error({ host: name }, mismatch.message);
       this.refused.set(name, mismatch.message);
-      return asking.close();
+      return client.close();
     }
     this.refused.delete(name);
     const leaveNetwork = networks.hosts.join({
       hostname: name,
-      asking,
+      asking: client,
       address: tunnel.split('/')[0],
       gateway: own && (() => networks.hostAddress()),
     });
-    void asking.ended.then(leaveNetwork);
-    const hypervisor = new RemoteHypervisor(asking, { clock: context.clock, log: context.log });
+    void client.ended.then(leaveNetwork);
+    const hypervisor = new RemoteHypervisor(client, { clock: context.clock, log: context.log });
     const network = networks.hosts.get(name);
     const leaveCompute = await compute.join({
       name,
       hypervisor,
       space,
-      direct: own?.member && directMigration(asking, own.member.name),
+      direct: own?.member && directMigration(client, own.member.name),
       zone: own?.member?.availabilityZone,
       ...(own && {
-        hasShutDown: async (id) => (await asking.call('has-shut-down', { id })) === true,
+        hasShutDown: async (id) => (await client.call('has-shut-down', { id })) === true,
       }),
       nbdSocketPath: hello.nbdSocketPath,
       ...(network === undefined ? {} : { network }),
     });
     const member = {
-      asking,
+      asking: client,
       isMember: own !== undefined,
       sinceUs: this.parts.context.clock.nowUs(),
       leave: () => {
         if (this.joined.get(name) === member) this.joined.delete(name);
         leaveCompute();
         leaveNetwork();
-        asking.close();
+        client.close();
       },
     };
     this.joined.set(name, member);
     // A member reports its background work as a node.
-    if (own === undefined) void this.work.follow(name, asking);
+    if (own === undefined) void this.work.follow(name, client);
     else void this.announceMembers();
     context.log.info({ host: name }, 'a compute host has joined');
-    void asking.ended.then(() => {
+    void client.ended.then(() => {
       context.log.warn({ host: name }, 'a compute host is unreachable');
       member.leave();
     });
@@ -218,10 +218,10 @@ export class HostSessions {
 }
 
 /** Hosts up to release 0.3 report no version. Of those, only 0.3 serves `failing-work`. */
-async function hostRelease(hello: ProgramIdentity, asking: Asking): Promise<string> {
+async function hostRelease(hello: ProgramIdentity, client: Asking): Promise<string> {
   if (hello.version !== undefined) return releaseOf(hello);
   try {
-    await asking.call('failing-work', {});
+    await client.call('failing-work', {});
     return lastUnnumberedRelease;
   } catch (error) {
     if (isFailure(error) && error.code === 'no-such-call') return releaseOf(hello);

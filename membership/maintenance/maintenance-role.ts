@@ -30,7 +30,7 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
     },
   });
   member.addControllerCalls({
-    'maintenance-start': (wanted) => turn.within(() => maintenance.start(wanted)),
+    'maintenance-start': (request) => turn.within(() => maintenance.start(request)),
     'maintenance-show': async ({ name }) => maintenance.show(name),
     'maintenance-end': ({ name }) => turn.within(() => maintenance.end(name)),
     'upgrade-status': async () => upgrade.report(),

@@ -22,9 +22,9 @@ export class Maintenance {
   }
 
   /** May be repeated. A machine that is down already is always accepted. */
-  async start(wanted: MembershipArguments<'maintenance-start'>): Promise<MaintenanceLine> {
+  async start(request: MembershipArguments<'maintenance-start'>): Promise<MaintenanceLine> {
     const { member } = this;
-    const { name, leaveServers = false } = wanted;
+    const { name, leaveServers = false } = request;
     const known = findMaintenance(member.shared);
     const { kind, state } = getMachine(await member.status(), name);
     const entry: MaintenanceEntry = {
@@ -32,7 +32,7 @@ export class Maintenance {
       kind,
       state: 'entering',
       since: known?.since ?? new Date(member.context.clock.nowUs() / 1000).toISOString(),
-      reason: wanted.reason ?? known?.reason ?? null,
+      reason: request.reason ?? known?.reason ?? null,
       leaveServers: leaveServers || state === 'down',
     };
     if (known?.machine !== name) {
@@ -51,7 +51,7 @@ export class Maintenance {
 
   async end(name: string): Promise<void> {
     const { shared, context } = this.member;
-    await this.askHost(this.get(name), 'enable');
+    await this.callHost(this.get(name), 'enable');
     await shared.set(maintenanceKey, undefined);
     context.log.info({ machine: name }, 'maintenance ended');
   }
@@ -105,7 +105,7 @@ export class Maintenance {
       'Retry when pileus status shows that the cloud survives its loss',
     );
     if (!entry.leaveServers)
-      refuse(await this.askHost(entry, 'plan'), 'Correct that, or add --leave-servers');
+      refuse(await this.callHost(entry, 'plan'), 'Correct that, or add --leave-servers');
   }
 
   /** The controller moves first, since that would interrupt migrations. */
@@ -113,13 +113,13 @@ export class Maintenance {
     const { member } = this;
     const roles = await handOver(member, entry.machine);
     if (roles.length > 0) return roles;
-    const servers = await this.askHost(entry, entry.leaveServers ? 'disable' : 'migrate');
+    const servers = await this.callHost(entry, entry.leaveServers ? 'disable' : 'migrate');
     if (servers.length > 0) return servers;
     const isDown = getMachine(await member.status(), entry.machine).state === 'down';
     return isDown ? [] : whyNeeded(member, entry.machine);
   }
 
-  private async askHost(
+  private async callHost(
     { machine: name, kind }: MaintenanceEntry,
     action: MembershipArguments<'maintain-host'>['action'],
   ): Promise<readonly string[]> {

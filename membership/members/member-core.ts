@@ -82,8 +82,8 @@ export class MemberCore {
       timeoutMs: settings.memberTimeoutMs,
       transport,
       wasRemoved: (id) => wasRemoved(this.record.value, id),
-      answer: (asker) => this.answer(asker),
-      heard: (member, heartbeat, sentMs) => this.heard(member, heartbeat, sentMs),
+      answer: (caller) => this.answer(caller),
+      heard: (member, heartbeat, sentMs) => this.onHeartbeat(member, heartbeat, sentMs),
     });
     this.record = new ReplicatedRecord<ClusterRecord>({
       self: self.name,
@@ -164,14 +164,14 @@ export class MemberCore {
     return outcome === 'done';
   }
 
-  private answer(asker: string | undefined): Heartbeat {
+  private answer(caller: string | undefined): Heartbeat {
     const { term, serial } = this.record.state.committed;
     const { value: _value, ...accepted } = this.record.state.accepted;
     return {
       accepted,
-      isMember: asker !== undefined,
+      isMember: caller !== undefined,
       record: { term, serial },
-      identity: this.identity.replica.answer(asker),
+      identity: this.identity.replica.answer(caller),
       epoch: this.membership.map.epoch,
       isLeading: this.record.isLeading,
       version,
@@ -179,7 +179,7 @@ export class MemberCore {
     };
   }
 
-  private heard(member: string, heartbeat: Heartbeat, sentMs: number): void {
+  private onHeartbeat(member: string, heartbeat: Heartbeat, sentMs: number): void {
     const { committed } = this.record.state;
     // Otherwise every member would send the whole record to each one that is a moment behind.
     const teaches =

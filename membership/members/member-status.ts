@@ -57,13 +57,13 @@ export class MemberStatus {
 
   async whole(): Promise<CloudStatus> {
     const { core, compose, supervisor, endpoints } = this.parts;
-    const asked = this.ofController();
-    let status = await unlessLate(this.parts.core.clock, hedgeMs, asked);
+    const remote = this.ofController();
+    let status = await unlessLate(this.parts.core.clock, hedgeMs, remote);
     if (status === undefined) {
       const own = await compose();
       const isDown = own.machines.some(({ controller, state }) => controller && state === 'down');
       if (core.record.isLeading) return { ...own, endpoints: endpoints() };
-      status = isDown ? own : ((await asked) ?? own);
+      status = isDown ? own : ((await remote) ?? own);
     }
     const { pid, restarts } = supervisor;
     return {
@@ -116,10 +116,10 @@ export class MemberStatus {
     }
   }
 
-  private async gather<T>(ask: (peer: StatusCalls) => Promise<T>): Promise<T[]> {
+  private async gather<T>(call: (peer: StatusCalls) => Promise<T>): Promise<T[]> {
     const { mesh } = this.parts.core;
     const answers = await mesh.gather('status', (peer: StatusCalls) =>
-      unlessLate(this.parts.core.clock, remoteWaitMs, ask(peer)),
+      unlessLate(this.parts.core.clock, remoteWaitMs, call(peer)),
     );
     return [...answers.values()].filter((answer) => answer !== undefined);
   }

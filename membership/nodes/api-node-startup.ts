@@ -9,7 +9,7 @@ import type { ClusterMap } from '../cluster-map.ts';
 const controllerMsMax = 10_000;
 
 export class ApiNodeStartup {
-  private readonly heard = Promise.withResolvers<void>();
+  private readonly contacted = Promise.withResolvers<void>();
   private readonly open = Promise.withResolvers<void>();
   private readonly adopt: (map: ClusterMap) => Promise<number>;
   private adopting: Promise<unknown> = Promise.resolve();
@@ -21,7 +21,7 @@ export class ApiNodeStartup {
 
   /** Resolves when it may open: by the map in force, or by the one that it knows when nobody tells. */
   async begin(clock: Clock): Promise<void> {
-    await unlessLate(clock, controllerMsMax, this.heard.promise);
+    await unlessLate(clock, controllerMsMax, this.contacted.promise);
     this.isOpening = true;
     await this.adopting;
   }
@@ -35,12 +35,12 @@ export class ApiNodeStartup {
     const adopted = this.adopt(map);
     this.adopting = adopted.catch(() => undefined);
     const epoch = await adopted;
-    this.heard.resolve();
+    this.contacted.resolve();
     return epoch;
   }
 
   /** The controller is not there. */
   unheard(): void {
-    this.heard.resolve();
+    this.contacted.resolve();
   }
 }

@@ -38,8 +38,12 @@ export class Invitations {
   }
 
   check(secret: string, address: string): void {
-    const found = this.all().find(({ secretHash }) => secretHash === hashOf(secret));
-    if (found !== undefined && new Set([...found.usedBy, address]).size <= found.machines) return;
+    const invitation = this.all().find(({ secretHash }) => secretHash === hashOf(secret));
+    if (
+      invitation !== undefined &&
+      new Set([...invitation.usedBy, address]).size <= invitation.machines
+    )
+      return;
     const message = 'The join token has expired or is used up. Create another with `pileus invite`';
     throw new Failure('denied', 'not-admitted', message);
   }

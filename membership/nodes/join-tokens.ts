@@ -55,10 +55,10 @@ export class JoinTokens {
   /** Whom the secret was made for; it is worth nothing from here on. */
   use(secret: string): Invited | undefined {
     const tokens = this.all();
-    const found = tokens.find(({ secretHash }) => secretHash === hashOf(secret));
-    if (found === undefined) return undefined;
-    this.save(tokens.filter((token) => token !== found));
-    return found;
+    const match = tokens.find(({ secretHash }) => secretHash === hashOf(secret));
+    if (match === undefined) return undefined;
+    this.save(tokens.filter((token) => token !== match));
+    return match;
   }
 
   private all(): Token[] {

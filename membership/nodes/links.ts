@@ -62,8 +62,8 @@ export class Links implements Told {
   async welcome(socket: TLSSocket): Promise<void> {
     // The node tries the next member.
     if (this.membership.isMember && this.membership.isFollower) return void socket.destroy();
-    const asking = new Asking(socket, { clock: this.membership.clock });
-    const hello = await asking.call('hello', { version, abilities });
+    const client = new Asking(socket, { clock: this.membership.clock });
+    const hello = await client.call('hello', { version, abilities });
     if (!Value.Check(Hello, hello)) {
       const message =
         'A node sent an invalid handshake. Check that all nodes run compatible releases';
@@ -73,22 +73,22 @@ export class Links implements Told {
     this.check(hello, socket);
     const mismatch = releaseMismatch(`Node ${name}`, releaseOf(hello));
     if (mismatch !== undefined) {
-      asking.close();
+      client.close();
       return await this.refuse(hello, mismatch);
     }
     this.refused.delete(name);
     this.links.get(name)?.asking.close();
     const sinceUs = this.membership.clock.nowUs();
-    const link: Link = { abilities: [], ...hello, sinceUs, asking, epoch: 0 };
+    const link: Link = { abilities: [], ...hello, sinceUs, asking: client, epoch: 0 };
     this.links.set(name, link);
     this.reported.set(name, link.abilities);
     this.log.info({ node: name, version: hello.version }, 'a node has joined');
-    void asking.ended.then(() => {
+    void client.ended.then(() => {
       if (this.links.get(name) === link) this.links.delete(name);
       this.log.warn({ node: name }, 'a node is unreachable');
     });
-    void this.work.follow(name, asking);
-    await this.tellOne(name, link, this.membership.map);
+    void this.work.follow(name, client);
+    await this.sendMap(name, link, this.membership.map);
   }
 
   /** API nodes first: storage nodes reject clients with an older map. */
@@ -98,7 +98,7 @@ export class Links implements Told {
       const these = [...this.links].filter(([, link]) => link.role === role);
       await Promise.all(
         these.map(async ([name, link]) => {
-          if (await this.tellOne(name, link, map)) names.add(name);
+          if (await this.sendMap(name, link, map)) names.add(name);
         }),
       );
     }
@@ -160,7 +160,7 @@ export class Links implements Told {
     for (const { asking } of this.links.values()) asking.close();
   }
 
-  private async tellOne(name: string, link: Link, map: ClusterMap): Promise<boolean> {
+  private async sendMap(name: string, link: Link, map: ClusterMap): Promise<boolean> {
     if (link.epoch >= map.epoch) return true;
     const signal = AbortSignal.timeout(mapMsMax);
     try {

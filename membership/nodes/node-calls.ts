@@ -113,8 +113,8 @@ function lineOf({ name, host, port, devices }: ClusterNode, { links }: NodeCalls
 /** The machine's end serves `joining` and `welcome`; the token is used up before anything is given for it. */
 export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<void> {
   const { folder, random, clusterId, membership, change } = parts;
-  const asking = new Asking(socket, { clock: membership.clock });
-  const joining = await asking.call('joining', {});
+  const client = new Asking(socket, { clock: membership.clock });
+  const joining = await client.call('joining', {});
   if (!Value.Check(Joining, joining))
     throw new Failure(
       'invalid',
@@ -123,7 +123,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
     );
   const { host, port } = joining;
   const refuse = async (why: string): Promise<never> => {
-    await asking.call('refused', { why });
+    await client.call('refused', { why });
     throw new Failure('denied', 'not-admitted', why);
   };
   if (!acceptsVersion(joining.version))
@@ -152,7 +152,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   });
   const devices = parts.deviceIds.give(membership.map, joining.devices);
   await parts.shareFiles();
-  await asking.call('welcome', {
+  await client.call('welcome', {
     clusterId,
     name,
     devices,
@@ -169,5 +169,5 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
     (map) => ({ ...map, nodes: [...map.nodes, node], ring: withDevices(map.ring, inRing) }),
     new AbortController().signal,
   );
-  asking.close();
+  client.close();
 }

@@ -40,7 +40,7 @@ export interface NodeLinkParts {
   refused(mismatch: Failure): void;
 }
 
-const againMs = 1000;
+const retryMs = 1000;
 const connectMsMax = 5000;
 
 export function stayLinked(parts: NodeLinkParts, opened: Undo): void {
@@ -78,7 +78,7 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
     const controller = controllers[turn % controllers.length];
     if (controller === undefined) return;
     try {
-      const socket = await joined(controller, { tls: parts.tls, clock }, signal);
+      const socket = await connectToController(controller, { tls: parts.tls, clock }, signal);
       const serving = serveCalls(socket, calls, { clock, log });
       const end = () => serving.close();
       signal.addEventListener('abort', end, { once: true });
@@ -92,11 +92,11 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
       log.error(mismatch.message);
       return parts.refused(mismatch);
     }
-    await clock.sleep(againMs, signal).catch(() => undefined);
+    await clock.sleep(retryMs, signal).catch(() => undefined);
   }
 }
 
-function joined(
+function connectToController(
   controller: ClusterPort,
   { tls, clock }: { tls: TlsIdentity; clock: Clock },
   signal: AbortSignal,

@@ -134,9 +134,9 @@ async function writeCertificates(parts: CertificatesFor, random: Random): Promis
   const authority = await createAuthority({ cluster, clock: machineClock, random });
   // The controller lets in who has a certificate of this CA, and gives new ones.
   fs.mkdirSync(join(folder, 'front', 'secrets'), { recursive: true, mode: 0o700 });
-  for (const place of ['secrets', 'front/secrets']) {
-    writePrivate(join(folder, place, 'authority.pem'), authority.certificate);
-    writePrivate(join(folder, place, 'authority.key'), authority.key);
+  for (const secrets of ['secrets', 'front/secrets']) {
+    writePrivate(join(folder, secrets, 'authority.pem'), authority.certificate);
+    writePrivate(join(folder, secrets, 'authority.key'), authority.key);
   }
   for (const { name, host } of named) {
     const issued = await issueCertificate({

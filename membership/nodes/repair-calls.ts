@@ -18,16 +18,16 @@ export function repairingNodes(
   const cannotReach = view.devices.flatMap((one) => (one && !served.has(one.id) ? [one.id] : []));
   return map.nodes.flatMap(({ name, devices }) => {
     if (!links.hasAbility(name, 'repair')) return [];
-    const ask =
+    const remote =
       <Reply extends TSchema>(method: Method, { reply }: { readonly reply: Reply }) =>
       async (request: unknown) =>
         parse(reply, await links.call(name, `repair-${method}`, request), method);
     const service: RepairService = {
-      report: ask('report', repairSchemas.report),
-      replicaDigests: ask('replicaDigests', repairSchemas.replicaDigests),
-      fragmentDigests: ask('fragmentDigests', repairSchemas.fragmentDigests),
-      run: ask('run', repairSchemas.run),
-      cancel: ask('cancel', repairSchemas.cancel),
+      report: remote('report', repairSchemas.report),
+      replicaDigests: remote('replicaDigests', repairSchemas.replicaDigests),
+      fragmentDigests: remote('fragmentDigests', repairSchemas.fragmentDigests),
+      run: remote('run', repairSchemas.run),
+      cancel: remote('cancel', repairSchemas.cancel),
     };
     return [{ name, devices, service, cannotReach }];
   });

@@ -60,13 +60,13 @@ export function withMember(
 }
 
 export function withoutMembers(record: ClusterRecord, names: readonly string[]): ClusterRecord {
-  const gone = activeMembers(record).filter(({ name }) => names.includes(name));
+  const departed = activeMembers(record).filter(({ name }) => names.includes(name));
   const members = record.members.filter(({ name }) => !names.includes(name));
   const former = [
     ...(record.former ?? []),
-    ...gone.map(({ id, processName }) => ({ id, processName })),
+    ...departed.map(({ id, processName }) => ({ id, processName })),
   ];
-  return { ...record, members, former, removed: [...record.removed, ...gone] };
+  return { ...record, members, former, removed: [...record.removed, ...departed] };
 }
 
 export const wasRemoved = ({ former = [] }: ClusterRecord, id: string): boolean =>

@@ -24,8 +24,10 @@ const gib = 2 ** 30;
 /** Undefined if these machines have too few devices for all replicas, or for a spare that may fail. */
 export function formRing(options: FormOptions): Ring | undefined {
   const { ring, goal, members, leaving } = options;
-  const kept = goal.devices.flatMap((one) => (one === undefined || leaving.has(one.id) ? [] : one));
-  const devices = weighted(options, kept);
+  const remaining = goal.devices.flatMap((one) =>
+    one === undefined || leaving.has(one.id) ? [] : one,
+  );
+  const devices = weighted(options, remaining);
   const used = devices.filter(({ weight }) => weight > 0);
   const machines = new Set(used.map(machineOf)).size;
   const replicas =
@@ -45,10 +47,13 @@ const owns = (member: MemberEntry | undefined, id: number) =>
 const sumOf = (numbers: readonly number[]) => numbers.reduce((sum, one) => sum + one, 0);
 
 /** A weight is a size in GiB. Where an operator has chosen other weights, new devices get the same weight per byte. */
-function weighted({ members, portOf }: FormOptions, kept: readonly RingDevice[]): RingDevice[] {
-  const devices = new Map(kept.map((device) => [device.id, device]));
+function weighted(
+  { members, portOf }: FormOptions,
+  remaining: readonly RingDevice[],
+): RingDevice[] {
+  const devices = new Map(remaining.map((device) => [device.id, device]));
   const weightOf = ({ id }: { readonly id: number }) => devices.get(id)?.weight ?? 0;
-  const hasStorageNodes = kept.some(({ id }) => !members.some((member) => owns(member, id)));
+  const hasStorageNodes = remaining.some(({ id }) => !members.some((member) => owns(member, id)));
   const models = members
     .flatMap((member) => (member.isPlaced || hasStorageNodes ? member.devices : []))
     .filter((one) => weightOf(one) > 0);
@@ -57,12 +62,12 @@ function weighted({ members, portOf }: FormOptions, kept: readonly RingDevice[])
   for (const member of members.filter(({ isPlaced }) => !isPlaced)) {
     const { host: ip, region, zone } = member;
     const port = portOf(member);
-    const place = { region, zone, ip, port, replicationIp: ip, replicationPort: port };
+    const location = { region, zone, ip, port, replicationIp: ip, replicationPort: port };
     for (const { id, sizeBytes } of member.devices) {
       const known = devices.get(id);
-      const isKept = known !== undefined && (hasStorageNodes || known.weight === 0);
-      const weight = isKept ? known.weight : Number((sizeBytes * perByte).toPrecision(4));
-      devices.set(id, { id, device: deviceName(id), meta: known?.meta ?? '', weight, ...place });
+      const keepsWeight = known !== undefined && (hasStorageNodes || known.weight === 0);
+      const weight = keepsWeight ? known.weight : Number((sizeBytes * perByte).toPrecision(4));
+      devices.set(id, { id, device: deviceName(id), meta: known?.meta ?? '', weight, ...location });
     }
   }
   return [...devices.values()];

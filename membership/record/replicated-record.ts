@@ -93,11 +93,11 @@ export class ReplicatedRecord<Value> {
 
   readonly calls: RecordCalls<Value> = {
     promise: async (ballot) => {
-      await this.hear(ballot);
+      await this.raisePromise(ballot);
       return this.state;
     },
     accept: async (entry) => {
-      await this.hear(entry);
+      await this.raisePromise(entry);
       if (isTransition(entry) && entry.controller !== this.parts.self)
         await this.parts.catchUp(entry.controller);
       return this.betweenSaves(async () => {
@@ -132,11 +132,11 @@ export class ReplicatedRecord<Value> {
     return this.turns.within(async () => {
       const ballot = { term, controller: this.parts.self };
       this.led = undefined;
-      await this.hear(ballot);
+      await this.raisePromise(ballot);
       this.checkPromised(ballot);
-      const states = await this.askOthers(this.state.accepted, (peer) => peer.promise(ballot));
+      const states = await this.callOthers(this.state.accepted, (peer) => peer.promise(ballot));
       for (const { promised, committed } of states.values()) {
-        await this.hear(promised);
+        await this.raisePromise(promised);
         await this.calls.learn(committed);
       }
       this.checkPromised(ballot);
@@ -204,30 +204,30 @@ export class ReplicatedRecord<Value> {
     // Here first, so that a restarted controller never gives one serial to two entries.
     const own = await this.calls.accept(entry);
     this.checkPromised(entry);
-    const promises = await this.askOthers(entry, (peer) => peer.accept(entry));
+    const promises = await this.callOthers(entry, (peer) => peer.accept(entry));
     promises.set(this.parts.self, own);
-    for (const promised of promises.values()) await this.hear(promised);
+    for (const promised of promises.values()) await this.raisePromise(promised);
     this.checkPromised(entry);
     checkQuorum(entry, entry, (name) => promises.get(name));
     await this.calls.learn(entry);
-    await this.askOthers(entry, (peer) => peer.learn(entry));
+    await this.callOthers(entry, (peer) => peer.learn(entry));
   }
 
   /** The answers of the members that gave one. */
-  private async askOthers<Answer>(
+  private async callOthers<Answer>(
     { value, formerVoters }: Entry<Value>,
-    ask: (peer: RecordCalls<Value>) => Promise<Answer>,
+    call: (peer: RecordCalls<Value>) => Promise<Answer>,
   ): Promise<Map<string, Answer>> {
     const names = new Set([...this.parts.membersOf(value), ...formerVoters]);
     names.delete(this.parts.self);
     const answers = new Map<string, Answer>();
     await Promise.allSettled(
-      [...names].map(async (name) => answers.set(name, await ask(this.parts.peer(name)))),
+      [...names].map(async (name) => answers.set(name, await call(this.parts.peer(name)))),
     );
     return answers;
   }
 
-  private hear({ term, controller }: Ballot): Promise<void> {
+  private raisePromise({ term, controller }: Ballot): Promise<void> {
     return this.betweenSaves(async () => {
       if (term <= this.state.promised.term) return;
       await this.store({ promised: { term, controller } });

@@ -30,7 +30,7 @@ export interface RingCallsParts {
 
 export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
   const { change } = parts;
-  const told = () => change.progress();
+  const progress = () => change.progress();
   return {
     'ring-plan': async (args) => (await planned(parts, args)).plan,
     'ring-apply': async (args) => {
@@ -38,19 +38,19 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
       change.begin(target, plan.bytes);
       return plan;
     },
-    'ring-status': async () => told(),
+    'ring-status': async () => progress(),
     'ring-pause': async () => {
       change.pause();
-      return told();
+      return progress();
     },
     'ring-resume': async () => {
       change.resume();
-      return told();
+      return progress();
     },
     'ring-undo': async () => {
       await checkWidth(parts, change.origin());
       change.undo();
-      return told();
+      return progress();
     },
     'ring-add-device': async (args) => addDevice(parts, args),
   };
@@ -63,12 +63,12 @@ export const ringChangeRunning = (): Failure =>
     'A ring change is in progress. Wait until pileus ring status shows that it has finished',
   );
 
-async function planned(parts: RingCallsParts, wish: RingChangeRequest) {
+async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const { membership, change, replicator, partitionsMax } = parts;
   if (change.isRunning) throw ringChangeRunning();
   const { ring, members, nodes } = membership.map;
   const first = nodes.find(({ name }) => name === members?.[0]?.name);
-  const target = targetOf(ring, wish, first && machineOf({ ip: first.host, port: first.port }));
+  const target = targetOf(ring, request, first && machineOf({ ip: first.host, port: first.port }));
   const policiesUnusable = await checkWidth(parts, target);
   const plan = await planRing({
     policiesUnusable,
@@ -76,7 +76,7 @@ async function planned(parts: RingCallsParts, wish: RingChangeRequest) {
     target,
     replicator,
     partitionsMax,
-    bytesPerSecond: wish.bytesPerSecond ?? parts.bytesPerSecond,
+    bytesPerSecond: request.bytesPerSecond ?? parts.bytesPerSecond,
     nodeOf: (device) => nodeName(membership, device),
     unwell: await findUnhealthy(membership.devices),
   });
@@ -96,7 +96,7 @@ async function checkWidth(
 /** A device with no weight yet: it holds nothing until a change gives it something. */
 async function addDevice(
   { folder, membership, deviceIds, openDevice, change }: RingCallsParts,
-  { path, mounted = false, ...wish }: MembershipArguments<'ring-add-device'>,
+  { path, mounted = false, ...request }: MembershipArguments<'ring-add-device'>,
 ): Promise<{ readonly device: string }> {
   if (openDevice === undefined)
     throw new Failure(
@@ -115,7 +115,7 @@ async function addDevice(
   const like = ring.devices.find((one) => one !== undefined && membership.local.has(one.id));
   const { ip = '127.0.0.1', port = 6200 } = like ?? {};
   const unusedZone = Math.max(...ring.devices.map((one) => one?.zone ?? 0)) + 1;
-  const { zone = unusedZone, region = like?.region ?? 1 } = wish;
+  const { zone = unusedZone, region = like?.region ?? 1 } = request;
   const added = { id, region, zone, ip, port, device, weight: 0, meta: '' };
   await membership.change(
     (map) => ({ ...map, ring: withDevices(map.ring, [newDevice(added)]) }),

@@ -140,20 +140,20 @@ export class RingChange {
   }
 
   pause(): void {
-    this.save({ ...this.under(), paused: true });
+    this.save({ ...this.activeChange(), paused: true });
   }
 
   resume(): void {
-    this.save({ ...this.under(), paused: false });
+    this.save({ ...this.activeChange(), paused: false });
   }
 
   /** The ring that `undo` leads back to. */
   origin(): Ring {
-    return ringIn(this.under().from);
+    return ringIn(this.activeChange().from);
   }
 
   undo(): void {
-    const change = this.under();
+    const change = this.activeChange();
     const { ring, next } = this.parts.membership.map;
     const { partitionsMax = this.parts.partitionsMax } = change;
     // The wave that runs comes to its end first.
@@ -184,7 +184,7 @@ export class RingChange {
     };
   }
 
-  private under(): ChangeFile {
+  private activeChange(): ChangeFile {
     const { change } = this;
     this.parts.membership.mustLead();
     if (change === undefined || !['running', 'undoing'].includes(change.state)) {

@@ -30,17 +30,17 @@ export interface PlanParts {
 }
 
 /** The ring that is wanted, with as little moved as that allows. `majorityOn` is the first member, in a cluster of members: see `buildClusterRing`. */
-export function targetOf(ring: Ring, wish: RingChangeRequest, majorityOn?: string): Ring {
+export function targetOf(ring: Ring, request: RingChangeRequest, majorityOn?: string): Ring {
   const present = ring.devices.filter((device) => device !== undefined);
-  for (const name of [...Object.keys(wish.weights), ...wish.remove])
+  for (const name of [...Object.keys(request.weights), ...request.remove])
     if (!present.some(({ device }) => device === name)) {
       const message = `The ring has no device ${name}. List devices with \`pileus status\``;
       throw new Failure('missing', 'no-such-device', message);
     }
   const devices: RingDevice[] = present
-    .filter(({ device }) => !wish.remove.includes(device))
-    .map((device) => ({ ...device, weight: wish.weights[device.device] ?? device.weight }));
-  const replicas = wish.replicas ?? ring.replicaCount;
+    .filter(({ device }) => !request.remove.includes(device))
+    .map((device) => ({ ...device, weight: request.weights[device.device] ?? device.weight }));
+  const replicas = request.replicas ?? ring.replicaCount;
   const filled = devices.filter(({ weight }) => weight > 0).length;
   if (filled < replicas) {
     const message = 'Each replica needs its own device. Add devices or lower the replica count';
@@ -49,7 +49,7 @@ export function targetOf(ring: Ring, wish: RingChangeRequest, majorityOn?: strin
     });
   }
   const { partPower } = ring;
-  const { overload = majorityOn === undefined ? 0 : memberOverload } = wish;
+  const { overload = majorityOn === undefined ? 0 : memberOverload } = request;
   const spec = { partPower, replicas, overload, minPartHours: 0, seed: 0, devices };
   return buildClusterRing(spec, ring, { majorityOn });
 }

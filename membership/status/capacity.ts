@@ -30,7 +30,9 @@ export function capacityOf(
     freeBytes: Math.min(...group.map(({ freeBytes }) => freeBytes)),
     share: sumOf(group.map(({ share }) => share)),
   }));
-  const room = fileSystems.flatMap(({ freeBytes, share }) => (share > 0 ? freeBytes / share : []));
+  const capacities = fileSystems.flatMap(({ freeBytes, share }) =>
+    share > 0 ? freeBytes / share : [],
+  );
   const complete = living.filter(({ share, refilled }) => share > 0 && refilled === undefined);
   const copies = sumOf(complete.map(({ share }) => share));
   return {
@@ -38,7 +40,7 @@ export function capacityOf(
     rawFreeBytes: sumOf(fileSystems.map(({ freeBytes }) => freeBytes)),
     usedBytes:
       copies === 0 ? 0 : Math.round(sumOf(complete.map(({ usedBytes }) => usedBytes)) / copies),
-    freeBytes: room.length === 0 ? 0 : Math.floor(Math.min(...room)),
+    freeBytes: capacities.length === 0 ? 0 : Math.floor(Math.min(...capacities)),
     sharedFileSystems,
   };
 }

@@ -56,12 +56,12 @@ export function deviceProblems(
 /** Tells the disk from the others in its machine. `/health` shows it only to trusted callers. */
 export function locationOf({ disk, lastDisk }: Pick<DeviceLine, 'disk' | 'lastDisk'>): string {
   const { blockDevice, mountPoint, drives = [] } = disk ?? lastDisk ?? {};
-  const facts = [
+  const details = [
     ...(blockDevice === undefined ? [] : [blockDevice]),
     ...drives.flatMap(({ serial }) => (serial === undefined ? [] : `serial ${serial}`)),
     ...(mountPoint === undefined ? [] : [`mounted on ${mountPoint}`]),
   ];
-  return facts.length === 0 ? '' : ` (${facts.join(', ')})`;
+  return details.length === 0 ? '' : ` (${details.join(', ')})`;
 }
 
 function problemsOf(device: DeviceLine, setting: Setting): DeviceProblem[] {
@@ -96,9 +96,9 @@ function stateProblems(device: DeviceLine, setting: Setting): DeviceProblem[] {
   const { name, condition, state } = device;
   const { there } = setting;
   const location = locationOf(device);
-  const found = device.error ?? device.notice;
+  const reported = device.error ?? device.notice;
   // The device's own remedy knows nothing of the cluster around it.
-  const why = found === undefined ? '' : `: ${found.replace(/\.( Remedy: .*)?$/s, '')}`;
+  const why = reported === undefined ? '' : `: ${reported.replace(/\.( Remedy: .*)?$/s, '')}`;
   const restart = restartOf(device, setting);
   switch (condition) {
     case 'offline':

@@ -13,7 +13,7 @@ export interface DeviceParts {
 }
 
 type Repair = Pick<ReturnType<Replicator['status']>, 'done' | 'partitions' | 'catchingUp'>;
-type Found = Omit<DeviceLine, 'name' | 'node' | 'region' | 'zone' | 'weight' | 'condition'>;
+type Observation = Omit<DeviceLine, 'name' | 'node' | 'region' | 'zone' | 'weight' | 'condition'>;
 
 /** How long `status` waits for another machine. */
 export const remoteWaitMs = 1200;
@@ -34,31 +34,31 @@ const lastDisks = new WeakMap<DeviceParts['membership'], Map<number, DiskStatus>
 /** By ring ID. */
 export async function deviceLines(
   { membership, replicator }: DeviceParts,
-  isWanted: (id: number) => boolean = () => true,
+  isIncluded: (id: number) => boolean = () => true,
 ): Promise<ReadonlyMap<number, DeviceLine>> {
   const known = lastDisks.get(membership) ?? new Map<number, DiskStatus>();
   lastDisks.set(membership, known);
   const repair = replicator.status();
   const lineOf = async ({ id, device: name, region, zone, weight }: RingDevice) => {
-    const found = await examine(id, membership, repair);
-    if (found.disk !== undefined) known.set(id, found.disk);
-    const lastDisk = found.disk === undefined ? known.get(id) : undefined;
-    const place = { name, node: nodeName(membership, id), region, zone, weight };
-    const line = { ...place, ...found, condition: conditionOf(found) };
+    const observed = await examine(id, membership, repair);
+    if (observed.disk !== undefined) known.set(id, observed.disk);
+    const lastDisk = observed.disk === undefined ? known.get(id) : undefined;
+    const location = { name, node: nodeName(membership, id), region, zone, weight };
+    const line = { ...location, ...observed, condition: conditionOf(observed) };
     return [id, lastDisk === undefined ? line : { ...line, lastDisk }] as const;
   };
   const devices = membership.view.devices.filter((device) => device !== undefined);
-  return new Map(await Promise.all(devices.filter(({ id }) => isWanted(id)).map(lineOf)));
+  return new Map(await Promise.all(devices.filter(({ id }) => isIncluded(id)).map(lineOf)));
 }
 
 async function examine(
   id: number,
   { devices, clock }: DeviceParts['membership'],
   { done, partitions, catchingUp }: Repair,
-): Promise<Found> {
+): Promise<Observation> {
   const device = devices.get(id);
   try {
-    const status = await askStatus(device, clock);
+    const status = await fetchStatus(device, clock);
     if (status === undefined)
       return device !== undefined && device.contact === undefined
         ? { ...failed, error: `it has not answered for ${localWaitMs / 1000} s` }
@@ -91,7 +91,7 @@ async function examine(
   }
 }
 
-async function askStatus(
+async function fetchStatus(
   device: DeviceService | undefined,
   clock: Clock,
 ): Promise<DeviceStatus | undefined> {
@@ -101,7 +101,7 @@ async function askStatus(
   return unlessLate(clock, device.contact.isResponsive ? remoteWaitMs : 0, device.status());
 }
 
-function conditionOf(device: Found): DeviceCondition {
+function conditionOf(device: Observation): DeviceCondition {
   const { state, disk } = device;
   if (device.offline === true) return 'offline';
   if (device.stopped === true) return 'stopped';

@@ -21,9 +21,9 @@ export function findLostDevices(state: RingState): string[] {
 }
 
 export function getDevice({ devices }: RingState, name: string): readonly [number, DeviceLine] {
-  const found = [...devices].find(([, device]) => device.name === name);
-  if (found === undefined) throw noSuchDevice(name);
-  return found;
+  const entry = [...devices].find(([, device]) => device.name === name);
+  if (entry === undefined) throw noSuchDevice(name);
+  return entry;
 }
 
 /** Fails unless `names` are exactly the lost devices, and all that is left of their data is in reach. */

@@ -47,21 +47,21 @@ const soleController: MachineReport = {
 };
 
 export function storageStateOf(
-  facts: Pick<MachineFacts, 'membership' | 'devices' | 'codes'>,
+  input: Pick<MachineFacts, 'membership' | 'devices' | 'codes'>,
 ): StorageState {
-  const { view, map } = facts.membership;
+  const { view, map } = input.membership;
   const unusable = idsOf(
-    facts,
+    input,
     ({ state, refilled }) => state === 'failed' || refilled !== undefined,
   );
-  return { view, unusable, replicas: map.ring.replicaCount, codes: facts.codes };
+  return { view, unusable, replicas: map.ring.replicaCount, codes: input.codes };
 }
 
-export function machineStatus(facts: MachineFacts): MachineStatus {
-  const { map } = facts.membership;
-  const storage = storageStateOf(facts);
-  const hasMembers = facts.reports.some(({ kind }) => kind === 'member');
-  const reports = hasMembers ? facts.reports : [soleController, ...facts.reports];
+export function machineStatus(input: MachineFacts): MachineStatus {
+  const { map } = input.membership;
+  const storage = storageStateOf(input);
+  const hasMembers = input.reports.some(({ kind }) => kind === 'member');
+  const reports = hasMembers ? input.reports : [soleController, ...input.reports];
   const namesOf = (kind: MachineReport['kind']) =>
     reports.flatMap((report) => (report.kind === kind ? report.name : []));
   const names = new Set([
@@ -69,20 +69,20 @@ export function machineStatus(facts: MachineFacts): MachineStatus {
     ...map.nodes.map(({ name }) => name),
     ...namesOf('compute'),
   ]);
-  const machines = [...names].map((name) => machineLine(name, { ...facts, reports }, storage));
+  const machines = [...names].map((name) => machineLine(name, { ...input, reports }, storage));
   return {
     machines,
-    regions: regionLines(facts, storage, machines),
-    redundancy: redundancyOf(facts, storage.unusable),
+    regions: regionLines(input, storage, machines),
+    redundancy: redundancyOf(input, storage.unusable),
   };
 }
 
-function machineLine(name: string, facts: MachineFacts, storage: StorageState): MachineLine {
-  const { membership, self } = facts;
-  const reports = facts.reports.filter((report) => report.name === name);
+function machineLine(name: string, input: MachineFacts, storage: StorageState): MachineLine {
+  const { membership, self } = input;
+  const reports = input.reports.filter((report) => report.name === name);
   const reported: MachineReport = Object.assign({}, ...reports);
-  const ids = idsOf(facts, ({ node }) => node === name);
-  const devices = [...ids].flatMap((id) => facts.devices.get(id) ?? []);
+  const ids = idsOf(input, ({ node }) => node === name);
+  const devices = [...ids].flatMap((id) => input.devices.get(id) ?? []);
   const [contact] = [...ids].map((id) => membership.devices.get(id)?.contact);
   const state = stateOf(devices, reported);
   const isLocal = contact === undefined && (ids.size > 0 || reports.includes(soleController));
@@ -118,7 +118,7 @@ function stateOf(devices: readonly DeviceLine[], { up }: MachineReport): Machine
 }
 
 function regionLines(
-  facts: MachineFacts,
+  input: MachineFacts,
   storage: StorageState,
   machines: readonly MachineLine[],
 ): RingRegionLine[] {
@@ -126,7 +126,7 @@ function regionLines(
   return [...regions]
     .sort((one, other) => one - other)
     .map((region) => {
-      const devices = idsOf(facts, (device) => device.region === region);
+      const devices = idsOf(input, (device) => device.region === region);
       return {
         region,
         machines: machines.filter((one) => one.region === region).map(({ name }) => name),
@@ -135,17 +135,17 @@ function regionLines(
     });
 }
 
-function redundancyOf(facts: MachineFacts, unusable: ReadonlySet<number>): RedundancyLine {
-  const { view } = facts.membership;
+function redundancyOf(input: MachineFacts, unusable: ReadonlySet<number>): RedundancyLine {
+  const { view } = input.membership;
   const partitions = view.partitionCount;
-  const incomplete = new Set([...unusable, ...idsOf(facts, isBeingRepaired)]);
+  const incomplete = new Set([...unusable, ...idsOf(input, isBeingRepaired)]);
   if (incomplete.size === 0) return { partitions, degraded: 0, unavailable: 0, repair: null };
-  const devices = [...facts.devices.values()].filter(isBeingRepaired).map(({ name }) => name);
+  const devices = [...input.devices.values()].filter(isBeingRepaired).map(({ name }) => name);
   return {
     partitions,
     degraded: exposureOf(view).withReplicaOn(incomplete),
     unavailable: exposureOf(view).withoutQuorum(unusable),
-    repair: devices.length === 0 ? null : { devices, done: facts.repaired, partitions },
+    repair: devices.length === 0 ? null : { devices, done: input.repaired, partitions },
   };
 }
 

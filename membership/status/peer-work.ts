@@ -86,13 +86,13 @@ export class PeerWork {
   }
 
   /** Polls until the connection ends. A process that does not know a call, such as one of an earlier version, is asked once. */
-  async follow(node: string, asking: Peer): Promise<void> {
+  async follow(node: string, client: Peer): Promise<void> {
     await Promise.all([
-      this.poll({ node, asking, call: 'failing-work' }, this.reports, (answer) => {
+      this.poll({ node, asking: client, call: 'failing-work' }, this.reports, (answer) => {
         Value.Assert(Report, answer);
         return answer.map((work) => ({ ...work, node }));
       }),
-      this.poll({ node, asking, call: 'jobs' }, this.jobReports, (answer) => {
+      this.poll({ node, asking: client, call: 'jobs' }, this.jobReports, (answer) => {
         Value.Assert(Jobs, answer);
         return answer.map((job) => ({ ...job, node }));
       }),

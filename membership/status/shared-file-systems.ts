@@ -15,15 +15,15 @@ export function watchFileSystems(
 ): () => Promise<string[][]> {
   const known = new WeakMap<DeviceService, Promise<number | undefined>>();
   const fileSystemOf = ([id, device]: readonly [number, DeviceService]) => {
-    const found =
+    const fileSystem =
       known.get(device) ??
       fs.promises.stat(folder.path('devices', deviceName(id))).then(
         ({ dev }) => dev,
         // `status` reports the device as failed. It is examined again after its replacement.
         () => void known.delete(device),
       );
-    known.set(device, found);
-    return unlessLate(membership.clock, statMsMax, found);
+    known.set(device, fileSystem);
+    return unlessLate(membership.clock, statMsMax, fileSystem);
   };
   return async () => {
     const names = [...membership.local.keys()].map(deviceName);

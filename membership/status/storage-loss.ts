@@ -31,9 +31,9 @@ export function storageConsequences(state: StorageState, loss: Loss): readonly C
   const now = before?.state === stateKey ? before : { state: stateKey, losses: new Map() };
   known.set(state.view, now);
   const lossKey = `${loss.of} ${[...loss.devices]}`;
-  const found = now.losses.get(lossKey) ?? consequencesOf(state, loss);
-  now.losses.set(lossKey, found);
-  return found;
+  const consequences = now.losses.get(lossKey) ?? consequencesOf(state, loss);
+  now.losses.set(lossKey, consequences);
+  return consequences;
 }
 
 function consequencesOf(state: StorageState, loss: Loss): Consequence[] {

@@ -72,7 +72,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       node: job.node || (membership.member ?? 'controller'),
     }));
     const devices = withRebuilds([...lines.values()], jobs);
-    const found = machineStatus({
+    const machineReport = machineStatus({
       membership,
       self,
       devices: lines,
@@ -85,7 +85,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     const healed = devices.reduce((sum, device) => sum + device.healed, 0);
     const copies = { ...copiesOf(parts), healed };
     const lostDevices = findLostDevices({ view: membership.view, devices: lines });
-    const storage = storageProblems(parts, devices, { ...found, lostDevices });
+    const storage = storageProblems(parts, devices, { ...machineReport, lostDevices });
     if (typeof containers === 'string')
       storage.push({
         text: `container shards cannot be read: ${containers}. Remedy: correct the problems of the devices`,
@@ -94,7 +94,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     // All machines see the same devices: if one failure made each answer 503, a load balancer would drop them all.
     const isServing =
       storage.length === 0 ||
-      (found.redundancy.unavailable === 0 &&
+      (machineReport.redundancy.unavailable === 0 &&
         (membership.map.nodes.length > 0 || storage.every(({ isTolerated }) => isTolerated)));
     const problems = [...parts.links.problems()];
     const hopeless = parts.replicator.status().irreparable.length;
@@ -122,7 +122,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
         ...problems,
         ...outages,
         ...narrow,
-        ...(parts.ring().state === 'running' ? [] : placementProblems(found)),
+        ...(parts.ring().state === 'running' ? [] : placementProblems(machineReport)),
         ...failingWork.map(workProblem),
         ...control.problems,
       ],
@@ -135,7 +135,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       pid: parts.supervisor?.pid ?? process.pid,
       processes: [ownLine(control, parts.supervisor), ...control.processes],
       version,
-      ...found,
+      ...machineReport,
       capacity: capacityOf(membership.map.ring, lines, shared),
       devices,
       lostDevices,
@@ -181,15 +181,18 @@ async function movingContainers({
 function storageProblems(
   parts: StatusParts,
   devices: readonly DeviceLine[],
-  found: MachineStatus & Pick<CloudStatus, 'lostDevices'>,
+  machineReport: MachineStatus & Pick<CloudStatus, 'lostDevices'>,
 ): DeviceProblem[] {
   const suspended = parts.cluster
     .health()
     .devices.flatMap(({ device, state }) => (state === 'aside' ? nameOf(parts, device) : []));
   const replicas = parts.membership.map.ring.replicaCount;
   return [
-    ...machineProblems(found, found.lostDevices).map((text) => ({ text, isTolerated: false })),
-    ...deviceProblems(devices, { ...found, replicas, suspended: new Set(suspended) }),
+    ...machineProblems(machineReport, machineReport.lostDevices).map((text) => ({
+      text,
+      isTolerated: false,
+    })),
+    ...deviceProblems(devices, { ...machineReport, replicas, suspended: new Set(suspended) }),
   ];
 }
 

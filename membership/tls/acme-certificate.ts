@@ -72,7 +72,7 @@ export class AcmeCertificate {
   private finding: Promise<CertificateAndKey> | undefined;
   /** From the CA's renewal information. */
   private renewAtMs: number | undefined;
-  private askAtMs = 0;
+  private windowCheckAtMs = 0;
   /** A wrong clock, here or at the CA, must not cause an order every minute. */
   private keepUntilMs = 0;
 
@@ -162,7 +162,7 @@ export class AcmeCertificate {
       writePrivate(folder.path('secrets', 'acme-directory'), `${settings.acmeDirectory}\n`);
       fs.rmSync(this.attemptPath, { force: true });
       this.renewAtMs = undefined;
-      this.askAtMs = 0;
+      this.windowCheckAtMs = 0;
       this.keepUntilMs = this.nowMs + hourMs;
       log.info({ names: this.names, validTo }, 'obtained a TLS certificate by ACME');
       return pair;
@@ -211,13 +211,13 @@ export class AcmeCertificate {
   private async isDue({ certificate }: CertificateAndKey): Promise<boolean> {
     const { validFromDate, validToDate, raw } = new X509Certificate(certificate);
     // The end of the signature is random, and picks the same moment at every start.
-    if (this.nowMs >= this.askAtMs)
-      await this.askWindow(certificate, raw.readUInt16BE(raw.length - 2) / 2 ** 16);
+    if (this.nowMs >= this.windowCheckAtMs)
+      await this.fetchWindow(certificate, raw.readUInt16BE(raw.length - 2) / 2 ** 16);
     const endMs = validToDate.getTime();
     return this.nowMs >= (this.renewAtMs ?? endMs - (endMs - validFromDate.getTime()) / 3);
   }
 
-  private async askWindow(certificate: string, fraction: number): Promise<void> {
+  private async fetchWindow(certificate: string, fraction: number): Promise<void> {
     let delayMs: number | undefined;
     try {
       const id = await certificateId(certificate);
@@ -232,7 +232,7 @@ export class AcmeCertificate {
       );
       delayMs = Math.max(retryAfterOf(error) ?? 0, hourMs);
     }
-    this.askAtMs = this.nowMs + Math.min(delayMs ?? 6 * hourMs, 24 * hourMs);
+    this.windowCheckAtMs = this.nowMs + Math.min(delayMs ?? 6 * hourMs, 24 * hourMs);
   }
 
   private async withClient<T>(work: (client: AcmeClient) => Promise<T>): Promise<T> {

@@ -29,7 +29,7 @@ export interface OwnCertificate {
 /** A machine may be off for this long and still renew its certificate. */
 const renewDays = 365;
 /** Longer than a certificate lasts, so every machine gets the renewed CA with its next certificate. */
-const authorityRenewDays = 3 * 365;
+const caRenewDays = 3 * 365;
 const checkEveryMs = 3_600_000;
 
 /** What the signing of a certificate needs. */
@@ -39,7 +39,7 @@ export const isRenewalDue = (certificate: string, clock: Clock, days = renewDays
   new X509Certificate(certificate).validToDate.getTime() - clock.nowUs() / 1000 < days * 86_400_000;
 
 export const isCaRenewalDue = (certificate: string, clock: Clock): boolean =>
-  isRenewalDue(certificate, clock, authorityRenewDays);
+  isRenewalDue(certificate, clock, caRenewDays);
 
 /** For the NBD server and the cluster port. */
 export function ensureNbdCertificate(

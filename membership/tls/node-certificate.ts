@@ -92,7 +92,7 @@ async function renewalFor(tls: TlsIdentity, parts: NodeCertificateParts): Promis
   let why = 'no controller is known';
   for (const controller of parts.controllers()) {
     try {
-      return await ask(controller, tls);
+      return await requestRenewal(controller, tls);
     } catch (error) {
       why = messageOf(error);
     }
@@ -102,7 +102,7 @@ async function renewalFor(tls: TlsIdentity, parts: NodeCertificateParts): Promis
   throw new Failure('unreachable', 'no-controller', message);
 }
 
-async function ask(controller: ClusterPort, tls: TlsIdentity): Promise<string> {
+async function requestRenewal(controller: ClusterPort, tls: TlsIdentity): Promise<string> {
   const socket = connect({
     ...tlsTo(controller, tls.authority),
     cert: tls.certificate,

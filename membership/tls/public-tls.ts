@@ -31,7 +31,7 @@ export interface PublicTls extends CertificateAndKey {
 
 /** A certificate of the cluster's CA is renewed this long before it expires. */
 const renewDays = 60;
-const lookMs = 60_000;
+const reloadMs = 60_000;
 const firstOrderMsMax = 30_000;
 const dayMs = 86_400_000;
 /** Tools such as certbot renew earlier than this. */
@@ -74,8 +74,8 @@ export async function openPublicTls(
   followCertificate({ tls, look, clock: context.clock, log: context.log }, opened);
   const remedy = 'Put a renewed certificate in api.certificateFile';
   const refresh = async () => {
-    const found = await look();
-    tls.replace({ key: found.key, cert: found.certificate });
+    const loaded = await look();
+    tls.replace({ key: loaded.key, cert: loaded.certificate });
   };
   return {
     tls,
@@ -136,7 +136,7 @@ export interface Following {
 export function followCertificate({ tls, look, clock, log }: Following, opened: Undo): void {
   let timer: Timer;
   let isClosed = false;
-  let said = '';
+  let lastLogged = '';
   const work = {
     name: 'certificate reload',
     remedy: 'put a matching certificate and key in place',
@@ -148,20 +148,20 @@ export function followCertificate({ tls, look, clock, log }: Following, opened: 
         tls.replace({ key, cert: certificate });
         log.info('loaded a new TLS certificate for the public APIs');
       }
-      said = '';
+      lastLogged = '';
       reportSuccess(log, work);
     } catch (error) {
       reportFailure(log, work, error);
       // A renewal may be half-way: its two files are not written at once.
       const why = messageOf(error);
-      if (why !== said)
+      if (why !== lastLogged)
         log.warn(
           { err: error },
           `cannot load the new TLS certificate; the previous one stays in use: ${why}`,
         );
-      said = why;
+      lastLogged = why;
     }
-    if (!isClosed) timer = clock.after(lookMs, () => void step());
+    if (!isClosed) timer = clock.after(reloadMs, () => void step());
   };
   timer = clock.after(0, () => void step());
   opened.add(async () => {

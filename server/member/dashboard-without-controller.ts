@@ -34,12 +34,12 @@ export function withoutController(
     const name = ['status', 'history'].find((one) => path === `${cloudPath}/${one}`);
     if (name === undefined || !(await isCloudAdministrator(request, parts)))
       throw new Failure('busy', 'no-controller', `The ${member.controller.problem()}`);
-    const found = await member.control.call(
+    const result = await member.control.call(
       name,
       Object.fromEntries(new URLSearchParams(query)),
       () => {},
     );
-    send(response, 200, { [name]: found, without_controller: true });
+    send(response, 200, { [name]: result, without_controller: true });
   };
   const local: HttpTarget = {
     request: (request, response) =>

@@ -73,16 +73,16 @@ interface LoginCalls {
 
 /** A member that joins or returns gets the controller's. */
 function shareLogins({ mesh, record }: MemberCore, parts: Omit<LoginParts, 'tellOthers'>) {
-  const tell = (told: readonly Login[]) =>
-    void mesh.gather('logins', (peer: LoginCalls) => peer.remember(told));
-  const logins = new RememberedLogins({ ...parts, tellOthers: (login) => tell([login]) });
+  const broadcast = (received: readonly Login[]) =>
+    void mesh.gather('logins', (peer: LoginCalls) => peer.remember(received));
+  const logins = new RememberedLogins({ ...parts, tellOthers: (login) => broadcast([login]) });
   mesh.offer<LoginCalls>('logins', {
-    remember: async (told) => {
-      for (const login of told) logins.remember(login);
+    remember: async (received) => {
+      for (const login of received) logins.remember(login);
     },
   });
   mesh.follow(() => {
-    if (record.isLeading) tell(logins.all());
+    if (record.isLeading) broadcast(logins.all());
   });
   return logins;
 }

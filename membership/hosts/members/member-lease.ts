@@ -40,11 +40,11 @@ export function openLease(
     const { id } = peers.self;
     monitor.hear(id, lease);
     const others = peers.list().filter((one) => one.id !== id && peers.isReachable(one.name));
-    const told = others.map(
+    const sent = others.map(
       async ({ name }) => await peers.of<LeaseCalls>(name, service).renewed(id, lease),
     );
     // A member that misses it reads the row instead.
-    await Promise.all([monitor.observe(), Promise.allSettled(told)]);
+    await Promise.all([monitor.observe(), Promise.allSettled(sent)]);
   };
   const holder = new LeaseHolder({ ...common, id: peers.self.id, store, guard, renewed });
   opened.add(async () => {
@@ -58,7 +58,7 @@ export function openLease(
     guard.close();
   });
   peers.offer<LeaseCalls>(service, {
-    readmit: (wanted) => holder.readmit(wanted),
+    readmit: (readmission) => holder.readmit(readmission),
     renewed: async (id, lease) => monitor.hear(id, lease),
   });
   const leases: HostLeases = {

@@ -133,8 +133,8 @@ export class AutomaticDrain {
     const spaces = [...devices]
       .filter(([, { state }]) => state !== 'failed')
       .map(async ([id, line]) => {
-        const found = await ifReachable(peers.of<SpaceCalls>(line.node, service).fileSystemOf(id));
-        return [id, { ...line, fileSystem: found ?? line.name }] as const;
+        const spaces = await ifReachable(peers.of<SpaceCalls>(line.node, service).fileSystemOf(id));
+        return [id, { ...line, fileSystem: spaces ?? line.name }] as const;
       });
     return new Map(await Promise.all(spaces));
   }

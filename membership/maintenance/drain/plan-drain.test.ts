@@ -7,7 +7,7 @@ const dead: State = { isDown: true };
 const drained: State = { isDown: true, weight: 0 };
 
 /** Five machines with one device each; `states` are those of the first. */
-function plan(states: readonly State[], facts: Partial<DrainFacts> = {}) {
+function plan(states: readonly State[], input: Partial<DrainFacts> = {}) {
   const machines = [0, 1, 2, 3, 4].map((id) => {
     const { isDown = false, weight = 10, isUsable = !isDown, ...rest } = states[id] ?? {};
     const devices = [{ id, name: `d${id + 1}`, weight, isUsable }];
@@ -19,7 +19,7 @@ function plan(states: readonly State[], facts: Partial<DrainFacts> = {}) {
     machines,
     afterMs,
     ring: 'idle',
-    ...facts,
+    ...input,
   });
   return { line: lines.get('m1'), change: { saved, weights } };
 }
@@ -41,8 +41,8 @@ test.each<[string, State, Partial<DrainFacts>]>([
   ['a ring change is paused', {}, { ring: 'held' }],
   ['cloud.drainAfterMs is 0', {}, { afterMs: 0 }],
   ['no room', {}, { findObstacle: () => 'no room' }],
-])('no drain while %s', (why, second, facts) => {
-  const { line, change } = plan([dead, second], facts);
+])('no drain while %s', (why, second, input) => {
+  const { line, change } = plan([dead, second], input);
   expect(change).toEqual(nothing);
   expect(line).toMatchObject({ state: 'blocked', text: expect.stringContaining(why) });
 });

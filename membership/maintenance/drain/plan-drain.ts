@@ -48,9 +48,9 @@ const inUse = ({ devices }: DrainMachine) => devices.filter(({ weight }) => weig
 const weightsOf = (devices: readonly DrainDevice[], of: (device: DrainDevice) => number): Weights =>
   Object.fromEntries(devices.map((device) => [device.id, of(device)]));
 
-export function planDrain(facts: DrainFacts): DrainPlan {
-  const { machines, ring, afterMs, outOfService } = facts;
-  const savedOf = ({ id }: DrainDevice) => facts.saved[id] ?? 0;
+export function planDrain(input: DrainFacts): DrainPlan {
+  const { machines, ring, afterMs, outOfService } = input;
+  const savedOf = ({ id }: DrainDevice) => input.saved[id] ?? 0;
   const drainedOf = ({ devices }: DrainMachine) =>
     devices.filter((one) => savedOf(one) > 0 && (one.weight === 0 || ring !== 'idle'));
   const inService = machines.filter(({ name }) => name !== outOfService);
@@ -61,27 +61,27 @@ export function planDrain(facts: DrainFacts): DrainPlan {
   const restored = weightsOf(returned, savedOf);
   const lines = new Map<string, DrainLine>();
   let saved = weightsOf(machines.flatMap(drainedOf), savedOf);
-  let weights = findHindrance(facts) === undefined ? restored : {};
+  let weights = findHindrance(input) === undefined ? restored : {};
   for (const machine of inService) {
     if (machine.isDown && inUse(machine).length > 0) {
       const drained = { ...restored, ...weightsOf(inUse(machine), () => 0) };
-      const line = forecast(facts, machine, drained);
+      const line = forecast(input, machine, drained);
       lines.set(machine.name, line);
       if (line.state === 'blocked' || machine.forMs < afterMs) continue;
       saved = { ...saved, ...weightsOf(inUse(machine), ({ weight }) => weight) };
       weights = drained;
-    } else if (drainedOf(machine).length > 0) lines.set(machine.name, progressOf(facts, machine));
+    } else if (drainedOf(machine).length > 0) lines.set(machine.name, progressOf(input, machine));
   }
   return { lines, saved, weights };
 }
 
 /** A ring change needs every device that keeps its weight. */
-function findHindrance(facts: DrainFacts, except?: DrainMachine): string | undefined {
-  if (facts.ring === 'held')
+function findHindrance(input: DrainFacts, except?: DrainMachine): string | undefined {
+  if (input.ring === 'held')
     return 'a ring change is paused or being undone. See `pileus ring status`';
-  const others = facts.machines.filter((one) => one !== except && inUse(one).length > 0);
-  if (others.some(({ name }) => name === facts.outOfService))
-    return `${facts.outOfService} is in maintenance or being upgraded. Finish that first`;
+  const others = input.machines.filter((one) => one !== except && inUse(one).length > 0);
+  if (others.some(({ name }) => name === input.outOfService))
+    return `${input.outOfService} is in maintenance or being upgraded. Finish that first`;
   const down = others.filter(({ isDown }) => isDown).map(({ name }) => name);
   if (down.length > 0)
     return `other machines are down (${down.join(', ')}). Check their power and the network`;
@@ -89,39 +89,39 @@ function findHindrance(facts: DrainFacts, except?: DrainMachine): string | undef
   return unusable && `device ${unusable.name} is not healthy. Repair or remove it`;
 }
 
-function forecast(facts: DrainFacts, machine: DrainMachine, weights: Weights): DrainLine {
+function forecast(input: DrainFacts, machine: DrainMachine, weights: Weights): DrainLine {
   const { name, forMs } = machine;
   const blocked = (why: string): DrainLine => ({
     state: 'blocked',
     at: null,
     text: `Machine ${name} will not be drained: ${why}`,
   });
-  if (facts.afterMs === 0)
+  if (input.afterMs === 0)
     return blocked(`cloud.drainAfterMs is 0. If it is lost for good, run ${removal(machine)}`);
-  const hindrance = findHindrance(facts, machine);
+  const hindrance = findHindrance(input, machine);
   if (hindrance !== undefined) return blocked(hindrance);
-  const obstacle = facts.findObstacle(weights);
+  const obstacle = input.findObstacle(weights);
   if (obstacle !== undefined)
     return blocked(`${obstacle}. Start it, or add a machine with \`pileus invite\``);
   const at = new Date(
-    Math.round((facts.nowMs + facts.afterMs - forMs) / 1000) * 1000,
+    Math.round((input.nowMs + input.afterMs - forMs) / 1000) * 1000,
   ).toISOString();
   const text = `Machine ${name} will be drained at ${at} unless it returns. To prevent that, run \`pileus maintenance start ${name}\``;
   return { state: 'scheduled', at, text };
 }
 
-function progressOf(facts: DrainFacts, machine: DrainMachine): DrainLine {
+function progressOf(input: DrainFacts, machine: DrainMachine): DrainLine {
   const line = (state: DrainLine['state'], text: string): DrainLine => ({
     state,
     at: null,
     text: `Machine ${machine.name} ${text}`,
   });
   if (!machine.isDown) {
-    const hindrance = findHindrance(facts);
+    const hindrance = findHindrance(input);
     const wait = hindrance === undefined ? '' : `, but ${hindrance}`;
     return line('restoring', `has returned, and its healthy devices get their weights back${wait}`);
   }
-  if (facts.ring !== 'idle')
+  if (input.ring !== 'idle')
     return line('draining', 'is being drained. `pileus ring status` shows the progress');
   return line(
     'drained',

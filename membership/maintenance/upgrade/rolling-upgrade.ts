@@ -80,15 +80,15 @@ export class RollingUpgrade {
     const [name] = remaining;
     const command = entry.release === null ? 'restart' : 'upgrade';
     if (name === undefined) return `The rolling ${command} is complete`;
-    const place = `${name} (${done.length + 1} of ${done.length + remaining.length}), step ${step}`;
+    const position = `${name} (${done.length + 1} of ${done.length + remaining.length}), step ${step}`;
     const isDown = !this.member.peers.isReachable(name);
     if (state === 'failed') {
       const start = isDown ? `start ${name}, whose log folder has the cause,` : 'correct the cause';
-      return `The rolling ${command} stopped at ${place}: ${entry.failure}. Remedy: ${start} and repeat the command to continue, or run pileus ${command} --abort`;
+      return `The rolling ${command} stopped at ${position}: ${entry.failure}. Remedy: ${start} and repeat the command to continue, or run pileus ${command} --abort`;
     }
     const isQuiet = this.current.key !== this.keyOf(entry) || (isDown && step === 'restart');
     const pending = isQuiet ? '' : this.current.pending;
-    return `Rolling ${command} of ${place}${pending && `: ${pending}`}`;
+    return `Rolling ${command} of ${position}${pending && `: ${pending}`}`;
   }
 
   private keyOf({ attempt, remaining, step }: UpgradeEntry): string {

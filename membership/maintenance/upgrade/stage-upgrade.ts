@@ -10,17 +10,17 @@ import { findUpgrade, refuseOtherWork, type UpgradeRequest } from '../../record/
 import { cannotUpgrade } from './installation.ts';
 import { agentOf, digestOf, ownInstallation } from './upgrade-agent.ts';
 
-type Wanted = MembershipArguments<'upgrade-start'>;
+type UpgradeArguments = MembershipArguments<'upgrade-start'>;
 
 const packageBytesMax = 2 * 1024 ** 3;
 
 export async function stageUpgrade(
   member: MemberContext,
-  wanted: Wanted,
+  request: UpgradeArguments,
   report: (progress: Progress) => void,
 ): Promise<UpgradeRequest> {
   const { shared, peers, folder, context } = member;
-  const release = await releaseOf(member, wanted);
+  const release = await releaseOf(member, request);
   await shared.shareFiles();
   const settings = ifThere(() => fs.readFileSync(folder.path('settings.yaml'), 'utf8'));
   const target = createHash('sha256')
@@ -34,7 +34,7 @@ export async function stageUpgrade(
     report({ what: `Checking ${name},`, done: 0, total: 0, unit: 'steps' });
     if (!peers.isReachable(name))
       throw cannotUpgrade(`Member ${name} is down. Start it, or run pileus node remove ${name}`);
-    const content = wanted.package === undefined ? undefined : contentOf(wanted.package);
+    const content = request.package === undefined ? undefined : contentOf(request.package);
     try {
       versions.set(name, await agentOf(member, name).stage(release, content));
     } catch (error) {
@@ -45,13 +45,13 @@ export async function stageUpgrade(
     throw cannotUpgrade(
       `The members have different versions installed (${[...versions].map((one) => one.join(' ')).join(', ')}). Install one on all of them with pileus upgrade RELEASE`,
     );
-  const { allowDowntime = false, timeoutS } = wanted;
+  const { allowDowntime = false, timeoutS } = request;
   return { attempt: randomHex(context.random, 8), target, release, allowDowntime, timeoutS };
 }
 
 async function releaseOf(
   member: MemberContext,
-  { package: file, revision }: Wanted,
+  { package: file, revision }: UpgradeArguments,
 ): Promise<Release | null> {
   if (file !== undefined) {
     const stats = fs.statSync(file, { throwIfNoEntry: false });

@@ -42,12 +42,12 @@ async function addDevice(
 ) {
   const { membership } = core;
   const { path, mounted = false } = request;
-  const place =
+  const location =
     path === undefined ? undefined : { clusterId: membership.map.clusterId, path, mounted };
-  if (place !== undefined) checkPlace(place);
+  if (location !== undefined) checkPlace(location);
   const calls = await controller.of<DeviceCalls>('devices');
   const added = await calls.add(core.mesh.self.name, request, async (id) => {
-    if (place !== undefined) linkDevice(folder, { ...place, device: deviceName(id) });
+    if (location !== undefined) linkDevice(folder, { ...location, device: deviceName(id) });
     membership.addLocal(id, await openDevice(id));
     return measureDevices(folder, [id]);
   });

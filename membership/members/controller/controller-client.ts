@@ -29,15 +29,15 @@ export class ControllerClient {
 
   /** The controller's name. Fails `busy` if there is none within `waitMs`. */
   async find(readiness: Readiness, waitMs: number, hasLeft = () => false): Promise<string> {
-    let found: string | undefined;
+    let ready: string | undefined;
     await this.core.waitUntil(async () => {
       if (this.core.entry === undefined)
         throw new Failure('conflict', 'member-removed', removedText);
       const { controller } = this.core.record.state.committed;
-      if (await this.probe(controller, readiness)) found = controller;
-      return found !== undefined || hasLeft();
+      if (await this.probe(controller, readiness)) ready = controller;
+      return ready !== undefined || hasLeft();
     }, waitMs);
-    if (found !== undefined) return found;
+    if (ready !== undefined) return ready;
     throw new Failure('busy', 'services-starting', `The ${this.problem()}`);
   }
 

@@ -13,7 +13,7 @@ export async function findLackOfSpace(
   target: Ring,
 ): Promise<string | undefined> {
   const living = new Map<number, DeviceSpace>();
-  const asked = [...membership.devices].map(async ([id, device]) => {
+  const queries = [...membership.devices].map(async ([id, device]) => {
     try {
       const status = await unlessLate(membership.clock, answerMsMax, device.status());
       if (status === undefined) return;
@@ -30,6 +30,6 @@ export async function findLackOfSpace(
       if (!isFailure(error)) throw error;
     }
   });
-  await Promise.all(asked);
+  await Promise.all(queries);
   return findSpaceObstacle({ ring: membership.map.ring, target, codes: [] }, living);
 }

@@ -80,8 +80,11 @@ async function removeMember(
   const isDrained = state !== 'joining' && core.mesh.isReachable(name);
   const rest = withoutMembers(core.record.value, [name]);
   const target = state === 'joining' ? undefined : reconciler.plan(rest);
-  const lack = isDrained ? target && (await findLackOfSpace(core.membership, target)) : undefined;
-  if (lack !== undefined) throw refuse(`cannot be drained: ${lack}. Join its replacement first`);
+  const shortage = isDrained
+    ? target && (await findLackOfSpace(core.membership, target))
+    : undefined;
+  if (shortage !== undefined)
+    throw refuse(`cannot be drained: ${shortage}. Join its replacement first`);
   if (isDrained && target === undefined)
     throw refuse('holds data for which the others have no devices. Join its replacement first');
   const { ring } = core.membership.map;

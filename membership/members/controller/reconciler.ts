@@ -58,7 +58,7 @@ export class Reconciler {
       await this.activate();
       await this.updateMap(signal);
       await this.updateRing(signal);
-      await this.forget(signal);
+      await this.dropDeparted(signal);
       return 'idle';
     });
   }
@@ -162,10 +162,10 @@ export class Reconciler {
     const nowMs = core.membership.clock.monotonicMs();
     if (isNeeded && unplaced.length === 0 && nowMs < this.fullUntilMs) return;
     const target = isNeeded ? this.plan(core.record.value) : undefined;
-    const lack =
+    const shortage =
       target && unplaced.length === 0 ? await findLackOfSpace(core.membership, target) : undefined;
-    this.fullUntilMs = lack === undefined ? 0 : nowMs + spaceCheckMs;
-    this.isBlocked = isNeeded && (target === undefined || lack !== undefined);
+    this.fullUntilMs = shortage === undefined ? 0 : nowMs + spaceCheckMs;
+    this.isBlocked = isNeeded && (target === undefined || shortage !== undefined);
     if (!isNeeded || this.isBlocked) return;
     await data.change.redirect(async () => {
       // A wave cannot end while one of its owners is dead.
@@ -195,7 +195,7 @@ export class Reconciler {
     return { target, plannedBytes, partitionsMax };
   }
 
-  private async forget(signal: AbortSignal): Promise<void> {
+  private async dropDeparted(signal: AbortSignal): Promise<void> {
     const { core } = this;
     if (this.data.change.isRunning) return;
     const { ring } = core.membership.map;

@@ -41,7 +41,7 @@ export class RememberedLogins {
     const proof = createHmac('sha256', key)
       .update(JSON.stringify(['login', user, password]))
       .digest();
-    const ask = async (controller: LoginParts['now']): Answer => {
+    const logInAt = async (controller: LoginParts['now']): Answer => {
       const issued = await (await controller()).logIn(user, password);
       if (issued === undefined) return undefined;
       const login = { user, proof, token: issued.token };
@@ -50,12 +50,12 @@ export class RememberedLogins {
       return issued;
     };
     try {
-      return await ask(now);
+      return await logInAt(now);
     } catch (error) {
       const isAway =
         isFailure(error) && (error.kind === 'unreachable' || error.code === 'services-starting');
       if (!isAway) throw error;
-      return (await this.recall(user, proof)) ?? ask(soon);
+      return (await this.recall(user, proof)) ?? logInAt(soon);
     }
   }
 

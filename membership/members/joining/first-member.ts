@@ -31,7 +31,7 @@ export async function writeFirstMember(
   }: { folder: DataFolder; place: Place; map: ClusterMap; checkSettings: CheckSettings },
   { random, log, name: processName }: MembershipContext,
 ): Promise<void> {
-  const isTaken = (wanted: string) => map.nodes.some((node) => node.name === wanted);
+  const isTaken = (candidate: string) => map.nodes.some((node) => node.name === candidate);
   const name = unusedName(nameFromHost(hostname()), isTaken);
   const own = ownDevices(map);
   const { zone = 1, region = 1 } = map.ring.devices[own[0] ?? -1] ?? {};

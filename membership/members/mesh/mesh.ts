@@ -20,7 +20,7 @@ export interface MeshParts {
   readonly transport: MeshTransport;
   wasRemoved(id: string): boolean;
   /** `asker` is undefined for a machine that is not in this member's record. */
-  answer(asker: string | undefined): Heartbeat;
+  answer(caller: string | undefined): Heartbeat;
   heard(member: string, heartbeat: Heartbeat, sentMs: number): void;
 }
 
@@ -77,18 +77,18 @@ export class Mesh implements Peers {
   /** Asks all other members at once; returns the answers of those that gave one. */
   async gather<Calls extends object, Answer>(
     service: string,
-    ask: (calls: Calls) => Promise<Answer>,
+    invoke: (calls: Calls) => Promise<Answer>,
   ): Promise<Map<string, Answer>> {
     const answers = new Map<string, Answer>();
-    const askOne = async (member: string) => {
+    const invokeOne = async (member: string) => {
       try {
-        answers.set(member, await ask(this.of<Calls>(member, service)));
+        answers.set(member, await invoke(this.of<Calls>(member, service)));
       } catch (err) {
         if (this.isReachable(member))
           this.parts.log.warn({ err, member, service }, 'a call to a member failed');
       }
     };
-    await Promise.all([...this.others.keys()].map(askOne));
+    await Promise.all([...this.others.keys()].map(invokeOne));
     return answers;
   }
 

@@ -52,7 +52,7 @@ export class Peer {
   private silentMs = 0;
   private why = 'it has not answered yet';
   private isConnecting = false;
-  private isAsked = false;
+  private isHeartbeatPending = false;
   private isClosed = false;
 
   constructor(parts: PeerParts) {
@@ -132,10 +132,10 @@ export class Peer {
       for (const socket of this.sockets) socket.destroy();
     }
     void this.connect();
-    if (this.isAsked) return;
-    this.isAsked = true;
+    if (this.isHeartbeatPending) return;
+    this.isHeartbeatPending = true;
     void this.ask().finally(() => {
-      this.isAsked = false;
+      this.isHeartbeatPending = false;
     });
   }
 
