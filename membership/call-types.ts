@@ -7,7 +7,7 @@ const DeviceName = Type.String({ pattern: '^d[1-9][0-9]{0,4}$' });
 export const RingChangeRequest = Type.Object({
   /** By device name; 0 drains it. */
   weights: Type.Record(DeviceName, Type.Number({ minimum: 0, maximum: 1e9 })),
-  /** Are to be gone from the ring, drained or not. */
+  /** Devices to remove from the ring, whether they are drained or not. */
   remove: Type.Array(DeviceName, { maxItems: 1000 }),
   replicas: Type.Optional(Type.Number({ minimum: 1, maximum: 16 })),
   overload: Type.Optional(Type.Number({ minimum: 0, maximum: 10 })),
@@ -39,19 +39,19 @@ export interface RingPlan {
   readonly balance_before: number;
   readonly balance_after: number;
   readonly devices: readonly PlannedDevice[];
-  /** Bytes between nodes, as they are copied. */
+  /** The bytes to copy between each pair of nodes. */
   readonly links: readonly { readonly from: string; readonly to: string; readonly bytes: number }[];
   readonly exposure: {
-    /** Replicas of one partition in motion at a time. */
+    /** The most replicas of one partition that move at a time. */
     readonly in_motion_max: number;
-    /** While a partition moves it has one owner more, and needs so many of them. */
+    /** A moving partition has one extra owner. This is its quorum during the move. */
     readonly majority_while_moving: number;
     readonly owners_while_moving: number;
-    /** Partitions with fewer copies than they should have until the change is done: their device is away or goes at once. */
+    /** Partitions that lack a replica until the change ends, because a device is unusable. */
     readonly short_of_copies: number;
-    /** Devices that do not answer or are being refilled, and why. */
+    /** The devices that are unreachable or being refilled, each with the reason. */
     readonly unwell: readonly string[];
-    /** Machines that cannot be stopped once it is done, since so many partitions would have no majority without them. */
+    /** Machines without which some partitions of the new ring would have no majority. */
     readonly needed: readonly { readonly node: string; readonly partitions: number }[];
     /** Erasure policies that need more devices than remain. They hold no blobs yet. */
     readonly policies_unusable: readonly string[];
@@ -63,7 +63,7 @@ export interface RingProgress {
   readonly epoch: number;
   readonly wave: number;
   readonly waves: number;
-  /** Of the wave that runs. */
+  /** The settled partitions of the running wave, out of `partitions`. */
   readonly settled: number;
   readonly partitions: number;
   readonly moved_bytes: number;
@@ -74,12 +74,12 @@ export interface RingProgress {
   readonly last_error: string | null;
 }
 
-/** What `pileus disk accept-loss` gives up. */
+/** The data at risk that `pileus disk accept-loss` reports. */
 export interface LossReport {
   readonly devices: readonly string[];
-  /** Of the ring. */
+  /** The number of partitions in the ring. */
   readonly partitions: number;
-  /** With a majority of their replicas on `devices`. */
+  /** Partitions with a majority of their replicas on `devices`. */
   readonly partitionsAtRisk: number;
   /** Of those, the partitions that have no other replica. */
   readonly partitionsLost: number;
@@ -93,7 +93,7 @@ export interface MaintenanceLine {
   readonly state: 'entering' | 'active';
   readonly since: string;
   readonly reason: string | null;
-  /** What it waits for while it is entering. */
+  /** The steps that remain while the state is `entering`. */
   readonly pending: readonly string[];
 }
 

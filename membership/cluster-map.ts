@@ -1,4 +1,4 @@
-/** The cluster map: nodes and rings by epoch, issued by the controller (docs/formats/cluster-map.md). */
+/** The cluster map: the nodes and rings of one epoch (docs/formats/cluster-map.md). */
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -10,14 +10,14 @@ import { savePrivate } from './folder/save-private.ts';
 const Name = Type.String({ pattern: '^[a-z0-9-]{1,63}$' });
 
 const Node = Type.Object({
-  /** As in its certificate. */
+  /** The common name in the node's certificate. */
   name: Name,
   host: Type.String({ minLength: 1, maxLength: 255 }),
   port: Type.Integer({ minimum: 1, maximum: 65_535 }),
-  /** Its unix socket, where it may run on the controller's machine. */
+  /** The node's unix socket, if it may run on the controller's machine. */
   socket: Type.Optional(Type.String()),
   devices: Type.Array(Type.Integer({ minimum: 0, maximum: 65_534 })),
-  /** SHA-256 of the one certificate that counts; any of the cluster's CA when left out. */
+  /** SHA-256 of the only accepted certificate. If absent, any of the cluster CA is accepted. */
   fingerprint: Type.Optional(Type.String()),
 });
 export type ClusterNode = Static<typeof Node>;
@@ -29,7 +29,7 @@ export const MapFile = Type.Object({
   ring: Type.String(),
   next: Type.Optional(Type.String()),
   nodes: Type.Array(Node),
-  /** On a cluster of members: the controller that issued the map, and every member's cluster port. */
+  /** Set on a cluster of members: the map's issuer, and every member's cluster port. */
   term: Type.Optional(Type.Integer({ minimum: 1 })),
   controller: Type.Optional(Name),
   members: Type.Optional(Type.Array(Type.Pick(Node, ['name', 'host', 'port']))),
@@ -42,13 +42,13 @@ export interface ClusterMap extends Readonly<Issuer> {
   readonly clusterId: string;
   readonly epoch: number;
   readonly ring: Ring;
-  /** While replicas move: the ring after that. */
+  /** The ring after the running wave. */
   readonly next?: Ring;
   /** Storage nodes and members. A cloud without members does not list its own machine. */
   readonly nodes: readonly ClusterNode[];
 }
 
-/** What reads and writes go by. */
+/** The placement that reads and writes use. */
 export function viewOf({ ring, next }: ClusterMap): RingView {
   return next === undefined ? ring : new JointRing(ring, next);
 }
@@ -107,12 +107,12 @@ export async function saveNextMap(folder: DataFolder, map: ClusterMap): Promise<
 function filesOf(folder: DataFolder, map: ClusterMap): (readonly [string, string | Buffer])[] {
   return [
     [pathIn(folder), `${JSON.stringify(encodeMap(map), null, 2)}\n`],
-    // For those who look at rings with Swift's tools.
+    // For inspection with Swift's tools.
     [folder.path('ring', 'storage.ring.gz'), encodeRingFile(map.next ?? map.ring)],
   ];
 }
 
-/** Devices that no node but the controller has. */
+/** The controller's own devices, which no node of the map lists. */
 export function ownDevices(map: ClusterMap): number[] {
   const elsewhere = new Set(map.nodes.flatMap(({ devices }) => devices));
   return viewOf(map).devices.flatMap((device) =>

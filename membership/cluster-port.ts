@@ -1,14 +1,15 @@
 /**
- * What a connection to the port of nodes and compute hosts is for is said in its TLS handshake.
+ * The protocols of the cluster port. A client selects one by ALPN in its TLS handshake.
  *
- *   pileus-host/1   the host connects and is asked: its hypervisor and its network
- *   pileus-nbd/1    a disk of a guest that is there, to the gateway
- *   pileus-ovn/1    the host's ovn-controller, to OVN's southbound database, as its chassis and with a controller's rights
- *   http/1.1        a question of a guest that is there to its metadata address
- *   pileus-node/1   a storage node or another API node, which is told of the cluster's map
- *   pileus-join/1   a machine with a one-time token, and no certificate yet
- *   pileus-member/1        another member (`members/mesh/`)
- *   pileus-member-join/1   a machine with a member's token
+ *   pileus-host/1         a compute host, which serves calls for its hypervisor and network
+ *   pileus-nbd/1          a guest's disk, to the gateway
+ *   pileus-ovn/1          a host's ovn-controller, to OVN's southbound database, as its chassis
+ *   http/1.1              a guest's metadata request
+ *   pileus-node/1         a storage node or a further API node, which receives cluster maps
+ *   pileus-join/1         a machine with a one-time token and no certificate yet
+ *   pileus-renew/1        a storage node or compute host that renews its certificate
+ *   pileus-member/1       another member (`members/mesh/`)
+ *   pileus-member-join/1  a machine with a member's token
  */
 import type { Duplex } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';

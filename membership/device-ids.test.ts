@@ -34,16 +34,16 @@ const nextDeviceId = (folder: DataFolder, map: ClusterMap) => new DeviceIds(fold
 
 const mapOf = (ring: Ring) => ({ clusterId, epoch: 1, ring, nodes: [] });
 
-test('the number of a device that has gone is given to no other', () => {
+test('the ID of a removed device is not reused', () => {
   const folder = dataFolder(root);
   const left = targetOf(ringOf(5), { weights: {}, remove: ['d5'] });
-  // Also when the ring has been on disk, and others have gone since.
+  // The same holds after the ring was stored and more devices were removed.
   const read = decodeRingFile(encodeRingFile(left));
   const fewer = targetOf(read, { weights: {}, remove: ['d4'] });
   expect(nextDeviceId(folder, mapOf(fewer))).toBe(5);
 });
 
-test('also where the ring was written when it lost the places after its last device', async () => {
+test('IDs are not reused when an old ring file has dropped its trailing empty slots', async () => {
   const folder = dataFolder(root);
   const ring = ringOf(4);
   expect(nextDeviceId(folder, mapOf(ring))).toBe(4);
@@ -55,13 +55,13 @@ test('also where the ring was written when it lost the places after its last dev
   expect(nextDeviceId(folder, { ...mapOf(ring), nodes })).toBe(9);
 });
 
-test('machines that join at once get numbers of their own', () => {
+test('machines that join at the same time get distinct device IDs', () => {
   const ids = new DeviceIds(dataFolder(root));
   const map = mapOf(ringOf(4));
   expect([ids.give(map, 2), ids.give(map, 1)]).toEqual([[4, 5], [6]]);
 });
 
-test('a disk that was a device is not taken for a new one, and what to do is said', () => {
+test("a former device's disk is refused as a new device, with a remedy", () => {
   const folder = dataFolder(join(root, 'data'));
   const path = join(root, 'disk');
   fs.mkdirSync(path);
@@ -78,13 +78,13 @@ test('a disk that was a device is not taken for a new one, and what to do is sai
   expect(fs.readlinkSync(folder.path('devices', 'd6'))).toBe(path);
 });
 
-test('whoever may name mounted disks only is told nothing of other folders', () => {
+test('a caller that may only add mounted disks learns nothing about other folders', () => {
   const folder = dataFolder(join(root, 'data'));
   const link = (path: string) => () =>
     linkDevice(folder, { clusterId, device: 'd7', path, mounted: true });
   fs.mkdirSync(join(root, 'plain'));
   for (const name of ['plain', 'none'])
     expect(link(join(root, name))).toThrow(`No disk is mounted on ${join(root, name)}`);
-  // Mounted everywhere, and no place for a device.
+  // /proc is a mount point on every machine, and is not empty.
   expect(link('/proc')).toThrow('/proc is not empty');
 });

@@ -1,4 +1,7 @@
-/** Device IDs are never reused. Otherwise a removed disk that returns would pass for a current device, and resurrect deleted data. */
+/**
+ * Device IDs are never reused. Otherwise a removed disk that returns would pass for a current
+ * device, and resurrect deleted data.
+ */
 import * as fs from 'node:fs';
 import { ifThere } from '#common/if-there';
 import { decodeRingFile } from '#ring';
@@ -9,7 +12,7 @@ import { readDevicesInUse } from './folder/devices-in-use.ts';
 
 export { deviceName } from './folder/device-name.ts';
 
-/** For machines and disks that come at once: what one of them was given is in no map yet when the next one asks. */
+/** Stores a counter, because concurrent joins get their IDs before any map lists them. */
 export class DeviceIds {
   private readonly folder: DataFolder;
 
@@ -27,15 +30,15 @@ export class DeviceIds {
   }
 }
 
-/** Above all that were ever given. */
+/** An ID above all that were ever assigned. */
 function nextDeviceId(folder: DataFolder, { ring, next, nodes }: ClusterMap): number {
-  // A ring has a place for each id that was given, also when the device has gone.
+  // A ring keeps a slot for every assigned ID, also after the device was removed.
   const ringLengths = [ring, next].map((one) => one?.devices.length ?? 0);
   const onNodes = nodes.flatMap(({ devices }) => devices.map((id) => id + 1));
   return Math.max(...ringLengths, ...onNodes, ...traces(folder));
 }
 
-/** Rings of the first version lost the places after their last device. What else tells of devices that were there: */
+/** Rings of the first release dropped trailing slots, so other files supply lower bounds. */
 function traces(folder: DataFolder): number[] {
   const change = changeIn(folder).load();
   const rings = change === undefined ? [] : [change.from, change.target];

@@ -2,14 +2,13 @@
 
 /** Where each service listens; printed names are part of the command line's contract. */
 export interface Endpoints {
-  /** For people, in a browser. */
   readonly dashboard: string;
   readonly s3: string;
   readonly swift_auth_v1: string;
   readonly swift: string;
   readonly identity: string;
   readonly image: string;
-  /** One address for everything: /identity, /image, /volume, /network, /compute, /object-store, /s3 and so on. */
+  /** The common address of all APIs, with paths such as /identity, /volume and /s3. */
   readonly api: string;
   readonly volume: string;
   readonly network: string;

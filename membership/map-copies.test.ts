@@ -40,7 +40,7 @@ function putDisk(device: string, mark: string, cluster = clusterId): void {
   fs.writeFileSync(join(place, 'device.json'), JSON.stringify(identity));
 }
 
-/** As at each start, and when the ring changes. */
+/** Stores the map and its copies, as a start or a ring change does. */
 async function goBy(map: ClusterMap, disks: Readonly<Record<string, string>>): Promise<void> {
   const marks = new Map(Object.entries(disks));
   saveMap(folder, map);
@@ -55,7 +55,7 @@ const restore = () => {
     fs.renameSync(folder.path('backup'), folder.path('ring'));
 };
 
-test('a ring that was put back from a backup gives way to the newer one that the devices have', async () => {
+test('a ring from a backup is replaced by the newer one on the devices', async () => {
   for (const device of ['d1', 'd2', 'd3']) putDisk(device, `${device}-first`);
   const first = { d1: 'd1-first', d2: 'd2-first', d3: 'd3-first' };
   await goBy(mapOf(1, 3), first);
@@ -72,13 +72,13 @@ test('a ring that was put back from a backup gives way to the newer one that the
   expect(fs.existsSync(folder.path('ring', 'change.json'))).toBe(false);
   expect(restoredFiles(folder).join()).toContain("was older (1) than the devices' (5)");
 
-  // Nothing is taken from another cluster's devices, nor when the folder's own is the newest.
+  // Another cluster's copies are ignored, and so are copies older than the folder's map.
   await takeNewerMap(folder, 'another-cluster', silentLogger);
   await takeNewerMap(folder, clusterId, silentLogger);
   expect(restoredFiles(folder)).toHaveLength(1);
 });
 
-test('a ring that is gone comes back from the devices', async () => {
+test('a missing ring is restored from the devices', async () => {
   putDisk('d1', 'only');
   await goBy(mapOf(2, 3), { d1: 'only' });
   restore();
@@ -86,7 +86,7 @@ test('a ring that is gone comes back from the devices', async () => {
   expect(loadMap(folder)?.epoch).toBe(2);
 });
 
-test('a disk that was replaced after the backup is the one in use, and the one before it is not', async () => {
+test('a disk that was replaced after the backup stays in use, and its predecessor does not', async () => {
   for (const device of ['d1', 'd2']) putDisk(device, `${device}-first`);
   await goBy(mapOf(1, 3), { d1: 'd1-first', d2: 'd2-first' });
   backUp();

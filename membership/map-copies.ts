@@ -1,7 +1,8 @@
 /**
- * Every device of this machine has a copy of the map, and of which disks are in use: `ring.json` beside its `device.json` (docs/formats/cluster-map.md). A data folder whose
- * `ring/` is gone, or was put back from a backup, is brought up to date by the newest of them: by an older ring, disks that came since would be no devices, and
- * those that were replaced since would be taken for old ones.
+ * The copy of the map and of the disks in use on every local device: `ring.json`
+ * (docs/formats/cluster-map.md). If `ring/` is missing or was restored from a backup, the newest
+ * copy replaces it. An older ring would ignore the disks added since, and treat their replacements
+ * as stale.
  */
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
@@ -26,7 +27,7 @@ interface StoredCopy extends Copy {
   readonly device: string;
 }
 
-/** What a device's folder says. A file that is missing, unreadable or late is left out. */
+/** The files in a device's folder. One that is missing, unreadable or slow is omitted. */
 interface DeviceFiles {
   readonly device: string;
   readonly copy: unknown;
@@ -36,7 +37,10 @@ interface DeviceFiles {
 /** An older map must not be written after a newer one. */
 const copying = new KeyedLocks();
 
-/** Before the disks are written down in `ring/`, so that no copy is ever behind that. A device that takes no copy is named in the log; the others have it. */
+/**
+ * Runs before `ring/` records the disks, so that the copies are never older than it. A device that
+ * cannot store its copy is logged.
+ */
 export function copyMap(
   folder: DataFolder,
   map: ClusterMap,
@@ -61,7 +65,7 @@ async function copyNow(
   const lacking = files.filter(({ device, identity }) => {
     const own = stored.find((one) => one.device === device);
     if (own?.serial === serial && own.map.epoch === map.epoch) return false;
-    // Another cluster's, or a disk that was replaced and is back.
+    // Skips the disks of other clusters, and replaced disks that have returned.
     return (
       identity?.cluster === map.clusterId && (identity.mark ?? '') === (expected[device] ?? '')
     );
@@ -81,10 +85,10 @@ async function copyNow(
   );
 }
 
-/** What is to be written next, by path, while something is being written there. */
+/** The next content for each path that is being written. */
 const waiting = new Map<string, string | undefined>();
 
-/** One after the other, and of those that wait the last one only: a disk that hangs holds up nothing but its own copy. */
+/** Serializes the writes to one path and skips superseded ones. A hung disk blocks no other. */
 async function writeLast(path: string, text: string): Promise<void> {
   const isBusy = waiting.has(path);
   waiting.set(path, text);
@@ -100,8 +104,8 @@ async function writeLast(path: string, text: string): Promise<void> {
 }
 
 /**
- * Runs before devices open. Restores their identities from `kept/`, and puts the map and the disks
- * in use back when the devices have newer ones, which it says in the log and in `status`.
+ * Runs before the devices open. Restores their identities from `kept/`, and the map and the disks
+ * in use if the devices have newer ones. The log and `status` report that.
  */
 export async function takeNewerMap(
   folder: DataFolder,
@@ -114,14 +118,14 @@ export async function takeNewerMap(
   if (newest === undefined || newest.map.epoch <= epoch) return;
   saveMap(folder, decodeMap(newest.map, newest.device));
   await writeDevicesInUse(folder, new Map(Object.entries(newest.disks)));
-  // It leads from the older ring to one that may be older as well.
+  // The ring change belongs to the older ring, and its target may be outdated too.
   fs.rmSync(folder.path('ring', 'change.json'), { force: true });
   const note = `ring/map.json: was older (${epoch}) than the devices' (${newest.map.epoch}), taken from ${newest.device}`;
   noteRestored(folder, [note]);
   log.warn(note);
 }
 
-/** As `ring/` has them; where a disk is the one that the newest copy names, `ring/` is what is out of date. */
+/** The disks in `ring/`, corrected where the newest copy names the disk that is present. */
 export async function disksInUse(folder: DataFolder, clusterId: string): Promise<DevicesInUse> {
   const files = await readDevices(folder);
   const known = Object.entries(newestOf(copiesIn(files, clusterId))?.disks ?? {});
@@ -160,7 +164,7 @@ function devicesIn(folder: DataFolder): string[] {
   return fs.readdirSync(devices).filter((name) => /^d[1-9][0-9]{0,4}$/.test(name));
 }
 
-/** Undefined for what is not there or cannot be read: then other devices tell. */
+/** Undefined for a missing or unreadable file. The other devices have copies. */
 async function read(path: string): Promise<unknown> {
   try {
     return JSON.parse(await fs.promises.readFile(path, 'utf8'));

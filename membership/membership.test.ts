@@ -3,7 +3,7 @@ import { silentLogger, VirtualClock } from '#common';
 import { buildRing, parseRingSpec } from '#ring';
 import { Membership } from './membership.ts';
 
-test('a map is in force when nothing goes by the one before any more, and whoever asks before that is told the old one', async () => {
+test('a new map becomes current only after all users of the old one have finished', async () => {
   const devices = [{ id: 0, region: 1, zone: 1, ip: '10.0.0.1', port: 1, device: 'd1', weight: 1 }];
   const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 1, overload: 0, devices }));
   const membership = new Membership({

@@ -1,24 +1,28 @@
 /**
- * The controller's view of the cluster: the current map, a client for each device, and the rollout of a new map.
+ * The controller's view of the cluster: the current map, a client for each device, and the rollout
+ * of a new map.
  *
- *  1. The map is persisted, on a majority of the members if there are any, so that the next controller continues with it.
- *  2. This process switches to it and drains operations on the old map; then the other API nodes do.
+ *  1. The map is persisted, on a majority of the members if there are any, so that the next
+ *     controller continues with it.
+ *  2. This process switches to it and drains operations on the old map; then the other API nodes
+ *     do.
  *  3. Storage nodes receive it, and reject clients with an older one.
  *
- * Invariant: consecutive maps differ in at most one replica per partition. Before the next map, every client has completed step 2 or is fenced by step 3.
+ * Invariant: consecutive maps differ in at most one replica per partition. Before the next map,
+ * every client has completed step 2 or is fenced by step 3.
  */
 import { type Clock, Failure, type Logger } from '#common';
 import { JointRing, type RingView } from '#ring';
 import type { DeviceService, NodeClient } from '#wire';
 import { type ClusterMap, type ClusterNode, viewOf } from './cluster-map.ts';
 
-/** Those who are told of maps by a connection of their own. */
+/** Sends a map to a group of peers, such as the members or the connected nodes. */
 export interface Told {
-  /** The names of those who have taken it up. */
+  /** Returns the names of the peers that have adopted it. */
   tell(map: ClusterMap): Promise<ReadonlySet<string>>;
 }
 
-/** Goes by the ring it is told, over these devices; resolves when nothing goes by the one before any more. */
+/** A user of the ring. `follow` resolves when no operation uses the previous ring. */
 export interface Follower {
   follow(
     ring: RingView,
@@ -29,14 +33,14 @@ export interface Follower {
 
 export interface MembershipParts {
   readonly map: ClusterMap;
-  /** Puts another one on disk, before anybody goes by it. */
+  /** Persists a new map before it is used. */
   keep(map: ClusterMap): Promise<void> | void;
   /** Devices of this process, by ring id. */
   readonly local: Map<number, DeviceService>;
   connect(node: ClusterNode, ringEpoch: number): NodeClient;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Another process changes the map, and tells this one. */
+  /** Another process changes the map, and sends it to this one. */
   readonly isFollower?: boolean;
   /** This machine's name, if it is a member. */
   readonly member?: string | undefined;
@@ -66,10 +70,10 @@ export class Membership {
   private followers: readonly Follower[] = [];
   private publishers: readonly Told[] = [];
   private publishing: Promise<unknown> = Promise.resolve();
-  /** Who has not taken up the map in force, as far as that matters. */
+  /** The nodes that the rollout of the current map is waiting for. */
   waitsFor: readonly string[] = [];
 
-  /** A controller has told this process of a map. */
+  /** This process has received a map from a controller. */
   private isLed = false;
   private shared: SharedMap | undefined;
   /** This machine's name, if it is a member. */
@@ -108,7 +112,7 @@ export class Membership {
     return this.parts.isFollower === true || this.isLed;
   }
 
-  /** Storage nodes are linked to the controller alone: a follower would wait for them for ever, and what it is told of behind that. */
+  /** Storage nodes connect only to the controller, so a follower's change would never end. */
   mustLead(): void {
     if (!this.isFollower) return;
     const message = "This node is not the cluster's controller. Run the command on the controller";
@@ -142,7 +146,7 @@ export class Membership {
     this.parts.local.set(id, device);
   }
 
-  /** One after the other; resolves when the change is in force everywhere. */
+  /** Changes run one at a time. Resolves when the new map is in force everywhere. */
   async change(
     by: (map: ClusterMap) => Omit<ClusterMap, 'epoch'>,
     signal: AbortSignal,
@@ -157,12 +161,12 @@ export class Membership {
     });
   }
 
-  /** Resolves when no process can complete a write by an earlier map. */
+  /** Resolves when no process can complete a write under an earlier map. */
   confirm(signal: AbortSignal): Promise<void> {
     return this.whileUnchanged(() => this.spread(signal));
   }
 
-  /** Another process is the controller, and has changed the map. */
+  /** Switches to a map that another process has issued. */
   adopt(map: ClusterMap): Promise<void> {
     this.isLed = true;
     return this.whileUnchanged(async () => {
@@ -173,7 +177,7 @@ export class Membership {
   /** Runs `work` between two changes of the map. */
   whileUnchanged<T>(work: () => Promise<T>): Promise<T> {
     const done = this.publishing.then(work);
-    // Its failure is its caller's.
+    // The caller handles the failure.
     this.publishing = done.catch(() => undefined);
     return done;
   }
@@ -190,13 +194,13 @@ export class Membership {
     await Promise.all(
       [...this.connections.values()].map(({ client }) => client.announce(map.epoch)),
     );
-    // Not before: a node that comes in the midst of it is told of the map in force, and would send away all that still goes by the one before.
+    // Set last. A node that connects earlier must not fence the operations on the old map.
     this.current = map;
     this.currentView = view;
     this.parts.log.info({ epoch: map.epoch, moving: map.next !== undefined }, 'the ring changed');
   }
 
-  /** Until so many have taken the map up that nobody who has not can reach a majority of anything. */
+  /** Sends the map until the nodes without it cannot form a majority of any partition. */
   private async spread(signal: AbortSignal): Promise<void> {
     for (;;) {
       signal.throwIfAborted();
@@ -249,7 +253,7 @@ function isSameAddress(a: ClusterNode, b: ClusterNode): boolean {
   return a.host === b.host && a.port === b.port && a.socket === b.socket;
 }
 
-/** Whether those who did not hear of a map are too few to be a majority of the owners of any partition, by it or by the one before. */
+/** Whether the `missing` nodes lack a majority of every partition, in both rings of a wave. */
 function isCovered(map: ClusterMap, missing: readonly ClusterNode[]): boolean {
   if (missing.length === 0) return true;
   const stale = new Set(missing.flatMap(({ devices }) => devices));
@@ -265,7 +269,7 @@ function isCovered(map: ClusterMap, missing: readonly ClusterNode[]): boolean {
   });
 }
 
-/** What people are told of the machine that a device is on. */
+/** The name of a device's machine, for messages. */
 export const nodeName = (membership: Pick<Membership, 'nodeOf'>, device: number): string =>
   membership.nodeOf(device)?.name ?? 'controller';
 

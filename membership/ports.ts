@@ -1,11 +1,11 @@
-/** Every port of a cloud derives from one number, so that several clouds can live on one machine. */
+/** All ports of a cloud derive from one base, so that several clouds can share a machine. */
 
 export const portBaseDefault = 8080;
 export const portBaseMax = 65_000;
 
 /**
- * Offsets from the port base. Numbers that a service has had are not given to another one; 4 to 6 are free. From `storage` on, each storage process of
- * a cluster that `prepare` writes has one.
+ * Offsets from the port base. A service's offset is never reused; 4 to 6 are free. The storage
+ * nodes of `prepare` count up from `storage`.
  */
 const offsets = {
   swift: 0,

@@ -15,7 +15,7 @@ export interface BlockDevices {
 
 const stackDepthMax = 8;
 
-/** `root` is where `sys`, `dev` and `run` are. */
+/** `root` is the parent of `sys`, `dev` and `run`. */
 export async function findBlockDevices(mount: Mount, root = '/'): Promise<BlockDevices> {
   const top = await findTop(mount, root);
   const isNamed = mount.source.startsWith('/dev/') && mount.source !== '/dev/root';
@@ -87,7 +87,7 @@ async function linksIn(folder: string): Promise<string[]> {
   return targets.filter((target) => target !== undefined);
 }
 
-/** Every fact is optional: drivers differ, and containers hide parts of sysfs. */
+/** Every attribute is optional: drivers differ, and containers hide parts of sysfs. */
 export async function ifReadable<T>(read: Promise<T>): Promise<T | undefined> {
   try {
     return await read;

@@ -1,4 +1,4 @@
-/** Examines and repoints `devices/dN` while the cloud runs. A disk may hang, so every call on it has a deadline. */
+/** Examines and relinks `devices/dN` at run time. A disk may hang, so reads have a deadline. */
 import * as fs from 'node:fs/promises';
 import { type Clock, Failure, messageOf, systemCodeOf, unlessLate } from '#common';
 import { type DataFolder, syncFolder } from '../folder/data-folder.ts';

@@ -122,7 +122,7 @@ async function start(parts: DiskCallsParts, own: Own): Promise<MembershipResult<
   const isRunning = line?.state === 'ok' || line?.state === 'full' || line?.opening === true;
   if (isRunning) return { device: name };
   const { holds, path } = await examineFolder(parts.folder.path('devices', name), parts.clock);
-  // Opening it would give up the old disk.
+  // Opening an empty folder would register it as the old disk's replacement.
   if (holds !== 'device') {
     const message = `${path} does not hold device ${name}. Mount its disk there, or use an empty disk with \`pileus disk replace ${name}\``;
     throw new Failure('missing', 'no-such-device', message);
@@ -176,7 +176,7 @@ function checkEmpty({ holds, path }: FolderFacts, name: string): void {
   );
 }
 
-/** A mount that was forgotten would let the refill fill the system disk. */
+/** If the new disk was not mounted, the refill would fill the system disk. */
 async function checkUnshared(
   { folder, clock }: DiskCallsParts,
   { path, mountPoint }: FolderFacts,
@@ -208,7 +208,7 @@ async function raiseEpoch({ membership, closing }: DiskCallsParts): Promise<void
   }
 }
 
-/** The devices count towards quorums again only after the surviving data has been copied to them. */
+/** The devices count towards quorums again only after they have the surviving data. */
 async function acceptLoss(
   parts: DiskCallsParts,
   { devices: names, confirmed }: MembershipArguments<'disk-accept-loss'>,

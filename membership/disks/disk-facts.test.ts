@@ -23,7 +23,7 @@ test('a path belongs to the mount that is visible there', () => {
   expect(findMount('', '/srv')).toBeUndefined();
 });
 
-describe('the drives', () => {
+describe('the drives of a file system', () => {
   const files = {
     'sys/devices/sda/dev': '8:0\n',
     'sys/devices/sda/device/model': 'ST20000NM007D   \n',
@@ -56,7 +56,7 @@ describe('the drives', () => {
   const find = (number: string, fileSystem: string, source: string) =>
     findBlockDevices({ number, fileSystem, source, mountPoint: '/srv' }, root);
 
-  test('below dm-crypt, LVM, RAID and a partition', async () => {
+  test('are found below dm-crypt, LVM, RAID and a partition', async () => {
     expect(await find('253:1', 'xfs', '/dev/mapper/data')).toEqual({
       blockDevice: '/dev/mapper/data',
       drives: [
@@ -66,14 +66,14 @@ describe('the drives', () => {
     });
   });
 
-  test('of Btrfs', async () => {
+  test('are found by name for Btrfs', async () => {
     expect((await find('0:41', 'btrfs', '/dev/nvme0n1')).drives).toEqual([
       { path: '/dev/loop3', model: 'file /tmp/image' },
       { path: '/dev/nvme0n1', serial: 'S64F', rotational: false },
     ]);
   });
 
-  test('are none in memory', async () => {
+  test('are empty for a file system in memory', async () => {
     expect(await find('0:30', 'tmpfs', 'tmpfs')).toEqual({ drives: [] });
   });
 });

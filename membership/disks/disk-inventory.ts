@@ -1,4 +1,4 @@
-/** The facts about one file system. They are collected in the background, and read from memory. */
+/** The mount and drives of one file system, collected in the background and cached. */
 import type { Clock, Logger, Timer } from '#common';
 import type { DiskFacts } from '#storage-node';
 import type { Mount } from '../folder/mount-table.ts';
@@ -35,7 +35,7 @@ export class DiskInventory {
     this.timer?.cancel();
   }
 
-  /** The next check is scheduled when this work has ended, so a hung drive holds one at most. */
+  /** The next check is scheduled after this one ends, so a hung drive blocks at most one. */
   private run(nextMs: number, work: () => Promise<void>): void {
     const { clock, log, smartIntervalMs } = this.parts;
     void work()

@@ -35,7 +35,7 @@ export class DiskMarks {
     if (this.unwritten.has(name)) await this.write(() => this.unwritten.has(name));
   }
 
-  /** Also gives the devices their copies of the map. */
+  /** Also writes the copy of the map on each device. */
   write(isNeeded = () => true): Promise<void> {
     const { folder, context, unwritten } = this;
     return writingMarks.within(folder.root, async () => {

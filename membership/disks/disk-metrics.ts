@@ -1,11 +1,11 @@
-/** Metrics of the disks and background jobs that this process answers for. */
+/** Metrics of the disks and background jobs that this process reports. */
 import { type Clock, Counter, Gauge, type Metrics } from '#common';
 import type { DiskStatus, SmartStatus } from '#wire';
 import type { DeviceLine } from '../status/cloud-status.ts';
 import type { NodeJob } from '../status/peer-work.ts';
 
 type Labels = Readonly<Record<string, string>>;
-/** No value leaves the series out. */
+/** An undefined value omits the series. */
 type Sample = readonly [Labels, number | boolean | undefined];
 
 interface Series {

@@ -1,6 +1,7 @@
 /**
- * Remembers the mount point of each device that has a disk of its own, in `ring/mount-points/dN`. Without it, the empty mount point of a
- * disk that is late or dead would pass for a new disk: repair would fill the root file system, and the real disk would be refused.
+ * Remembers the mount point of each device that has a disk of its own, in `ring/mount-points/dN`.
+ * Without it, the empty mount point of a disk that is late or dead would pass for a new disk:
+ * repair would fill the root file system, and the real disk would be refused.
  */
 import * as fs from 'node:fs/promises';
 import { Failure, replaceWhole, systemDisk } from '#common';
@@ -20,7 +21,7 @@ async function locate(input: string): Promise<{ path: string; mountPoint: string
   return path === undefined || mount === undefined ? undefined : { path, ...mount };
 }
 
-/** For a device that has opened. */
+/** Called after the device has opened. */
 export async function recordMount(folder: DataFolder, name: string): Promise<void> {
   const [device, home] = await Promise.all([folder.path('devices', name), folder.root].map(locate));
   if (device === undefined || device.mountPoint === home?.mountPoint)
@@ -34,7 +35,7 @@ export function forgetMount(folder: DataFolder, name: string): Promise<void> {
   return fs.rm(recordOf(folder, name), { force: true });
 }
 
-/** For a device whose folder is empty. */
+/** Called when the device's folder is empty. Fails if its disk is not mounted. */
 export async function checkMounted(folder: DataFolder, name: string): Promise<void> {
   const expected = await readRecord(folder, name);
   const now = await locate(folder.path('devices', name));

@@ -39,7 +39,7 @@ export class OwnDevices {
     return closed;
   }
 
-  /** An empty folder is taken for a new disk. */
+  /** An empty folder is treated as a new disk. */
   async open(id: number): Promise<void> {
     this.parts.membership.addLocal(id, await this.parts.open(id));
     this.closing.delete(id);

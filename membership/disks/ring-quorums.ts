@@ -1,16 +1,16 @@
-/** Tells the disk monitor which devices the quorums of the ring can do without. */
+/** Decides for the disk monitor whether the ring's quorums survive without a device. */
 import type { Clock } from '#common';
 import type { RingView } from '#ring';
 import type { Quorums } from '#storage-node';
 import type { DeviceService, DeviceStatus } from '#wire';
 
-/** What a process with a cluster client knows. */
+/** The state that is available in a process with a cluster client. */
 export interface KnownCluster {
   readonly view: RingView;
   readonly devices: ReadonlyMap<number, DeviceService>;
 }
 
-/** While a disk that still answers is unhealthy, all devices are asked this often. */
+/** The polling interval for all devices while a responsive disk is unhealthy. */
 const pollMs = 1000;
 /** A device that has not answered for this long counts as unusable. */
 const answerMsMax = 3000;
@@ -55,7 +55,7 @@ export class RingQuorums implements Quorums {
       this.polledMs = nowMs;
       for (const [id, device] of devices) void this.query(id, device);
     }
-    // The first answers are still on their way.
+    // The first poll has not finished yet.
     if (nowMs - this.pollingSinceMs < pollMs) return undefined;
     const isUsable = (id: number) =>
       devices.get(id)?.contact?.isResponsive !== false &&

@@ -1,4 +1,4 @@
-/** Asks `smartctl` (smartmontools 7 or later) for the health of a drive. */
+/** Reads the health of a drive with `smartctl` (smartmontools 7 or later). */
 
 import { promises as fs } from 'node:fs';
 import { join } from 'node:path';
@@ -67,7 +67,7 @@ function parsed(output: string): unknown {
   try {
     return JSON.parse(output);
   } catch (error) {
-    // Older versions know no JSON, and a killed run leaves half a document.
+    // Older versions print no JSON, and a killed run leaves half a document.
     if (error instanceof SyntaxError) return undefined;
     throw error;
   }

@@ -1,4 +1,4 @@
-/** `ring/change.json`: the current or last ring change. Together with the cluster map it determines the remaining steps. */
+/** `ring/change.json`: the current or last ring change. With the map, it gives the next step. */
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -13,9 +13,9 @@ const ChangeFile = Type.Object({
     Type.Literal('done'),
     Type.Literal('undone'),
   ]),
-  /** Of a change that is being undone as well: it may be paused. */
+  /** A change that is being undone can be paused too. */
   paused: Type.Boolean(),
-  /** Ring files, base64: where it began and where it leads. */
+  /** The initial and the target ring file, in base64. */
   from: Type.String(),
   target: Type.String(),
   startedAt: Type.String(),
@@ -31,7 +31,7 @@ export type ChangeFile = Static<typeof ChangeFile>;
 
 const pathIn = (folder: DataFolder) => folder.path('ring', 'change.json');
 
-/** Where a change is kept, so that a controller that dies goes on with it. */
+/** Durable storage for the ring change, so that it continues after a crash. */
 export interface KeptChange {
   load(): ChangeFile | undefined;
   save(change: ChangeFile): void;

@@ -1,4 +1,4 @@
-/** `pileus.json` in the data folder: which cloud this is, and which version of the format its data has. */
+/** `pileus.json` in the data folder: the cluster ID, the port base and the format version. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -9,10 +9,12 @@ import type { DataFolder } from './data-folder.ts';
 import { findMemberId } from './member-id.ts';
 
 /**
- * Raised whenever an older program could not read what this one writes: it then refuses the folder before it touches anything. Others would find out late, when the
- * devices' indexes have been recreated already.
- * 1: the first release. 2: steps of the state and an index of devices (version 3) that the first release does not know.
- * 3: object row version 4, contents of volumes, and steps of the state that the second release does not know.
+ * Raised whenever an older release could not read the data. That release then refuses the folder at
+ * once, and not after it has rebuilt the devices' indexes.
+ *
+ *  1. The first release.
+ *  2. New database migrations, and device index version 3.
+ *  3. Object row version 4, volume contents, and further migrations.
  */
 export const dataFormatVersion = 3;
 
@@ -28,7 +30,7 @@ const ClusterFile = Type.Object({
 });
 export type ClusterFile = Static<typeof ClusterFile>;
 
-/** The cluster file, or undefined in an empty or absent folder; refuses anything this program cannot run on. */
+/** Undefined for an empty or missing folder. Fails if this release cannot use the folder. */
 export function findCluster(folder: DataFolder): ClusterFile | undefined {
   const path = folder.path('pileus.json');
   let text: string;

@@ -1,4 +1,4 @@
-/** The replicator's cursors: a small file for each. One that cannot be read only means that its duty begins again. */
+/** The replicator's cursors, one file each. An unreadable cursor only restarts its pass. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { replaceWhole, systemDisk } from '#common';

@@ -7,7 +7,7 @@ import { isFailure } from '#common';
 import { startTimeOf } from '#common/system/processes';
 import { claimRunning, dataFolder, findRunning, releaseRunning } from './data-folder.ts';
 
-test('who asks for the running process while it ends is told that there is none', async () => {
+test('looking up the running process does not fail while that process exits', async () => {
   const root = fs.mkdtempSync(join(tmpdir(), 'pileus-running-'));
   const folder = dataFolder(root);
   try {
@@ -16,7 +16,7 @@ test('who asks for the running process while it ends is told that there is none'
     releaseRunning(folder);
     expect(findRunning(folder)).toBeUndefined();
 
-    // Another process that starts and ends as often as it can.
+    // Another process that starts and exits in a tight loop.
     const path = JSON.stringify(folder.path('run', 'pid'));
     const script = `const fs = require('fs'); for (let n = 0; n < 20000; n++) { fs.writeFileSync(${path}, '1 1'); fs.unlinkSync(${path}); }`;
     const other = spawn(process.execPath, ['-e', script]);
@@ -35,7 +35,7 @@ test('who asks for the running process while it ends is told that there is none'
   }
 });
 
-test('who starts where another process runs already is refused, and leaves that one to be found', async () => {
+test("a second process is refused, and leaves the first one's PID file intact", async () => {
   const root = fs.mkdtempSync(join(tmpdir(), 'pileus-running-'));
   const folder = dataFolder(root);
   const other = spawn('sleep', ['600']);

@@ -1,13 +1,13 @@
 /**
- * The data folder of one cloud: where everything is, which version wrote it, and who is running on it.
+ * The data folder of one cloud: its layout, its small files, and the process that runs on it.
  *
- *   pileus.json      format version, cluster id, port base    secrets/      keys and passwords, mode 0600
- *   settings.yaml    what the operator changed (optional)     ring/         placement of data on devices
- *   devices/dN/      the storage devices                      gateway/      write logs of open volumes
- *   state/           the control plane's database             run/          process id, sockets
- *   kept/            copies of the small files above          replicator/   how far its duties have come
- *   policy.yaml      policy rules replaced (optional)
- *   log/             pileus.log                               openrc, clouds.yaml
+ *   pileus.json    format version, cluster ID, port base  secrets/     keys and passwords
+ *   settings.yaml  changed settings (optional)            ring/        the cluster map
+ *   policy.yaml    changed policy rules (optional)        gateway/     write logs of volumes
+ *   devices/dN/    the storage devices                    run/         PID files, sockets
+ *   state/         the control plane's database           replicator/  cursors
+ *   kept/          copies of the small files              log/         pileus.log
+ *   openrc, clouds.yaml
  */
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
@@ -30,7 +30,7 @@ export function dataFolder(root: string): DataFolder {
   return { root: absolute, path: (...parts) => join(absolute, ...parts) };
 }
 
-/** Writes a small file readable by its owner only, whole or not at all. */
+/** Atomically writes a small file that only its owner can read. */
 export function writePrivate(path: string, content: string | Uint8Array): void {
   const draft = `${path}.new`;
   const handle = fs.openSync(draft, 'w', 0o600);
@@ -44,7 +44,7 @@ export function writePrivate(path: string, content: string | Uint8Array): void {
   syncFolder(join(path, '..'));
 }
 
-/** From here on the names in a folder survive a loss of power. */
+/** Makes the entries of a directory durable. */
 export function syncFolder(path: string): void {
   const handle = fs.openSync(path, 'r');
   try {
@@ -54,7 +54,7 @@ export function syncFolder(path: string): void {
   }
 }
 
-/** A secret kept in `secrets/`, made at first use. */
+/** Returns a secret from `secrets/`, and creates it at first use. */
 export function ensureSecret(folder: DataFolder, name: string, make: () => string): string {
   const path = folder.path('secrets', name);
   if (fs.existsSync(path)) return fs.readFileSync(path, 'utf8').trim();
@@ -68,11 +68,11 @@ export function randomSecret(random: Random, bytes = 24): string {
   return randomHex(random, bytes);
 }
 
-/** Where the guests of one of the hosts are that this machine plays. */
+/** The guests' folder of one of the compute hosts on this machine. */
 export const guestsFolder = (folder: DataFolder, host: number): string =>
   folder.path(host === 0 ? 'guests' : `guests-${host + 1}`);
 
-/** Those that there are, of hosts that the settings no longer name as well. */
+/** All guests' folders, including those of hosts that the settings no longer have. */
 export const guestsFolders = (folder: DataFolder): string[] =>
   fs
     .readdirSync(folder.root)
@@ -90,7 +90,7 @@ export function otherRunning(folder: DataFolder, own = process.pid): number | un
   return pid === own ? undefined : pid;
 }
 
-/** Killed processes keep the lock until they have exited, and a start checks the folder under it. */
+/** A killed process holds the lock until it has exited, and so does a start's check. */
 const lockWaitMsMax = 20_000;
 const probeMsMax = 1_000;
 
@@ -139,7 +139,7 @@ function probe(path: string): Promise<'answers' | 'silent' | 'closed'> {
   });
 }
 
-/** Who runs on the folder. It waits for processes that are exiting. */
+/** Finds the process that runs on the folder. Waits for processes that are exiting. */
 export async function findOccupant(folder: DataFolder): Promise<Occupant | undefined> {
   const occupant = await lockUnlessOccupied(folder);
   unlockFolder(folder.root);
@@ -173,7 +173,7 @@ export async function claimWhenFree(folder: DataFolder): Promise<void> {
   claimRunning(folder);
 }
 
-/** Of this process, or of one that has ended; what another one has stays. */
+/** Removes the run files and the lock, unless another live process owns the folder. */
 export function releaseRunning(folder: DataFolder, own = process.pid): void {
   if (otherRunning(folder, own) === undefined && tryLockFolder(folder.root))
     for (const name of ['data-plane.pid', 'control-plane.pid', 'control.sock', 'pid'])

@@ -1,9 +1,12 @@
-/** `ring/devices-in-use` has a line per device with its name and its disk's mark. An empty device was replaced and must be refilled; a disk with another mark is stale. */
+/**
+ * `ring/devices-in-use` has a line per device with its name and its disk's mark. An empty device
+ * was replaced and must be refilled; a disk with another mark is stale.
+ */
 import * as fs from 'node:fs';
 import { replaceWhole, systemDisk } from '#common';
 import type { DataFolder } from './data-folder.ts';
 
-/** By device name; an empty mark where the disk is of before there were any. */
+/** Disk marks by device name. A disk from before marks existed has an empty one. */
 export type DevicesInUse = ReadonlyMap<string, string>;
 
 const pathIn = (folder: DataFolder) => folder.path('ring', 'devices-in-use');

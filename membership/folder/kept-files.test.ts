@@ -1,4 +1,4 @@
-/** What rots in the data folder is put back; what somebody changed stays changed. */
+/** Corrupt files of the data folder are restored, and edited files are left alone. */
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ const files = {
   'devices/d1/device.json': '{"device": "00ff"}\n',
 };
 
-/** As a disk does it: nobody wrote, so the time of the last change stays. */
+/** Like bit rot, this leaves the modification time unchanged. */
 function flip(path: string, at: number, bit: number): void {
   const { atime, mtime } = fs.statSync(path);
   const bytes = fs.readFileSync(path);
@@ -25,7 +25,7 @@ function flip(path: string, at: number, bit: number): void {
   fs.utimesSync(path, atime, mtime);
 }
 
-test('a flipped byte in any of the small files is put right and named', async () => {
+test('a flipped byte in any small file is repaired and reported', async () => {
   const root = fs.mkdtempSync(join(os.tmpdir(), 'pileus-kept-'));
   try {
     const folder = dataFolder(root);
@@ -33,7 +33,7 @@ test('a flipped byte in any of the small files is put right and named', async ()
     for (const [name, text] of Object.entries(files)) {
       fs.mkdirSync(join(root, name, '..'), { recursive: true });
       fs.writeFileSync(join(root, name), text);
-      // Times that a test can set again.
+      // Whole seconds, so that the test can restore the time exactly.
       fs.utimesSync(join(root, name), 1_700_000_000, 1_700_000_000);
     }
     expect(await keepAll()).toEqual([]);
@@ -57,7 +57,7 @@ test('a flipped byte in any of the small files is put right and named', async ()
   }
 });
 
-test('what is written twice in one tick of the file system stays as it was written last', () => {
+test('a file that is written twice within one timestamp tick keeps its last content', () => {
   const root = fs.mkdtempSync(join(os.tmpdir(), 'pileus-kept-'));
   try {
     fs.mkdirSync(join(root, 'ring'));

@@ -1,6 +1,7 @@
 /**
- * Copies of the small files that a cloud cannot do without, in `kept/` of its data folder: whose it is, the map of the cluster, keys, the devices' identities.
- * A file whose bytes changed while its time of change did not was not written by anybody: it rotted, and is put back from its copy.
+ * Copies of the essential small files in `kept/`: the cluster file, the map, keys and device
+ * identities. A file whose content changed while its modification time did not is corrupt, and is
+ * restored from its copy.
  */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
@@ -14,7 +15,7 @@ const magic = 'pileus-kept 1';
 const fileBytesMax = 16 * 1024 * 1024;
 const restoredMax = 20;
 const everyMs = 20_000;
-/** File systems tell times apart by some milliseconds only: a file that was written just now may be written again without a sign of it. */
+/** Modification times are coarse, so a new file can change again with the same time. */
 const settledMs = 2_000;
 
 interface Version {
@@ -22,7 +23,7 @@ interface Version {
   readonly content: Buffer;
 }
 
-/** Restores what rotted and copies what is new; returns the names of what was restored. */
+/** Restores corrupt files and copies changed ones. Returns the names of the restored files. */
 export function keepFiles(folder: DataFolder): string[] {
   if (!isOurs(folder)) return [];
   const restored = namesIn(folder).filter((name) =>
@@ -32,7 +33,7 @@ export function keepFiles(folder: DataFolder): string[] {
   return restored;
 }
 
-/** The same for the devices' identities. A disk that hangs or fails is passed over. */
+/** The same for the devices' identities. A disk that hangs or fails is skipped. */
 export async function keepDeviceFiles(folder: DataFolder): Promise<string[]> {
   if (!isOurs(folder)) return [];
   const restored: string[] = [];
@@ -59,7 +60,7 @@ export function noteRestored(folder: DataFolder, names: readonly string[]): void
   writePrivate(folder.path('kept', 'restored'), `${known.join('\n')}\n`);
 }
 
-/** What was restored lately: when, and its name. */
+/** The most recently restored files, each as a time and a name. */
 export function restoredFiles(folder: DataFolder): string[] {
   const path = folder.path('kept', 'restored');
   return fs.existsSync(path) ? fs.readFileSync(path, 'utf8').split('\n').filter(Boolean) : [];
@@ -90,7 +91,7 @@ function list(path: string): string[] {
   return fs.existsSync(path) ? fs.readdirSync(path) : [];
 }
 
-/** True when it had to be restored. */
+/** Returns true if the file was restored. */
 function keepFile(folder: DataFolder, name: string, current: Version | undefined): boolean {
   const path = folder.path(name);
   const copyPath = folder.path('kept', 'files', name);
@@ -109,7 +110,7 @@ function isSettled({ changed }: Version): boolean {
   return machineClock.nowUs() / 1000 - Number(BigInt(changed) / 1_000_000n) > settledMs;
 }
 
-/** Undefined for what is gone, no file, or too large to be one of those. */
+/** Undefined if the path is missing, is not a regular file, or is too large. */
 function readFile(path: string): Version | undefined {
   let file: number;
   try {

@@ -1,4 +1,4 @@
-/** `devices/dN` leads to where the disk is mounted, which must hold nothing yet. */
+/** Links `devices/dN` to the mount point of a new, empty disk. */
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Failure, ifThere } from '#common';
@@ -7,7 +7,7 @@ import { deviceName } from './device-name.ts';
 import { isMounted } from './mounts.ts';
 
 export interface NewPlace {
-  /** Empty while it is not known. */
+  /** Empty if the cluster ID is not known yet. */
   readonly clusterId: string;
   readonly path: string;
   /** Whether a folder without a disk of its own is refused. */
@@ -30,7 +30,7 @@ export function linkDevice(
   syncFolder(folder.path('devices'));
 }
 
-/** The first devices of a folder. Links of an attempt that was interrupted are replaced. */
+/** Links a data folder's first devices, and replaces the links of an interrupted attempt. */
 export function linkDevices(
   folder: DataFolder,
   paths: readonly string[],
@@ -61,7 +61,7 @@ export function checkPlaces(paths: readonly string[]): void {
   );
 }
 
-/** Refuses a place that is not for a new device. */
+/** Fails if the path cannot hold a new device. */
 export function checkPlace({ clusterId, path, mounted = false }: NewPlace): void {
   const target = resolve(path);
   // Checked first, so that a caller who may only add disks learns nothing about other folders.
@@ -86,14 +86,14 @@ function notEmpty(target: string, clusterId: string): Failure {
   return new Failure('conflict', 'folder-not-empty', why);
 }
 
-/** Whose device it is; undefined when it is none, or does not say. */
+/** The cluster ID of the device at `path`; undefined if there is no readable device. */
 function clusterIn(path: string): string | undefined {
   if (!fs.existsSync(path)) return undefined;
   try {
     const { cluster } = JSON.parse(fs.readFileSync(path, 'utf8')) as { readonly cluster?: unknown };
     return typeof cluster === 'string' ? cluster : undefined;
   } catch {
-    // Damaged: it is not empty, and that is all that can be said.
+    // The file is corrupt. The caller reports the folder as not empty.
     return undefined;
   }
 }

@@ -1,4 +1,4 @@
-/** Finds the file system of a path in the text of `/proc/self/mountinfo` (proc_pid_mountinfo(5)). */
+/** Parses `/proc/self/mountinfo` (proc_pid_mountinfo(5)), and finds the mount of a path. */
 
 export interface Mount {
   /** `major:minor`. Bind mounts and Btrfs subvolumes have that of their file system. */

@@ -1,4 +1,4 @@
-/** The file by which `pileus restore` tells the next start. It is stored beside the database, where no backup picks it up. */
+/** The marker that `pileus restore` leaves for the next start. Backups do not include it. */
 import type { DataFolder } from './data-folder.ts';
 
 export const markerPathIn = (folder: DataFolder): string => folder.path('state', 'restored');

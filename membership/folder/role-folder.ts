@@ -1,4 +1,4 @@
-/** Recognizes the data folder of a process that `pileus run` starts, for which `pileus up` would be the wrong advice. */
+/** Recognizes the data folder of a `pileus run` process, so that errors do not suggest `up`. */
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
@@ -31,7 +31,7 @@ export function findRoleFolder(folder: DataFolder): RoleFolder | undefined {
   };
 }
 
-/** Looks where `join`, `prepare` and `host add` write it. */
+/** Searches the paths at which `join`, `prepare` and `host add` write the settings file. */
 function findConfig({ root, path }: DataFolder) {
   const files = [path('node.yaml'), `${root}.yaml`, resolve(root, '../compute.yaml')];
   for (const file of files.filter((one) => fs.existsSync(one))) {

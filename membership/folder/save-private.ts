@@ -2,10 +2,10 @@
 import { mkdir, open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-/** Writes a small file readable by its owner only, whole or not at all. One call per path at a time. */
+/** Writes atomically, with mode 0600. Calls for one path must not overlap. */
 export async function savePrivate(path: string, content: string | Uint8Array): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  // Not the draft of `writePrivate`, which may run in between.
+  // `writePrivate` may run in between, so the temporary file has another name.
   const draft = `${path}.saving.new`;
   const file = await open(draft, 'w', 0o600);
   try {

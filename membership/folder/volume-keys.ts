@@ -1,6 +1,8 @@
 /**
- * The key store of encrypted volumes. A volume's key is a secret of its project, kept by the key manager; keys that operators name are
- * files of the folder `secrets`. Both kinds have an encrypted copy in the store. A data key is encrypted by AES-256-GCM: nonce (12 bytes), tag (16), text, as base64.
+ * The key store of encrypted volumes. A volume's key is a secret of its project in the key manager,
+ * or a file in `secrets/` that an operator named. Both kinds have an encrypted copy in the store. A
+ * data key is encrypted with AES-256-GCM, and stored in base64 as nonce (12 bytes), tag (16) and
+ * ciphertext.
  */
 import * as fs from 'node:fs';
 import type { KeyStore } from '#block-gateway';
@@ -12,7 +14,7 @@ import { type DataFolder, ensureSecret, randomSecret } from './data-folder.ts';
 const keyBytes = 32;
 const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;
 
-/** Keys that the key manager has; undefined for one that it does not know. */
+/** The key manager's keys. An unknown key gives undefined. */
 export interface SecretKeys {
   find(keyId: string): Promise<Buffer | undefined>;
 }
@@ -26,7 +28,7 @@ export interface KeySources {
 }
 
 export interface FileKeys extends KeyStore {
-  /** Makes a key of this name as a file, when there is none: for volumes that operators make. */
+  /** Creates the key file unless it exists. Used for volumes that an operator creates. */
   ensure(keyId: string): Promise<void>;
   /** Copies the key files that the store does not have yet. */
   copyFiles(): Promise<void>;

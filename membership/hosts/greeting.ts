@@ -7,7 +7,7 @@ const Greeting = Type.Object({
   term: Type.Optional(Type.Integer({ minimum: 0 })),
   /** The cluster ports of the members. Each leads to the controller. */
   members: Type.Optional(Type.Array(Type.Object({ host: Type.String(), port: Type.Integer() }))),
-  /** Only for a member, which has no settings file that says so. */
+  /** Sent only to a member, which has no settings file with these values. */
   identity: Type.Optional(
     Type.Object({ name: Type.String(), tag: Type.String(), tunnel: Type.String() }),
   ),

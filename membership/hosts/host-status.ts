@@ -1,4 +1,7 @@
-/** The compute hosts' part of `status`: servers that wait on a fenced host, and what the loss of each host would do to its servers. */
+/**
+ * The compute hosts' part of `status`: servers that wait on a fenced host, and what the loss of
+ * each host would do to its servers.
+ */
 import {
   type Clock,
   type Logger,
@@ -24,7 +27,7 @@ export interface HostStatusParts {
 
 const listedMax = 10;
 const forecastWaitMs = 400;
-/** A forecast reads every server's volumes, so it rests this many times as long as it took. */
+/** A forecast reads every server's volumes, so the pause is this multiple of its duration. */
 const restRatio = 50;
 
 export function watchHosts(parts: HostStatusParts): () => Promise<Partial<ControlStatus>> {

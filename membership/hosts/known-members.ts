@@ -1,4 +1,4 @@
-/** Where a compute-only host reaches the cloud: the address in its settings file, or any member that a controller has named since. */
+/** The addresses at which a compute-only host reaches the cloud: configured, or learned later. */
 import * as fs from 'node:fs';
 import { Failure, ifThere, messageOf } from '#common';
 import { type Greeting, readGreeting } from './greeting.ts';

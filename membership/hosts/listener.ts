@@ -1,7 +1,7 @@
 /**
- * The port of storage nodes and compute hosts, with mutual TLS. It belongs to the data plane, so nodes and the disks of guests on other hosts
- * stay connected while the control plane is down. A host is who its certificate says, and gets what belongs to it: one that was taken over
- * reaches nothing of servers that are elsewhere.
+ * The listener of the cluster port, with mutual TLS. It runs in the data plane, so nodes and
+ * guests' disks stay connected while the control plane is down. A host is identified by its
+ * certificate, and a compromised one cannot reach the servers of other hosts.
  */
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -25,12 +25,12 @@ export interface ListenerParts {
   readonly log: Logger;
   /** Renewed in place. */
   readonly tls: TlsIdentity;
-  /** The answer to a node or host whose certificate is due. */
+  /** Renews the certificate of a node or host. */
   renew(certificate: string): Promise<string>;
   readonly gateway: { serveHost(host: string, stream: Duplex): void };
   readonly control: HostSessions;
   readonly members?: MemberSlot | undefined;
-  /** Nodes of the cluster, and machines that want to be. */
+  /** Handles the cluster's nodes, and machines that join as nodes. */
   readonly nodes: {
     welcome(socket: TLSSocket): Promise<void>;
     admit(socket: TLSSocket): Promise<void>;
@@ -43,7 +43,7 @@ const connectionsMax = 4_096;
 
 export class HostsListener {
   private readonly parts: ListenerParts;
-  /** Every connection, and whose it is as soon as that is known. */
+  /** Every connection, with the name of its host once that is known. */
   private readonly sockets = new Map<Socket, string>();
   private listening: Promise<Server> | undefined;
 
@@ -60,7 +60,7 @@ export class HostsListener {
     await this.listening;
   }
 
-  /** Cuts the connections of a host that may no longer be here. */
+  /** Closes the connections of a host that has lost its access. */
   dismiss(name: string): void {
     for (const [socket, whose] of this.sockets) if (whose === name) socket.destroy();
   }
@@ -74,7 +74,7 @@ export class HostsListener {
     const { tls } = this.parts;
     const material = (): SecureContextOptions => ({
       key: tls.key,
-      // With the CA's, so that who joins can look at it before it believes it.
+      // The chain includes the CA, so that a joining machine can compare it with its token.
       cert: `${tls.certificate}\n${tls.authority}`,
       ca: tls.authority,
       minVersion: 'TLSv1.3',
@@ -84,7 +84,7 @@ export class HostsListener {
       {
         ...material(),
         requestCert: true,
-        // Only a machine with a token has no certificate: `lead` sends all others away.
+        // A joining machine has no certificate yet. `lead` rejects all other such clients.
         rejectUnauthorized: false,
         handshakeTimeout: handshakeMs,
         SNICallback: (name, done) =>
@@ -122,7 +122,7 @@ export class HostsListener {
     });
   }
 
-  /** Each to where it wants, as who it is. */
+  /** Routes a connection by its protocol and its certificate. */
   private async lead(socket: TLSSocket): Promise<void> {
     const { nodes, gateway, control } = this.parts;
     if (socket.alpnProtocol === alpn.join) return await nodes.admit(socket);

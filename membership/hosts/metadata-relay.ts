@@ -1,4 +1,4 @@
-/** Passes a guest's metadata request to the controller, which identifies the guest by its network and address. */
+/** Relays a guest's metadata request to the controller, with the guest's network and address. */
 import { request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -30,7 +30,7 @@ export function metadataRelay(connect: () => Promise<Duplex>, log: Logger) {
         pipeline(answer, response).catch(() => response.destroy());
       });
       upstream.on('error', fail);
-      // If the guest hangs up, `asked` reports it.
+      // If the guest disconnects, `upstream` reports it.
       pipeline(request, upstream).catch(() => upstream.destroy());
     };
     connect()

@@ -1,4 +1,4 @@
-/** The compute hosts that may join: their certificates, their addresses among themselves, their devices. */
+/** The names, tunnel addresses and device tags of compute hosts. */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { hostname } from 'node:os';
@@ -15,7 +15,7 @@ const List = Type.Object({
   ),
 });
 
-/** Takes over the list that earlier versions kept in a file beside the database. */
+/** Imports the host list that earlier releases stored in `hosts.json`. */
 export async function takeOverList(
   folder: DataFolder,
   members: Members,
@@ -37,11 +37,11 @@ export async function takeOverList(
   fs.rmSync(path);
 }
 
-/** The machine, and what else it plays. */
+/** The name of this machine, followed by those of its simulated hosts. */
 export const hostNames = (count: number): string[] =>
   Array.from({ length: count }, (_, at) => hostname() + (at === 0 ? '' : `-${at + 1}`));
 
-/** The address at this place of the range, with its prefix length. */
+/** The address at this index of the range, with its prefix length. */
 export function tunnelAddress(range: string, index: number): string {
   const [first = '', bits = '24'] = range.split('/');
   const number = first.split('.').reduce((sum, part) => sum * 256 + Number(part), 0) + index;
@@ -58,7 +58,7 @@ export function tunnelAddress(range: string, index: number): string {
   return `${parts.join('.')}/${bits}`;
 }
 
-/** The next one that no host has. */
+/** The first tunnel address that no host uses. */
 export function freeTunnel(range: string, hosts: readonly Member[]): string {
   const taken = new Set(hosts.map(({ tunnel }) => tunnel));
   for (let index = 2; ; index++) {
@@ -67,7 +67,7 @@ export function freeTunnel(range: string, hosts: readonly Member[]): string {
   }
 }
 
-/** This machine's wire to the other hosts. `nic`: as the setting `network.tunnelNic` names it. */
+/** This machine's uplink to the other hosts. `nic` is the setting `network.tunnelNic`. */
 export function uplinkOf(tunnel: string, tag: string, nic: string) {
   const [address = '', bits] = tunnel.split('/');
   return {
@@ -79,19 +79,19 @@ export function uplinkOf(tunnel: string, tag: string, nic: string) {
   };
 }
 
-/** Tells a host's devices from those of others, on one machine as well. */
+/** Distinguishes the network devices of hosts, also when they share a machine. */
 export function hostTag(clusterId: string, name: string): string {
   return createHash('sha256').update(`${clusterId}/${name}`).digest('hex').slice(0, 6);
 }
 
-/** The same of the two hosts that the controller's own machine may play. An id could end in any digit, so the second one's ends in none. */
+/** The tag of a host on the controller's machine. No cluster tag ends in `x`. */
 export const playedTag = (clusterTag: string, at: number): string =>
   at === 0 ? clusterTag : `${clusterTag.slice(0, 5)}x`;
 
-/** In the names of the cloud's bridges, and of the first machine's devices. */
+/** Part of the names of the cloud's bridges and of the first machine's network devices. */
 export const clusterTag = (clusterId: string): string => clusterId.replaceAll('-', '').slice(0, 6);
 
-/** Stands in the registry where other hosts have a fingerprint. No certificate matches it. */
+/** Stored in place of a fingerprint. No certificate matches it. */
 export const memberMark = (memberId: string): string => `member ${memberId}`;
 export const memberIdOf = (fingerprint: string): string | undefined =>
   /^member (.+)/.exec(fingerprint)?.[1];

@@ -1,4 +1,7 @@
-/** The control plane's end of compute hosts' connections: their hypervisors and networks, OVN, and their guests' metadata requests. */
+/**
+ * The control plane's end of compute hosts' connections: their hypervisors and networks, OVN, and
+ * their guests' metadata requests.
+ */
 import { createServer as createHttpServer, type Server as HttpServer } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
@@ -108,9 +111,9 @@ export class HostSessions {
   ): Promise<void> {
     const { context, space, members } = this.parts;
     const [networks, compute] = [this.parts.networks(), this.parts.compute()];
-    // Not at the top: this service also runs with `--only storage`.
+    // Imported on demand, because this service also runs with `--only storage`.
     const { RemoteHypervisor, directMigration } = await import('#compute-hooks');
-    // One that comes again before it was noticed that it had gone takes its own place.
+    // A host that reconnects before its loss was noticed replaces its old session.
     this.joined.get(name)?.leave();
     const client = new Asking(socket, { clock: this.parts.context.clock });
     const hello = await client.call('hello', {

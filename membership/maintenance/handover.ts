@@ -3,7 +3,10 @@ import { isFailure, messageOf } from '#common';
 import type { MemberContext } from '../members/member-interfaces.ts';
 import { reasonsToStay } from '../status/machine-problems.ts';
 
-/** Why the cloud cannot do without the machine. A planned stop closes its volumes cleanly, and its servers are the caller's concern. */
+/**
+ * Why the cloud cannot do without the machine. A planned stop closes its volumes cleanly, and its
+ * servers are the caller's concern.
+ */
 export async function whyNeeded(member: MemberContext, name: string): Promise<string[]> {
   return reasonsToStay(await member.status(), name, ['servers', 'volumes']);
 }

@@ -1,4 +1,4 @@
-/** The member role behind `pileus maintenance`, `upgrade` and `restart`, and the automatic drain. */
+/** The member role for maintenance, rolling upgrades and restarts, and the automatic drain. */
 import { once } from 'node:events';
 import { Gate, Gauge, repeat } from '#common';
 import type { MemberRole } from '../members/member-interfaces.ts';
@@ -72,7 +72,7 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
   });
 };
 
-/** A switchover waits up to two minutes for the successor, which must not delay this member's stop. */
+/** A switchover waits up to two minutes, which must not delay this member's stop. */
 async function unlessStopped(work: Promise<void>, stop: AbortSignal): Promise<void> {
   const ended = new AbortController();
   await Promise.race([work, once(stop, 'abort', { signal: ended.signal })]).finally(() =>

@@ -1,4 +1,7 @@
-/** Maintenance of one machine. Each pass follows from the cluster record alone, so the next controller continues it. */
+/**
+ * Maintenance of one machine. Each pass follows from the cluster record alone, so the next
+ * controller continues it.
+ */
 import { Failure } from '#common';
 import type { MembershipArguments, MembershipResult } from '../call-table.ts';
 import type { MaintenanceLine } from '../call-types.ts';

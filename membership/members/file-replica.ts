@@ -1,4 +1,4 @@
-/** Keeps the files of `shared-paths.ts` equal to those in the cluster record, and finds the local edits that the record should get. */
+/** Applies the cluster record's shared files locally, and finds local edits to distribute. */
 import { X509Certificate } from 'node:crypto';
 import { Failure, type Logger } from '#common';
 import type { ClusterRecord } from '../record/cluster-record.ts';
@@ -42,7 +42,7 @@ export class FileReplica {
   refusals: readonly string[] = [];
   private readonly local: LocalFiles;
   private readonly log: Logger;
-  /** What this member proposed: when that comes back in the record, the file may have been written again. */
+  /** Edits that this member proposed. The file may change again before they are committed. */
   private readonly proposed = new Map<string, string | undefined>();
 
   constructor(local: LocalFiles, log: Logger) {
@@ -50,7 +50,7 @@ export class FileReplica {
     this.log = log;
   }
 
-  /** Writes what changed between two records. An operator's edit that loses is kept as `NAME.conflict`. */
+  /** Writes the difference of two records. A local edit that loses becomes `NAME.conflict`. */
   async apply(before: Files, after: Files): Promise<void> {
     for (const path of Object.keys({ ...before, ...after })) {
       if (before[path] === after[path] || !isShared(path)) continue;
@@ -72,7 +72,7 @@ export class FileReplica {
     for (const path of new Set([...Object.keys(files), ...this.local.list()].filter(isShared))) {
       const edit = { path, before: files[path], after: this.local.read(path) };
       if (edit.before === edit.after) continue;
-      // A file that rotted is not an edit.
+      // Corruption is not an edit.
       if (this.local.repair(path)) continue;
       if (!isAllowed(edit, isController)) {
         this.setAside(path, edit.after);
@@ -120,7 +120,7 @@ function isRenewal(before: string, after = ''): boolean {
   }
 }
 
-/** An edit of a file that has changed since is dropped. Returns the same record if nothing changes. */
+/** Drops edits whose base is outdated. Returns the same record if nothing changes. */
 export function withEdits(record: ClusterRecord, edits: readonly FileEdit[]): ClusterRecord {
   const current = edits.filter(({ path, before }) => record.files[path] === before);
   if (current.length === 0) return record;

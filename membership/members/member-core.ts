@@ -1,3 +1,4 @@
+/** A member without its roles: the cluster record, the mesh, and the handling of heartbeats. */
 import { type Clock, type Logger, pollUntil } from '#common';
 import type { MembershipSettings } from '../context.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
@@ -34,7 +35,7 @@ export interface CoreParts {
   identityChanged(): Promise<void>;
 }
 
-/** Before a start reads any key: one that is missing comes from the record, and is not generated again. */
+/** Restores missing keys from the record, before the start would generate new ones. */
 export function prepareMember(
   folder: DataFolder,
   log: Logger,
@@ -54,7 +55,7 @@ export class MemberCore {
   readonly mesh: Mesh;
   readonly files: FileReplica;
   readonly identity: MemberIdentity;
-  /** Of the record and the leadership. */
+  /** Notified when the record or the leadership changes. */
   readonly changes: Listeners;
   readonly closing = new AbortController();
   /** When this process started. */
@@ -93,7 +94,7 @@ export class MemberCore {
       peer: (name) => this.mesh.of(name, 'record'),
       catchUp: (member) => inTime(clock, this.identity.replica.catchUpWith(member)),
       save: async (state) => {
-        // The files first: after a crash in between, the record is learned again.
+        // The files are written first. After a crash in between, the record is learned again.
         await this.files.apply(this.record.value.files, state.committed.value.files);
         await store.saveRecord(state);
       },
@@ -148,7 +149,7 @@ export class MemberCore {
     );
   }
 
-  /** On any other member: restores the shared files that it may not change, and returns its edits. */
+  /** On a follower: restores the shared files that it may not change, and returns its edits. */
   scanFiles(): Promise<FileEdit[]> {
     const { record, files } = this;
     return record.betweenSaves(async () => files.scan(record.value.files, { isController: false }));

@@ -1,4 +1,4 @@
-/** What the roles of a cluster member are given. `member-roles.ts` lists the roles, and `DESIGN.md` explains the parts. */
+/** The interfaces that a member offers to its roles, including those of `failover/`. */
 import type { Duplex } from 'node:stream';
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
@@ -23,7 +23,10 @@ export interface Member {
   readonly name: string;
   /** Random. A machine that replaces a removed member of the same name has another. */
   readonly id: string;
-  /** Its `MembershipContext.name`, which names its gateway in volume heads: `pileus` on the first machine, otherwise `name`, with a suffix if a removed member had it. */
+  /**
+   * Its `MembershipContext.name`, which names its gateway in volume heads: `pileus` on the first
+   * machine, otherwise `name`, with a suffix if a removed member had it.
+   */
   readonly processName: string;
   readonly host: string;
   readonly portBase: number;
@@ -33,18 +36,18 @@ export interface Member {
   readonly availabilityZone?: string;
 }
 
-/** Calls and streams between members, over mutual TLS on the cluster port. A member can also address itself. */
+/** Calls and streams between members, over mutual TLS. A member can also call itself. */
 export interface Peers {
   readonly self: Member;
   /** In order of joining, including this one. A joining machine is listed once it has started. */
   list(): readonly Member[];
   /** Called when the list or a member's reachability changes. Returns how to unsubscribe. */
   follow(listener: () => void): () => void;
-  /** By heartbeats. Calls and streams to a silent member fail after about 3 s. */
+  /** Decided by heartbeats. Calls and streams to a silent member fail after about 3 s. */
   isReachable(name: string): boolean;
-  /** `calls` is a plain object of async functions; `planes/link/link.ts` lists what they may take and return. */
+  /** `calls` is a plain object of async functions. `wire/rpc/link.ts` lists the allowed values. */
   offer<Calls extends object>(service: string, calls: Calls): void;
-  /** May be kept across reconnections. Calls fail `unreachable`, also while the member does not offer the service yet. */
+  /** Survives reconnections. Calls fail `unreachable`, also before the service is offered. */
   of<Calls extends object>(member: string, service: string): Calls;
   accept(protocol: string, take: (socket: Duplex, from: Member) => void): void;
   connect(member: string, protocol: string): Promise<Duplex>;
@@ -56,7 +59,7 @@ export interface Controller {
 }
 
 export interface LeadOptions {
-  /** Members that are lost for good. They are removed without a majority, so changes that only they stored are lost. */
+  /** Permanently lost members. No majority is needed, so changes only they stored are lost. */
   readonly lost?: readonly string[];
   /** With `lost`: changes the newest map in the same step. */
   rewriteMap?(map: ClusterMap): ClusterMap;
@@ -74,19 +77,21 @@ export interface Leadership {
   current(): Controller | undefined;
   /** Whether this member leads now. */
   isLeading(): boolean;
-  /** The highest term that this member has heard of. */
+  /** The highest term that this member has seen. */
   highestTerm(): number;
   follow(listener: () => void): () => void;
   /**
-   * Makes this member the controller: takes the newest cluster record from a majority, stores it under `term`, runs `prepare`, and starts the control
-   * plane without waiting for it. A member may repeat its own term. Fails `stale-term` or `no-member-quorum`. A controller that hears of a higher term resigns.
+   * Makes this member the controller: takes the newest cluster record from a majority, stores it
+   * under `term`, runs `prepare`, and starts the control plane without waiting for it. A member may
+   * repeat its own term. Fails `stale-term` or `no-member-quorum`. A controller that sees a higher
+   * term resigns.
    */
   lead(term: number, options?: LeadOptions & { prepare?(): Promise<void> }): Promise<void>;
   /** Stops leading. The control plane is killed, or with `orderly` finishes its requests first. */
   resign(how?: 'orderly'): Promise<void>;
   /** Stops the control plane, runs `work`, and starts it again. API requests wait meanwhile. */
   whileStopped(work: () => Promise<void>): Promise<void>;
-  /** Without an automatic election, the member that `current` names resumes its term after a restart. */
+  /** Without an automatic election, the last controller resumes its term after a restart. */
   manage(election: Election): void;
   /** Makes another member the controller. Does nothing without an election. */
   switchover(): Promise<void>;
@@ -94,10 +99,13 @@ export interface Leadership {
   controlPlane(): { readonly isListening: boolean; readonly failedStarts: number };
 }
 
-/** Small JSON values and files that all members store. A change needs the controller, and is on a majority when it resolves. */
+/**
+ * Small JSON values and files that all members store. A change needs the controller, and is on a
+ * majority when it resolves.
+ */
 export interface SharedState {
   get(key: string): unknown;
-  /** `undefined` deletes the value. `as-controller` fails unless this member leads, and also works in `prepare`. */
+  /** `undefined` deletes. `as-controller` fails on a follower, and also works in `prepare`. */
   set(key: string, value: unknown, how?: 'as-controller'): Promise<void>;
   follow(listener: () => void): () => void;
   /** Distributes this member's new and changed files now. `shared-paths.ts` lists them. */
@@ -107,20 +115,26 @@ export interface SharedState {
 /** The address or name at which clients reach whichever member is alive. */
 export interface SharedAddress {
   get(): string | undefined;
-  /** Resolves when the catalog, and the `openrc` and public certificates of every reachable member, have it. `SharedState.follow` reports changes. */
+  /**
+   * Resolves when the catalog, and the `openrc` and public certificates of every reachable member,
+   * have it. `SharedState.follow` reports changes.
+   */
   set(host: string | undefined): Promise<void>;
-  /** Makes S3, Swift, NBD, the APIs, the dashboard and the admin port accept on `host` too. The address must be bindable. */
+  /** Makes all public listeners accept on `host` too. The address must be bindable. */
   listen(host: string): Promise<{ close(): void }>;
 }
 
-/** A machine that asks to join. */
+/** A machine that requests to join. */
 export interface Applicant extends Member {
   readonly version: string;
   /** From `join-facts.ts` on that machine. */
   readonly facts: Readonly<Record<string, string>>;
 }
 
-/** What the control plane of a member gets as `ControlPlaneParts.member`. Roles add optional fields, and fill them with `addToControlPlane`. */
+/**
+ * What the control plane of a member gets as `ControlPlaneParts.member`. Roles add optional fields,
+ * and fill them with `addToControlPlane`.
+ */
 export interface ControllerMember {
   readonly self: Member;
   readonly term: number;
@@ -150,17 +164,26 @@ export interface MemberContext {
   readonly control: Pick<HostSessions, 'takeHost'> & {
     call(name: string, ...call: Parameters<ControlHandler>): Promise<unknown>;
   };
-  /** This member's current certificate, for its address, with the common name `ID.member`. Also in `secrets/member.pem` and `member.key`. */
+  /**
+   * This member's current certificate, for its address, with the common name `ID.member`. Also in
+   * `secrets/member.pem` and `member.key`.
+   */
   readonly tls: TlsIdentity;
-  /** The cluster CA. It also signs the certificates of storage nodes and compute hosts, whose common names have no dot. */
+  /**
+   * The cluster CA. It also signs the certificates of storage nodes and compute hosts, whose common
+   * names have no dot.
+   */
   readonly authority: CertificateAndKey;
   /** Called after `tls` was renewed. */
   onRenewal(listener: () => void): void;
-  /** Whether this member can serve objects and is not about to stop: what `/health/serving` on the admin port answers. */
+  /** Whether this member can serve objects and is not about to stop (`/health/serving`). */
   isServing(): boolean;
-  /** True on one member, normally: the controller, or another after a minute without one. For idempotent work that one member should do. */
+  /**
+   * True on one member, normally: the controller, or another after a minute without one. For
+   * idempotent work that one member should do.
+   */
   runsClusterWork(): boolean;
-  /** `status` joins the parts of all reachable members and drops repeated lines, so a line about one machine names it. */
+  /** `status` merges all members' parts, so a line about one machine must name it. */
   addStatus(part: () => Promise<Partial<ControlStatus>>): void;
   /** Operator calls that run on the member where the command is typed. */
   addCalls<Table extends CallTable = typeof membershipCallTable>(
@@ -171,18 +194,19 @@ export interface MemberContext {
     handlers: Partial<HandlersOf<NoInfer<Table>>>,
   ): void;
   status(): Promise<CloudStatus>;
-  /** Asked at each start of this member's control plane. The result may cross to another process. */
+  /** Called at each start of the control plane. The result may be sent to another process. */
   addToControlPlane(part: () => Partial<ControllerMember>): void;
   /** Runs on the controller before a machine is admitted; a failure refuses it. */
   onJoin(check: (applicant: Applicant) => Promise<void>): void;
-  /** Runs on the controller before a member is removed, and again after its drain; a failure refuses that. */
+  /** Runs on the controller before a removal and after the drain. A failure refuses it. */
   onRemove(check: (member: Member) => Promise<void>): void;
-  /** `pileus join` waits, and shows the text, while one of these returns what this member still lacks. */
+  /** `pileus join` waits and shows the text, while `pending` returns one. */
   addJoinStep(pending: () => Promise<string | undefined>): void;
 }
 
 /**
- * Opens in the data plane, before this member's control plane starts, and must not wait for other members or for `Leadership`. On the first machine
- * that happens at the first join, with its control plane stopped, while it is the only member. It then resumes term 1.
+ * Opens in the data plane, before this member's control plane starts, and must not wait for other
+ * members or for `Leadership`. On the first machine that happens at the first join, with its
+ * control plane stopped, while it is the only member. It then resumes term 1.
  */
 export type MemberRole<Context = MemberContext> = (member: Context, opened: Undo) => Promise<void>;

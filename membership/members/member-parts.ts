@@ -10,7 +10,7 @@ export type Stage = 'opened' | 'listening';
 
 /** This machine's control plane, which runs only while the member is the controller. */
 export interface ControlPlaneProcess {
-  /** Since it last listened. */
+  /** The number of failed starts since it last listened. */
   readonly failedStarts: number;
   start(): void;
   stop(how: 'orderly' | 'kill'): Promise<void>;
@@ -34,6 +34,6 @@ export interface Program {
   readonly checkSettings: CheckSettings;
   /** The `pileus` script that started it, and an ID that lasts until the next relaunch. */
   findLaunch(): { readonly launcher: string; readonly id: string } | undefined;
-  /** Stops in order, and starts the program that is installed now. */
+  /** Shuts down cleanly, and starts the program that is installed now. */
   relaunch(): void;
 }

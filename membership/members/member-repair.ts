@@ -1,4 +1,4 @@
-/** Lets the members repair for each other: each serves its replicator, and the coordinator calls those of the others. */
+/** Distributes repair: each member serves its replicator to the coordinator. */
 import type { RepairService, Replicator } from '#replicator';
 import type { MemberCore } from './member-core.ts';
 

@@ -1,10 +1,10 @@
-/** What the data plane asks of a member. A cloud of one machine loads none of the member's code. */
+/** The data plane's interface to a member. A cloud of one machine loads no member code. */
 import type { SecureContext, TLSSocket } from 'node:tls';
 import type { CloudStatus } from '../status/cloud-status.ts';
 
 /** The lease under which a member may answer from its copy of identity. */
 export interface IdentityLease {
-  /** `forMs`: and will be for so long without another heartbeat. */
+  /** With `forMs`, the lease must also last that long without another heartbeat. */
   isCurrent(forMs?: number): boolean;
   confirm(): Promise<void>;
 }
@@ -24,6 +24,6 @@ export interface MemberHooks {
 export interface MemberSlot {
   /** Undefined on a cloud of one machine, and until a member has opened. */
   hooks(): MemberHooks | undefined;
-  /** A machine asks to join. */
+  /** Handles the connection of a joining machine. */
   admit(socket: TLSSocket): Promise<void>;
 }

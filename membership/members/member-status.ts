@@ -1,4 +1,7 @@
-/** `status` on a member. The controller composes it, since repair and ring changes run there; without one, each member composes its own. */
+/**
+ * `status` on a member. The controller composes it, since repair and ring changes run there;
+ * without one, each member composes its own.
+ */
 import { isFailure, messageOf, unlessLate } from '#common';
 import type { PublishedEndpoints } from '../endpoints.ts';
 import { activeMembers } from '../record/cluster-record.ts';
@@ -18,7 +21,7 @@ export interface StatusParts {
   /** Both cover all threads of this process. */
   jobs(node: string): Promise<readonly NodeJob[]>;
   failingWork(): Promise<readonly Omit<NodeWork, 'node'>[]>;
-  /** As this member's data plane composes it. */
+  /** The status as this member's data plane sees it. */
   compose(): Promise<CloudStatus>;
   endpoints(): PublishedEndpoints;
   isRingBlocked(): boolean;
@@ -31,7 +34,7 @@ interface StatusCalls {
   failingWork(): Promise<readonly NodeWork[]>;
 }
 
-/** After this long without the controller's answer, this member checks whether the controller is down. */
+/** If the controller is silent for this long, this member checks whether it is down. */
 const hedgeMs = 250;
 const wholeMsMax = 15_000;
 const tooFewDevices =
@@ -75,7 +78,7 @@ export class MemberStatus {
     };
   }
 
-  /** In place of the control plane's part. */
+  /** Replaces the control plane's part of the status. */
   async control(): Promise<ControlStatus> {
     const { core, local, controller } = this.parts;
     const [plane, own, others] = await Promise.all([

@@ -1,6 +1,7 @@
 /**
- * A member's devices, served to the others, and its part in a new map. A member is both an API node and a storage node, so it takes a map in two steps:
- * it adopts it when the record has it, and refuses clients of older maps once the controller has seen all members adopt it.
+ * A member's devices, served to the others, and its part in a new map. A member is both an API node
+ * and a storage node, so it takes a map in two steps: it adopts it when the record has it, and
+ * refuses clients of older maps once the controller has seen all members adopt it.
  */
 import * as fs from 'node:fs';
 import { unlessLate } from '#common';
@@ -52,7 +53,7 @@ export async function openMemberStorage(
     return epochs.current;
   };
   const fence = async (epoch: number) => {
-    // Not beyond its own map: this member is a client of its devices too.
+    // The fence never passes this member's own map, since it is a client of its devices too.
     const least = Math.min(epoch, membership.map.epoch);
     epochs.least = Math.max(epochs.least, least);
     epochs.current = membership.map.epoch;

@@ -1,4 +1,7 @@
-/** `SharedAddress`: a value in the cluster record, which each member's certificates, client files and control plane follow. */
+/**
+ * `SharedAddress`: a value in the cluster record, which each member's certificates, client files
+ * and control plane follow.
+ */
 import { Gate } from '#common';
 import { type ControllerClient, controllerWaitMs } from './controller/controller-client.ts';
 import type { MemberCore } from './member-core.ts';

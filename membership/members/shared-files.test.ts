@@ -54,7 +54,7 @@ test('of two edits, the one that loses is kept', async () => {
   expect(['settings.yaml', 'settings.yaml.conflict'].map(read)).toEqual(['theirs', 'mine']);
 });
 
-test("the controller's file is not set back by the commit of its earlier content", async () => {
+test("a controller's file is not reverted by the commit of its earlier content", async () => {
   const { files, read, write, edited } = await member();
   write('ring/next-device', '6');
   expect(edited(true)).toEqual(['ring/next-device']);

@@ -1,4 +1,4 @@
-/** Which members could be the controller, as far as this one can see. */
+/** The reachable voters, which decide whether another member could become the controller. */
 import type { Peers } from './member-interfaces.ts';
 
 export function hasQuorum(peers: Peers): boolean {

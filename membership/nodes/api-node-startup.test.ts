@@ -14,7 +14,7 @@ function opening() {
   return { adopted, front };
 }
 
-test('an API node opens by the ring in force, and hears of the next when it is open', async () => {
+test('an API node starts with the current map, and adopts the next one after its start', async () => {
   const { adopted, front } = opening();
   const begun = front.begin(systemClock);
   expect(await front.takeUp(mapOf(7))).toBe(7);
@@ -26,7 +26,7 @@ test('an API node opens by the ring in force, and hears of the next when it is o
   expect(adopted).toEqual([7, 8]);
 });
 
-test('without a controller it opens by what it knows', async () => {
+test('without a controller, an API node starts with its stored map', async () => {
   const { adopted, front } = opening();
   const begun = front.begin(systemClock);
   front.unheard();

@@ -1,11 +1,12 @@
 /**
- * Storage nodes reject an API node that missed a ring change. A starting API node therefore waits for the controller's map first.
- * Maps that arrive during startup are deferred until it ends, since its components would miss them.
+ * Storage nodes reject an API node that missed a ring change. A starting API node therefore waits
+ * for the controller's map first. Maps that arrive during startup are deferred until it ends, since
+ * its components would miss them.
  */
 import { type Clock, unlessLate } from '#common';
 import type { ClusterMap } from '../cluster-map.ts';
 
-/** A controller that takes connections and says nothing, or whose machine is gone, is not waited for any longer. */
+/** The longest wait for a controller that is silent or whose machine is down. */
 const controllerMsMax = 10_000;
 
 export class ApiNodeStartup {
@@ -19,7 +20,7 @@ export class ApiNodeStartup {
     this.adopt = adopt;
   }
 
-  /** Resolves when it may open: by the map in force, or by the one that it knows when nobody tells. */
+  /** Resolves when the current map has arrived, or the stored one has to do. */
   async begin(clock: Clock): Promise<void> {
     await unlessLate(clock, controllerMsMax, this.contacted.promise);
     this.isOpening = true;
@@ -39,7 +40,7 @@ export class ApiNodeStartup {
     return epoch;
   }
 
-  /** The controller is not there. */
+  /** Called when the controller is unreachable. */
   unheard(): void {
     this.contacted.resolve();
   }

@@ -1,4 +1,4 @@
-/** Tokens for machines that join as members, kept as hashes in `ring/invitations.json` for an hour. */
+/** The join tokens of members, stored as hashes in `ring/invitations.json` for an hour. */
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';

@@ -1,4 +1,7 @@
-/** The call behind `pileus invite`. It only stores a token: a single machine becomes a member when one is used. */
+/**
+ * The call behind `pileus invite`. It only stores a token: a single machine becomes a member when
+ * one is used.
+ */
 import { networkInterfaces } from 'node:os';
 import { Failure } from '#common';
 import type { MembershipHandlers } from '../call-table.ts';

@@ -1,4 +1,4 @@
-/** One-time tokens for machines that are to join: kept as hashes in `ring/joining.json`, gone once used or after an hour. */
+/** One-time join tokens of nodes, stored as hashes in `ring/joining.json` for an hour. */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
@@ -23,7 +23,7 @@ const prefixes = { node: 'pileus-join-1.', member: 'pileus-member-1.' } as const
 type TokenKind = keyof typeof prefixes;
 type Invited = Pick<Token, 'name' | 'zone' | 'region'>;
 
-/** What a token says to the machine that joins. */
+/** The content of a token. */
 const Invitation = Type.Object({
   host: Type.String({ minLength: 1, maxLength: 255 }),
   port: Type.Integer({ minimum: 1, maximum: 65_535 }),
@@ -52,7 +52,7 @@ export class JoinTokens {
     return renderToken('node', { ...at, secret });
   }
 
-  /** Whom the secret was made for; it is worth nothing from here on. */
+  /** Consumes the token, and returns the node that it was created for. */
   use(secret: string): Invited | undefined {
     const tokens = this.all();
     const match = tokens.find(({ secretHash }) => secretHash === hashOf(secret));
@@ -77,7 +77,7 @@ export class JoinTokens {
   }
 }
 
-// Secrets are random and long: a plain hash says nothing about them.
+// Secrets are long and random, so an unsalted hash is enough.
 export const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');
 
 export const renderToken = (kind: TokenKind, invitation: Invitation): string =>

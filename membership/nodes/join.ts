@@ -1,9 +1,9 @@
 /**
  * `pileus join TOKEN`: makes this machine a storage node.
  *
- *  1. The controller shows its CA's certificate, which must be the one that the token names. Nothing has been sent to it so far.
- *  2. Over a connection that this CA vouches for, the controller asks for the token's secret.
- *  3. It gives a name, ring ids for the devices and a certificate: they are written down with a settings file.
+ *  1. The controller presents its CA, which must match the token. Nothing is sent before that.
+ *  2. Over a connection verified by that CA, the machine sends the token's secret.
+ *  3. It receives a name, device IDs and a certificate, and writes them with a settings file.
  */
 import * as fs from 'node:fs';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
@@ -26,7 +26,7 @@ export interface JoinOptions {
   /** By default the address from which it reaches the controller. */
   readonly host: string | undefined;
   readonly port: number;
-  /** Where disks are mounted; one device in the data folder when there are none. */
+  /** The disks' mount points. If empty, one device is created in the data folder. */
   readonly devices: readonly string[];
 }
 

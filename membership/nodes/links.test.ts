@@ -61,7 +61,7 @@ test('a node of the previous release is accepted, and gets no repair work', asyn
   links.close();
 });
 
-test('a node that knows a newer map than the controller is a problem, and what to do is said', async () => {
+test('a node with a newer map than the controller is reported, with a remedy', async () => {
   const map = { clusterId: 'some-cluster', epoch: 3, ring, nodes: [] };
   const links = new Links({ map, clock: systemClock } as unknown as Membership, silentLogger);
   const parts = { clock: systemClock, log: silentLogger };

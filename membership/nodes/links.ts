@@ -1,10 +1,4 @@
-/**
- * Connections that storage nodes and other API nodes have made to the controller: by them they are told of maps.
- *
- *   pileus-node/1   a process of the cluster, with its certificate
- *   pileus-join/1   a machine with a token, which gets a certificate for it
- *   pileus-renew/1  a storage node or compute host, whose certificate is renewed
- */
+/** The controller's connections from storage nodes and API nodes, over which it sends maps. */
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -35,18 +29,18 @@ interface Link {
   epoch: number;
 }
 
-/** Taking up a map means waiting for what is under way by the one before. */
+/** A node adopts a map only after its operations on the previous one have ended. */
 const mapMsMax = 60_000;
 
 export class Links implements Told {
-  /** What fails in the linked processes. */
+  /** The jobs and failing work of the connected processes. */
   readonly work: PeerWork;
   private readonly membership: Membership;
   private readonly log: Logger;
   private readonly links = new Map<string, Link>();
   /** Why each node of an incompatible release was refused. */
   private readonly refused = new Map<string, string>();
-  /** Who goes by a newer map than there is here, and by which. */
+  /** The nodes with a newer map than this process, and their epochs. */
   private readonly ahead = new Map<string, number>();
   /** The abilities that each node last reported. They still count while it is unreachable. */
   private readonly reported = new Map<string, readonly string[]>();
@@ -58,7 +52,7 @@ export class Links implements Told {
     this.work = new PeerWork(membership.clock, log);
   }
 
-  /** One of ours has connected. */
+  /** Handles the connection of a node with a certificate of the cluster. */
   async welcome(socket: TLSSocket): Promise<void> {
     // The node tries the next member.
     if (this.membership.isMember && this.membership.isFollower) return void socket.destroy();
@@ -109,7 +103,7 @@ export class Links implements Told {
     return this.links.get(name);
   }
 
-  /** By what the node last reported; false if it has not connected yet. */
+  /** Uses the node's last handshake. False if it has not connected yet. */
   hasAbility(name: string, ability: string): boolean {
     return this.reported.get(name)?.includes(ability) === true;
   }
@@ -121,7 +115,7 @@ export class Links implements Told {
     throw new Failure('unreachable', 'node-unreachable', message);
   }
 
-  /** Whether the map still has the node of this verified certificate. Those of `prepare` are known by name. */
+  /** Whether the map has this verified certificate's node. Those of `prepare` match by name. */
   isNode({ raw, subject }: PeerCertificate): boolean {
     const { nodes, members = [] } = this.membership.map;
     const node = nodes.find(({ name }) => name === subject.CN);

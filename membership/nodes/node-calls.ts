@@ -1,4 +1,4 @@
-/** The control calls behind `pileus node …`, and the machine that comes with a token. */
+/** The calls behind `pileus node`, and the admission of a storage node with a token. */
 
 import type { TLSSocket } from 'node:tls';
 import { Type } from 'typebox';
@@ -31,11 +31,11 @@ export interface NodeCallsParts {
   /** On a member: stores the tokens and device numbers on a majority. */
   shareFiles(): Promise<void>;
   status(): Promise<CloudStatus>;
-  /** Where nodes come in, as they reach it. */
+  /** The cluster port, as nodes reach it. */
   readonly address: { readonly host: string; readonly port: number };
 }
 
-/** What a machine says that joins. */
+/** The request of a joining machine. */
 const Joining = Type.Object({
   secret: Type.String({ maxLength: 100 }),
   version: Type.String({ maxLength: 63 }),
@@ -110,7 +110,7 @@ function lineOf({ name, host, port, devices }: ClusterNode, { links }: NodeCalls
   };
 }
 
-/** The machine's end serves `joining` and `welcome`; the token is used up before anything is given for it. */
+/** The machine serves `joining` and `welcome`. Its token is consumed before it gets anything. */
 export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<void> {
   const { folder, random, clusterId, membership, change } = parts;
   const client = new Asking(socket, { clock: membership.clock });

@@ -1,4 +1,4 @@
-/** How an API node reaches storage nodes: by the node protocol, over TLS or a unix socket of this machine. */
+/** An API node's clients for storage nodes, over TLS or a local unix socket. */
 import type { Undo } from '#common';
 import { connectNode, type NodeClient, type TlsIdentity } from '#wire';
 import type { ClusterNode } from '../cluster-map.ts';

@@ -1,4 +1,4 @@
-/** A node's connection to the controller, which reconnects indefinitely and receives cluster maps. */
+/** A node's connection to the controller. It receives maps, and reconnects indefinitely. */
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Value } from 'typebox/value';
 import {
@@ -28,13 +28,13 @@ export interface NodeLinkParts {
   readonly tls: TlsIdentity;
   readonly log: Logger;
   readonly work: WorkHealth;
-  /** Of all workers. */
+  /** The jobs of all workers. */
   jobs(): Promise<readonly JobStatus[]>;
   /** Further calls that the controller may make. */
   readonly calls?: Readonly<Record<string, CallHandler>>;
-  /** Resolves when the map is in force here, to the epoch that is: a newer one stays. */
+  /** Resolves with the epoch in force here, which may be newer than the map's. */
   takeUp(map: ClusterMap): Promise<number>;
-  /** The controller is out of reach: heard at each attempt. */
+  /** Called after each failed attempt to reach the controller. */
   unheard?(): void;
   /** The controller's release cannot run beside this one, so this node must stop serving. */
   refused(mismatch: Failure): void;

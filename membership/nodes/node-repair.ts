@@ -1,4 +1,7 @@
-/** The replicator of a storage node. It scrubs and heals the node's devices and runs the controller's tasks; it never coordinates. */
+/**
+ * The replicator of a storage node. It scrubs and heals the node's devices and runs the
+ * controller's tasks; it never coordinates.
+ */
 import { Failure, Undo } from '#common';
 import { createReplicator, type RepairService, type Replicator } from '#replicator';
 import type { CallHandler, DeviceService } from '#wire';
@@ -64,7 +67,7 @@ export class NodeRepair {
       member: name,
       local: new Map(devices),
       clock: this.parts.context.clock,
-      // The node has stored it.
+      // The node has already stored the map.
       keep: () => undefined,
     });
     this.opened.add(() => membership.close());

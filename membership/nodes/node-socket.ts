@@ -1,6 +1,6 @@
 /**
- * The unix socket on which a storage process also serves those of its own machine: without encryption, open to the process's
- * user alone, and both ends prove that they know the cluster's salt.
+ * The unix socket on which a storage node serves clients of its own machine. It is not encrypted.
+ * Only the process's user can open it, and both ends prove that they have the cluster's salt.
  */
 import { hkdfSync } from 'node:crypto';
 import type { Nearby } from '#wire';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Outage } from './outage.ts';
 
-test('an outage is told when it begins, when its reason changes, and when it is over', () => {
+test('an outage is logged when it begins, when its cause changes, and when it ends', () => {
   const told: string[] = [];
   const note = (line: string) => void told.push(line);
   const outage = new Outage('the mill', { info: note, warn: note });

@@ -1,4 +1,4 @@
-/** Writes what the processes of a cluster need: ring, certificates, salt, and a settings file each. */
+/** Writes the ring, certificates, salt and settings files for the processes of a cluster. */
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { stringify } from 'yaml';
@@ -26,9 +26,9 @@ export interface PrepareOptions {
   readonly replicas: number;
   readonly partPower: number;
   readonly front: { readonly host: string; readonly port: number };
-  /** All may run on this machine: those that do then speak by unix sockets. */
+  /** Processes that run on the same machine use unix sockets. */
   readonly sockets: boolean;
-  /** What goes into every settings file. */
+  /** Copied into every settings file. */
   readonly settings?: unknown;
 }
 
@@ -38,10 +38,10 @@ export interface PreparedFile {
   readonly file: string;
 }
 
-/** Storage processes listen from here above the port base, so that the API node's own ports stay free. */
+/** Storage nodes listen from this offset on, above the API node's ports. */
 const storageOffset = 10;
 
-/** One device and one zone each, all at one address. They are dealt to the regions in turn. */
+/** Machines at one address, each with one device and zone, assigned to the regions in turn. */
 export function machinesAt(
   host: string,
   portBase: number,
@@ -132,7 +132,7 @@ interface CertificatesFor {
 async function writeCertificates(parts: CertificatesFor, random: Random): Promise<void> {
   const { folder, cluster, named } = parts;
   const authority = await createAuthority({ cluster, clock: machineClock, random });
-  // The controller lets in who has a certificate of this CA, and gives new ones.
+  // The controller needs the CA to verify and to issue certificates.
   fs.mkdirSync(join(folder, 'front', 'secrets'), { recursive: true, mode: 0o700 });
   for (const secrets of ['secrets', 'front/secrets']) {
     writePrivate(join(folder, secrets, 'authority.pem'), authority.certificate);

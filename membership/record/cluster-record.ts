@@ -1,4 +1,4 @@
-/** The cluster record: the members, the map and the shared files, as every member stores them (docs/formats/cluster-record.md). */
+/** The cluster record: members, map and shared files (docs/formats/cluster-record.md). */
 import * as fs from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { Failure, ifThere } from '#common';
@@ -101,7 +101,7 @@ export function decodeRecord(text: string, where: string): RecordState<ClusterRe
     const message = `The cluster record ${where} is missing, corrupt or of a newer release. Copy ring/record from the controller, or upgrade this machine`;
     throw new Failure('corrupt', 'record-damaged', message);
   }
-  // The checksum shows that a writer of this version made it.
+  // The checksum and version match, so the content is not validated.
   const { promised, committed, accepted = committed } = JSON.parse(body);
   return { promised, accepted, committed };
 }

@@ -1,4 +1,7 @@
-/** The ring that a set of members should have. Of two machines the first keeps a majority of every partition, so the second may fail. */
+/**
+ * The ring that a set of members should have. Of two machines the first keeps a majority of every
+ * partition, so the second may fail.
+ */
 
 import { buildClusterRing, machineOf, type Ring, type RingDevice } from '#ring';
 import { deviceName } from '../folder/device-name.ts';
@@ -7,11 +10,11 @@ import { memberOverload } from '../ring/ring-plan.ts';
 import type { MemberEntry } from './cluster-record.ts';
 
 export interface FormOptions {
-  /** Where the replicas are. */
+  /** The current placement of the replicas. */
   readonly ring: Ring;
-  /** The devices, weights and replica count to start from: the target of a running change, otherwise `ring`. */
+  /** The source of devices, weights and replica count: a running change's target, or `ring`. */
   readonly goal: Ring;
-  /** Those that stay, in order of joining. */
+  /** The members that stay, in order of joining. */
   readonly members: readonly MemberEntry[];
   readonly leaving: ReadonlySet<number>;
   /** Whether so few devices would put two fragments of a stored blob on one. */
@@ -21,7 +24,7 @@ export interface FormOptions {
 
 const replicasMin = 3;
 const gib = 2 ** 30;
-/** Undefined if these machines have too few devices for all replicas, or for a spare that may fail. */
+/** Undefined if there are too few devices for all replicas, or to survive a spare's loss. */
 export function formRing(options: FormOptions): Ring | undefined {
   const { ring, goal, members, leaving } = options;
   const remaining = goal.devices.flatMap((one) =>
@@ -46,7 +49,10 @@ const owns = (member: MemberEntry | undefined, id: number) =>
   member?.devices.some((one) => one.id === id) === true;
 const sumOf = (numbers: readonly number[]) => numbers.reduce((sum, one) => sum + one, 0);
 
-/** A weight is a size in GiB. Where an operator has chosen other weights, new devices get the same weight per byte. */
+/**
+ * A weight is a size in GiB. Where an operator has chosen other weights, new devices get the same
+ * weight per byte.
+ */
 function weighted(
   { members, portOf }: FormOptions,
   remaining: readonly RingDevice[],

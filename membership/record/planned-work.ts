@@ -1,4 +1,4 @@
-/** Maintenance and rolling upgrades as the cluster record stores them (docs/formats/cluster-record.md). */
+/** Maintenance and rolling upgrades in the cluster record (docs/formats/cluster-record.md). */
 import { Failure } from '#common/failure';
 import type { Release, UpgradeStep } from '../call-types.ts';
 import type { MachineKind } from '../status/machine-types.ts';
@@ -17,7 +17,7 @@ export interface MaintenanceEntry {
 export interface UpgradeRequest {
   /** Random, and new each time that the command is typed. */
   readonly attempt: string;
-  /** A digest of the program and the settings. A failed upgrade continues only towards the same target. */
+  /** A digest of program and settings. A failed upgrade continues only with the same target. */
   readonly target: string;
   /** Null restarts the program that is installed. */
   readonly release: Release | null;
@@ -53,14 +53,17 @@ export const findMaintenance = (shared: Values): MaintenanceEntry | undefined =>
 export const findUpgrade = (shared: Values): UpgradeEntry | undefined =>
   shared.get(upgradeKey) as UpgradeEntry | undefined;
 
-/** The machine that is about to stop, or has. It gives up the virtual IP, fails the load balancer's health check, and is not drained. */
+/**
+ * The machine that is about to stop, or has. It gives up the virtual IP, fails the load balancer's
+ * health check, and is not drained.
+ */
 export function findOutOfService(shared: Values): string | undefined {
   const upgrade = findUpgrade(shared);
   if (upgrade?.state !== 'running') return findMaintenance(shared)?.machine;
   return ['check', 'verify'].includes(upgrade.step) ? undefined : upgrade.remaining[0];
 }
 
-/** Invariant: at most one machine is out of service, so the forecast for a single loss decides whether it may be. */
+/** Invariant: at most one machine is out of service, so a single-loss forecast is enough. */
 export function refuseOtherWork(shared: Values): void {
   const { machine } = findMaintenance(shared) ?? {};
   if (machine !== undefined) {

@@ -1,9 +1,12 @@
 /**
- * One value that all members store, changed by one controller at a time. It is Paxos over the whole value; the caller elects the controller and picks its term.
+ * One value that all members store, changed by one controller at a time. It is Paxos over the whole
+ * value; the caller elects the controller and picks its term.
  *
- *  1. `lead`: a quorum promises to refuse older terms, and the newest entry among them is stored again under the new term.
+ *  1. `lead`: a quorum promises to refuse older terms, and the newest entry among them is stored
+ *     again under the new term.
  *  2. `update`: the controller stores the next entry, then a quorum does. That commits it.
- *  3. Members learn committed entries from the controller or from each other. Only those take effect.
+ *  3. Members learn committed entries from the controller or from each other. Only those take
+ *     effect.
  *
  * An entry that changes the voters needs a majority of both the old and the new ones.
  */
@@ -34,7 +37,7 @@ export interface RecordState<Value> {
   readonly committed: Entry<Value>;
 }
 
-/** What members ask of each other. The caller tells a refusal by the promise in the answer. */
+/** The calls between members. A result with another promise is a refusal. */
 export interface RecordCalls<Value> {
   promise(ballot: Ballot): Promise<RecordState<Value>>;
   accept(entry: Entry<Value>): Promise<Ballot>;
@@ -50,7 +53,7 @@ export interface RecordParts<Value> {
   peer(name: string): RecordCalls<Value>;
   membersOf(value: Value): readonly string[];
   votersOf(value: Value): readonly string[];
-  /** Before this member agrees to other voters: gets from `member`, which may be itself, whatever else a quorum must have. */
+  /** Fetches the other replicated state from `member`, possibly itself, before voters change. */
   catchUp(member: string): Promise<void>;
   /** The committed entry or the leadership has changed. */
   changed(): void;
@@ -127,7 +130,10 @@ export class ReplicatedRecord<Value> {
     return this.saves.within(work);
   }
 
-  /** Returns the position at which the term begins. `force` rewrites the newest value that can be found, and only its voters count: for a majority that is lost for good. */
+  /**
+   * Returns the position at which the term begins. `force` is for a permanently lost majority: it
+   * rewrites the newest reachable value, and only the new value's voters count.
+   */
   lead(term: number, force?: (value: Value) => Value): Promise<Position> {
     return this.turns.within(async () => {
       const ballot = { term, controller: this.parts.self };
@@ -194,14 +200,14 @@ export class ReplicatedRecord<Value> {
     };
   }
 
-  /** Until then the former voters are needed for an election. */
+  /** Until this commits, an election also needs a majority of the former voters. */
   private async endTransition(ballot: Ballot): Promise<void> {
     const { committed } = this.state;
     if (isTransition(committed)) await this.commit(this.next(ballot, committed.value));
   }
 
   private async commit(entry: Entry<Value>): Promise<void> {
-    // Here first, so that a restarted controller never gives one serial to two entries.
+    // Stored locally first, so that a restarted controller never reuses a serial.
     const own = await this.calls.accept(entry);
     this.checkPromised(entry);
     const promises = await this.callOthers(entry, (peer) => peer.accept(entry));
@@ -213,7 +219,7 @@ export class ReplicatedRecord<Value> {
     await this.callOthers(entry, (peer) => peer.learn(entry));
   }
 
-  /** The answers of the members that gave one. */
+  /** Returns the results of the successful calls. */
   private async callOthers<Answer>(
     { value, formerVoters }: Entry<Value>,
     call: (peer: RecordCalls<Value>) => Promise<Answer>,

@@ -12,7 +12,7 @@ test('a ring does not shrink below the code of stored blobs', async () => {
   await expect(shrink(4, 3, 'cold=2+1')).rejects.toMatchObject({ code: 'ring-too-small' });
 });
 
-test('it may shrink to the width, with consent, or while no blob has the code; it may always grow', async () => {
+test("a ring may shrink to the code's width, below it while no blob has the code, and always grow", async () => {
   const allowed = [
     shrink(5, 4, 'cold=3+1'),
     shrink(4, 3, 'cold=3+1=shared'),
@@ -24,7 +24,7 @@ test('it may shrink to the width, with consent, or while no blob has the code; i
   expect(policiesLost({ from: 4, to: 3 }, policies)).toEqual(['cold']);
 });
 
-test('a ring that is too small already is a problem', () => {
+test('a ring that is already too small is reported', () => {
   const policies = parseCodingPolicies('cold=3+1');
   expect(widthProblems({ stored, policies }, 4)).toEqual([]);
   expect(widthProblems({ stored, policies }, 3)).toEqual([

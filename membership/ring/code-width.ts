@@ -1,11 +1,11 @@
-/** An erasure code of k + m fragments needs as many devices with weight, for as long as blobs are stored with it. */
+/** Checks that the ring has k + m devices with weight for every erasure code in use. */
 import type { Code } from '#cluster';
 import { Failure } from '#common';
 import type { CodingPolicy } from '#objects';
 import type { RingView } from '#ring';
 
 export interface CodesInUse {
-  /** Of stored blobs, whether or not the settings still declare them. */
+  /** The codes of stored blobs, whether or not the settings still declare them. */
   readonly stored: readonly Code[];
   readonly policies: readonly CodingPolicy[];
 }

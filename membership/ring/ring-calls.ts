@@ -1,3 +1,4 @@
+/** The calls behind `pileus ring`. */
 import { Failure } from '#common';
 import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
@@ -24,7 +25,7 @@ export interface RingCallsParts {
   readonly policies: readonly CodingPolicy[];
   readonly partitionsMax: number;
   readonly bytesPerSecond: number;
-  /** Opens a device of this process; undefined where it keeps none. */
+  /** Opens a local device. Undefined in a process without devices. */
   readonly openDevice: ((id: number) => Promise<DeviceService>) | undefined;
 }
 
@@ -83,7 +84,7 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   return { plan, target };
 }
 
-/** Refuses a ring that is too small for stored blobs; returns the policies that it is too small for. */
+/** Refuses a ring that is too small for stored blobs. Returns the policies that it disables. */
 async function checkWidth(
   { membership, replicator, policies }: RingCallsParts,
   target: Ring,
@@ -93,7 +94,7 @@ async function checkWidth(
   return policiesLost(devices, policies);
 }
 
-/** A device with no weight yet: it holds nothing until a change gives it something. */
+/** Adds a device with weight 0. It stays empty until a ring change gives it a weight. */
 async function addDevice(
   { folder, membership, deviceIds, openDevice, change }: RingCallsParts,
   { path, mounted = false, ...request }: MembershipArguments<'ring-add-device'>,
@@ -106,7 +107,7 @@ async function addDevice(
     );
   if (change.isRunning) throw ringChangeRunning();
   const { clusterId, ring } = membership.map;
-  // A refused place uses up no id.
+  // Checked first, so that a refused path consumes no ID.
   if (path !== undefined) checkPlace({ clusterId, path, mounted });
   const [id = 0] = deviceIds.give(membership.map, 1);
   const device = deviceName(id);

@@ -21,7 +21,7 @@ const ringOf = (weights: readonly number[], old?: Ring) => {
 };
 
 test.each([true, false])(
-  'a front that another one leads takes up each map that it is told of, and changes none (known from the start: %s)',
+  'a following API node adopts each map that it receives, and issues none (follower from the start: %s)',
   async (isFollower) => {
     const ring = ringOf([1, 1, 1, 1, 0]);
     const target = ringOf([1, 1, 1, 1, 1], ring);
@@ -49,7 +49,7 @@ test.each([true, false])(
       isFollower,
     });
     membership.followedBy([{ follow: async () => undefined }]);
-    // Storage nodes are linked to the controller alone.
+    // Storage nodes connect only to the controller.
     membership.tells([{ tell: async () => new Set<string>() }]);
     const settled: Partial<Replicator> = {
       status: () =>
@@ -70,7 +70,7 @@ test.each([true, false])(
     });
     change.start(opened);
     await membership.adopt({ ...map, epoch: 2, next });
-    // Its replicator finds all settled before the controller's does.
+    // The follower's replicator reports the wave as settled before the controller's does.
     await systemClock.sleep(300);
     await membership.adopt({ ...map, epoch: 3, ring: next });
     expect(membership.map.epoch).toBe(3);

@@ -1,14 +1,15 @@
 /**
- * Leads the cluster from one ring to another, wave by wave, while clients work.
+ * Moves the cluster from one ring to another in waves, while it serves clients.
  *
- *  1. A wave begins: the next ring comes into force beside the present one. Moving partitions have the owners of both.
- *  2. The replicator fills the new owners. When all partitions of the wave are settled, and fragments are where the new weights have them, fences are brought.
- *  3. The wave ends: the next ring alone is in force. What old owners keep is handed back in the background.
- *  4. After the last wave the wanted ring itself is put in force, with its devices, once those that are to hold nothing are empty: their disks may be
- *     pulled when the change is done.
+ *  1. A wave begins: the map has both rings, and moving partitions have the owners of both.
+ *  2. The replicator fills the new owners. When all partitions and fragments of the wave have
+ *     settled, it copies the fences.
+ *  3. The wave ends: only the next ring is in force. Old copies are removed in the background.
+ *  4. After the last wave, and when all drained devices are empty, the target ring replaces the
+ *     ring. Their disks can then be pulled.
  *
- * Pausing lets the wave that runs end, and begins no other. Undoing leads back to where it began, by waves as well. Everything is on disk before it is
- * done: a controller that dies goes on where it was.
+ * A pause lets the running wave finish. An undo returns to the initial ring, also in waves. Each
+ * step is stored before it is taken, so the change continues after a crash.
  */
 import {
   Failure,
@@ -45,7 +46,7 @@ interface PlannedChange {
 
 const stepMs = 200;
 const idleMs = 1000;
-/** Devices that are to hold nothing are asked that often whether they do. */
+/** The interval at which drained devices are checked for remaining data. */
 const clearedEveryMs = 1000;
 const base64 = (ring: Ring) => encodeRingFile(ring).toString('base64');
 const ringIn = (text: string) => decodeRingFile(Buffer.from(text, 'base64'));
@@ -58,10 +59,10 @@ export class RingChange {
   /** The epoch of the last wave that all API nodes were seen to have adopted. */
   private confirmedEpoch = 0;
   private change: ChangeFile | undefined;
-  /** The replicator's count when `change.movedBytes` was last brought up to it. */
+  /** The replicator's counter at the last update of `change.movedBytes`. */
   private countedBytes: number;
   private lastError: string | undefined;
-  /** Devices that are to hold nothing, and still do. */
+  /** The drained devices that still have data. */
   private leaving: readonly string[] = [];
 
   constructor(parts: RingChangeParts) {
@@ -70,7 +71,7 @@ export class RingChange {
     this.countedBytes = parts.replicator.status().movedBytes;
   }
 
-  /** Nothing where another process leads. */
+  /** Does nothing on a follower. */
   start(opened: Undo): void {
     if (this.parts.membership.isFollower) return;
     // Another controller may have continued it.
@@ -86,7 +87,7 @@ export class RingChange {
     await this.running;
   }
 
-  /** Of the change that is running or paused, unless it is being undone. */
+  /** The target of the running or paused change, unless it is being undone. */
   target(): Ring | undefined {
     return this.change?.state === 'running' ? ringIn(this.change.target) : undefined;
   }
@@ -156,7 +157,7 @@ export class RingChange {
     const change = this.activeChange();
     const { ring, next } = this.parts.membership.map;
     const { partitionsMax = this.parts.partitionsMax } = change;
-    // The wave that runs comes to its end first.
+    // The running wave finishes first.
     const waves =
       countWaves(next ?? ring, ringIn(change.from), { partitionsMax }) +
       (next === undefined ? 0 : 1);
@@ -238,7 +239,7 @@ export class RingChange {
     const { membership, replicator } = this.parts;
     const { epoch, nodes } = membership.map;
     if (nodes.length > 0 && this.confirmedEpoch !== epoch) {
-      // Comparisons count only from here: another API node may have written by the old ring after an earlier one.
+      // Earlier comparisons do not count: an API node may have used the old ring after them.
       await membership.confirm(signal);
       await membership.whileUnchanged(() => replicator.follow(membership.view, membership.devices));
       this.confirmedEpoch = epoch;
@@ -262,7 +263,7 @@ export class RingChange {
 
   private async end(change: ChangeFile, goal: Ring, signal: AbortSignal): Promise<void> {
     const { membership } = this.parts;
-    // Its version goes on rising, whichever way it was reached.
+    // The version increases, also after an undo.
     const version = (membership.map.ring.version ?? 0) + 1;
     const ring = new Ring({ ...goal, version });
     await membership.change((map) => withRing(map, ring), signal);

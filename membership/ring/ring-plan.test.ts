@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { buildRing, parseRingSpec } from '#ring';
 import { planRing, targetOf } from './ring-plan.ts';
 
-/** Two devices a machine, but for the first one, which has as many as are said. */
+/** The first machine has `first` devices, and the others two each. */
 function ringOf(first: number) {
   const zones = [...Array.from({ length: first }, () => 1), 2, 2, 3, 3];
   const devices = zones.map((zone, id) => ({
@@ -26,7 +26,7 @@ async function neededOf(first: number, remove: string[] = []) {
   return (await planRing({ ...parts, partitionsMax: 100, bytesPerSecond: 1 })).exposure.needed;
 }
 
-test('a plan names the machines that will have most copies of something', async () => {
+test('a plan names the machines that will hold a majority of some partition', async () => {
   expect(await neededOf(2)).toEqual([]);
   expect(await neededOf(1)).toEqual([]);
   const needed = await neededOf(1, ['d1']);

@@ -1,3 +1,4 @@
+/** Turns a requested ring change into a target ring and a plan of moves. */
 import { Failure } from '#common';
 import type { Replicator } from '#replicator';
 import {
@@ -22,14 +23,17 @@ export interface PlanParts {
   readonly target: Ring;
   readonly replicator: Pick<Replicator, 'measure'>;
   readonly nodeOf: (device: number) => string;
-  /** Devices that hold nothing of use: away, or being refilled. */
+  /** Devices that are unreachable or being refilled. */
   readonly unwell: UnhealthyDevices;
   readonly policiesUnusable?: readonly string[];
   readonly partitionsMax: number;
   readonly bytesPerSecond: number;
 }
 
-/** The ring that is wanted, with as little moved as that allows. `majorityOn` is the first member, in a cluster of members: see `buildClusterRing`. */
+/**
+ * The requested ring, with as few moves as possible. `majorityOn` is the first member, if there are
+ * members: see `buildClusterRing`.
+ */
 export function targetOf(ring: Ring, request: RingChangeRequest, majorityOn?: string): Ring {
   const present = ring.devices.filter((device) => device !== undefined);
   for (const name of [...Object.keys(request.weights), ...request.remove])
@@ -120,7 +124,7 @@ function sumMoves(
     sums.bytes += bytes;
     add(sums.arriving, target, bytes);
     if (leaver >= 0) add(sums.leaving, leaver, bytes);
-    // Copies are read from the first owner that is there.
+    // Data is copied from the first healthy owner.
     const source = ring.primaries(partition).find(({ id }) => !unwell.has(id));
     if (source !== undefined && bytes > 0)
       add(sums.links, `${nodeOf(source.id)} ${nodeOf(target)}`, bytes);

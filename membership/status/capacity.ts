@@ -12,7 +12,10 @@ type Placement = Pick<Ring, 'rows' | 'partitionCount'>;
 const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, one) => sum + one, 0);
 const knownShares = new WeakMap<Placement, ReadonlyMap<number, number>>();
 
-/** `devices` are by ring ID. Each group of `sharedFileSystems` reports the same free space, which counts once. */
+/**
+ * `devices` are by ring ID. Each group of `sharedFileSystems` reports the same free space, which
+ * counts once.
+ */
 export function capacityOf(
   ring: Placement,
   devices: ReadonlyMap<number, DeviceUsage>,

@@ -1,4 +1,4 @@
-/** What a running cloud tells about itself; printed by `up --json`, `status --json` and the rest, so names are kept stable. */
+/** The status of a running cloud. `up --json` and `status --json` print it, so names are stable. */
 
 import type { ShardState } from '#objects';
 import type { RegionLine } from '#replicator/regions/region-lines';
@@ -43,11 +43,11 @@ export type DeviceCondition =
 
 export interface DeviceLine {
   readonly name: string;
-  /** The machine that it is on; `controller` is this one. */
+  /** The device's machine; `controller` stands for this one. */
   readonly node: string;
   readonly region: number;
   readonly zone: number;
-  /** Its share relative to others; one without any is new, or is drained. */
+  /** A weight of 0 marks a new or drained device. */
   readonly weight: number;
   readonly state: DeviceState;
   readonly condition: DeviceCondition;
@@ -56,63 +56,63 @@ export interface DeviceLine {
   readonly rows: number;
   readonly blobs: number;
   readonly quarantined: number;
-  /** Bad records that a good one has replaced since the device was opened. */
+  /** The corrupt records that were repaired since the device opened. */
   readonly healed: number;
-  /** It was put in place empty: ring partitions compared and refilled so far, of all. */
+  /** The progress of a replaced device's refill, in partitions. */
   readonly refilled?: { readonly done: number; readonly partitions: number };
-  /** Damage that it found in itself. */
+  /** Damage that the device has detected. */
   readonly notice?: string;
-  /** Why it could not be asked. */
+  /** Why the status request failed. */
   readonly error?: string;
-  /** Its machine does not respond, so `failed` says nothing about the disk. */
+  /** The machine is unreachable, so `failed` does not imply a bad disk. */
   readonly offline?: true;
   /** It may lack writes from the time when its machine was down. */
   readonly catchingUp?: true;
   /** Its disk was replaced by another and has come back. */
   readonly outdated?: true;
-  /** By `pileus disk stop`. */
+  /** Stopped by `pileus disk stop`. */
   readonly stopped?: true;
   /** It has not finished opening. */
   readonly opening?: true;
   /** Control characters in its texts are escaped. */
   readonly disk?: DiskStatus;
-  /** In place of `disk` when the device does not answer: what it last reported to this process. */
+  /** The last reported `disk` of a device that no longer responds. */
   readonly lastDisk?: DiskStatus;
 }
 
-/** How whole the copies are. */
+/** The state of repair, scrubbing and garbage collection. */
 export interface CopiesLine {
-  /** Since the last comparison began that found everybody at home; undefined before the first. */
+  /** The age of the last pass that reached every device; undefined before the first. */
   readonly comparedSecondsAgo: number | undefined;
   readonly copiedRows: number;
   readonly copiedBlobs: number;
   readonly copiedBytes: number;
   readonly handedBack: number;
-  /** On all devices. */
+  /** The sum over all devices. */
   readonly healed: number;
   readonly scrubbedBytes: number;
-  /** Of erasure-coded blobs. */
+  /** The state of erasure-coded blobs. */
   readonly fragments: {
     readonly lookedSecondsAgo: number | undefined;
-    /** Blobs in fragments. */
+    /** The number of erasure-coded blobs. */
     readonly stripes: number;
     readonly lacking: number;
     readonly rebuilt: number;
   };
-  /** The search for what no row refers to. */
+  /** Garbage collection of unreferenced blobs. */
   readonly reclaim: {
     readonly searchedSecondsAgo: number | undefined;
     readonly mode: 'on' | 'report' | 'off';
     readonly suspects: number;
-    /** Nothing refers to them, and they are still there: `report` mode, or something stands in the way. */
+    /** Unreferenced blobs that remain, in `report` mode or because collection is blocked. */
     readonly due: number;
     readonly freedBlobs: number;
     readonly freedBytes: number;
     readonly forgottenRows: number;
-    /** Why the last search freed nothing. */
+    /** Why the last pass freed nothing. */
     readonly blocked?: string;
   };
-  /** Without any good copy. */
+  /** Records without an intact replica. */
   readonly irreparable: readonly {
     readonly what: string;
     readonly name: string;
@@ -121,7 +121,7 @@ export interface CopiesLine {
   }[];
 }
 
-/** Something that servers or networks need and this machine does not have. */
+/** A program or privilege that servers or networks need, and that this machine lacks. */
 export interface MissingRequirement {
   readonly what: string;
   readonly reason: string;
@@ -132,41 +132,41 @@ export interface MissingRequirement {
 
 export interface CloudStatus {
   readonly healthy: boolean;
-  /** Not healthy, but only for reasons that leave requests unaffected: `/health` still answers 200. */
+  /** Unhealthy for reasons that do not affect requests: `/health` still answers 200. */
   readonly degraded: boolean;
   readonly problems: readonly string[];
-  /** Background work that keeps failing, in this process and those linked to it; each is among `problems` too. */
+  /** Failing background work of this process and its peers. `problems` lists it too. */
   readonly failingWork: readonly NodeWork[];
   /** The clouds that `pileus region join` has connected, including this one. */
   readonly joinedRegions?: readonly RegionLine[];
-  /** Of the ring in force. */
+  /** The replica count of the current ring. */
   readonly replicas: number;
   /** Damage that was found and repaired. */
   readonly repaired: readonly string[];
   /** Alias of `repaired`. Commands read the aliases, because an older release may be running. */
   readonly mended: readonly string[];
-  /** What is otherwise than one may expect, and works. */
+  /** Unusual conditions that are not problems. */
   readonly notes: readonly string[];
   /** The notes and problems that keep clients from connecting; `up` prints them. */
   readonly warnings?: readonly string[];
   readonly uptimeSeconds: number;
-  /** Of the supervisor, which stands for the whole cloud. */
+  /** The PID of the supervisor. */
   readonly pid: number;
   readonly processes: readonly ProcessLine[];
   readonly version: string;
   readonly machines: readonly MachineLine[];
-  /** Of the ring. Their `ifLost` covers stored data. */
+  /** The ring's regions. Their `ifLost` covers stored data. */
   readonly regions: readonly RingRegionLine[];
   readonly redundancy: RedundancyLine;
   readonly capacity: CapacityLine;
   readonly devices: readonly DeviceLine[];
   /** Replaced devices whose refill cannot finish until `pileus disk accept-loss`. */
   readonly lostDevices: readonly string[];
-  /** Of all machines that answer. */
+  /** The jobs of all reachable machines. */
   readonly jobs: readonly NodeJob[];
   readonly copies: CopiesLine;
   readonly ring: RingProgress;
-  /** Whose rows are being spread over another number of shards. */
+  /** The containers that are being resharded. */
   readonly containers: readonly ShardState[];
   /** By compute host: `kvm`, `tcg` (emulation), or `none` without QEMU. */
   readonly accelerators: Readonly<Record<string, string>>;
@@ -177,7 +177,7 @@ export interface CloudStatus {
   readonly missingRequirements: readonly MissingRequirement[];
   /** Alias of `missingRequirements`. */
   readonly lacks: readonly MissingRequirement[];
-  /** Each that failed or waits is among `problems` too. */
+  /** `problems` also lists the services that have failed or are waiting. */
   readonly services: readonly ServiceLine[];
   readonly endpoints: PublishedEndpoints;
 }

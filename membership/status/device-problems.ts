@@ -20,7 +20,7 @@ export interface Surroundings {
 }
 
 interface Setting extends Surroundings {
-  /** Says where a command must run; empty on a single machine. */
+  /** The phrase that names the machine for a command; empty on a single machine. */
   readonly there: string;
   readonly replace: string;
   readonly isAnyDown: boolean;
@@ -53,7 +53,7 @@ export function deviceProblems(
   });
 }
 
-/** Tells the disk from the others in its machine. `/health` shows it only to trusted callers. */
+/** Identifies the disk within its machine. `/health` shows it only to trusted callers. */
 export function locationOf({ disk, lastDisk }: Pick<DeviceLine, 'disk' | 'lastDisk'>): string {
   const { blockDevice, mountPoint, drives = [] } = disk ?? lastDisk ?? {};
   const details = [
@@ -97,7 +97,7 @@ function stateProblems(device: DeviceLine, setting: Setting): DeviceProblem[] {
   const { there } = setting;
   const location = locationOf(device);
   const reported = device.error ?? device.notice;
-  // The device's own remedy knows nothing of the cluster around it.
+  // The device's own remedy does not take the cluster into account.
   const why = reported === undefined ? '' : `: ${reported.replace(/\.( Remedy: .*)?$/s, '')}`;
   const restart = restartOf(device, setting);
   switch (condition) {
@@ -162,7 +162,7 @@ function refillProblem(
 export const acceptLossCommand = (devices: readonly string[]): string =>
   `pileus disk accept-loss ${devices.join(' ')}`;
 
-/** The only replica must be copied before its disk goes. */
+/** The only replica must be copied before its disk is removed. */
 const replacement = ({ name }: DeviceLine, { replicas, replace }: Setting): string =>
   replicas > 1 ? replace : `add a disk and run \`pileus ring apply --drain ${name} --wait\``;
 

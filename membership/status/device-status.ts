@@ -1,4 +1,4 @@
-/** The devices' lines of `status`. No device can delay them beyond a deadline. */
+/** Collects the status of each device. No device can delay it beyond a deadline. */
 import { type Clock, isFailure, messageOf, printable, unlessLate } from '#common';
 import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
@@ -17,7 +17,7 @@ type Observation = Omit<DeviceLine, 'name' | 'node' | 'region' | 'zone' | 'weigh
 
 /** How long `status` waits for another machine. */
 export const remoteWaitMs = 1200;
-/** And for this one, whose workers may be busy. */
+/** How long `status` waits for a local device, whose workers may be busy. */
 export const localWaitMs = 5000;
 const diskTextLengthMax = 200;
 const drivesMax = 64;
@@ -25,7 +25,7 @@ const drivesMax = 64;
 const nothingHeld = { usedBytes: 0, freeBytes: 0, rows: 0, blobs: 0, quarantined: 0, healed: 0 };
 const failed = { state: 'failed', ...nothingHeld } as const;
 const connectionCodes = new Set(['node-unreachable', 'connection-lost']);
-/** Other workers know only that the device's stores have closed. */
+/** Other workers report a stopped device as closed. */
 const stoppedCodes = new Set(['device-stopped', 'device-closed']);
 
 /** A device that no longer answers is the one whose serial number the operator needs. */
@@ -112,7 +112,7 @@ function conditionOf(device: Observation): DeviceCondition {
   return device.catchingUp === true ? 'catching-up' : 'ok';
 }
 
-/** Only its job tells a device that rebuilds its index from one that has failed. */
+/** Only its job distinguishes a device that rebuilds its index from a failed one. */
 export function withRebuilds(
   devices: readonly DeviceLine[],
   jobs: readonly NodeJob[],

@@ -81,7 +81,7 @@ function dependsOnOneMachine(ring: Ring, code: Code): boolean {
   });
 }
 
-/** Extrapolates from what the living devices hold. Replicas are placed by partition, and fragments by weight. */
+/** Extrapolates from the live devices. Replicas go by partition, and fragments by weight. */
 export function findSpaceObstacle(
   { ring, target, codes }: RingPair,
   living: ReadonlyMap<number, DeviceSpace>,

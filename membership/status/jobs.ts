@@ -18,11 +18,11 @@ export function nodeJobs(node: string, threads: readonly (readonly JobStatus[])[
     .map((job) => ({ ...job, node }));
 }
 
-/** The replicator knows a device by its ring ID. */
+/** The replicator identifies a device by its ring ID. */
 const withDeviceNames = (text: string): string =>
   text.replace(/^device (\d+)\b/, (_, id) => `device ${deviceName(Number(id))}`);
 
-/** A store is known by its folder. */
+/** A store's job has the store's folder as its subject. */
 function subjectOf({ subject }: JobStatus): string | undefined {
   if (subject === undefined) return undefined;
   const name = /^\/.*\bdevices\/(d\d+)(\/stores\/\d+)?$/.exec(subject)?.[1];

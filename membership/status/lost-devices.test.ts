@@ -68,7 +68,7 @@ test('a disk is replaced only while the others are certain to hold its writes', 
   expect(() => checkMayReplace(ringOf(['ok', 'ok'], 1), 'd1')).toThrow('--drain d1');
 });
 
-test('nor while an erasure code needs its fragments', () => {
+test('a disk is not replaced while an erasure code needs its fragments', () => {
   const ring = ringOf(['ok', 'failed', 'ok', 'ok', 'ok'], 5);
   expect(() => checkMayReplace(ring, 'd1', [{ k: 3, m: 2 }])).not.toThrow();
   expect(() => checkMayReplace(ring, 'd1', [{ k: 4, m: 1 }])).toThrow(/4\+1 .* Bring back d2/);

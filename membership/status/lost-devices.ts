@@ -26,7 +26,7 @@ export function getDevice({ devices }: RingState, name: string): readonly [numbe
   return entry;
 }
 
-/** Fails unless `names` are exactly the lost devices, and all that is left of their data is in reach. */
+/** Fails unless `names` are exactly the lost devices, and all surviving data is reachable. */
 export function planLoss(
   state: RingState,
   names: readonly string[],
@@ -49,7 +49,7 @@ export function planLoss(
   };
 }
 
-/** Also while the surviving data is copied: a further failure needs a new decision. */
+/** Checked during the copy too, because a further failure needs a new decision. */
 export function checkAcceptable(state: RingState, accepted: readonly string[]): void {
   const lost = findLostDevices(state);
   const unnamed = lost.filter((name) => !accepted.includes(name));
@@ -79,10 +79,10 @@ export function checkMayStopDevice(state: RingState, name: string): void {
   throw new Failure('busy', 'device-needed', message);
 }
 
-/** Fails unless the other replicas are certain to hold every write that this device acknowledged. */
+/** Fails unless the other replicas certainly have every write that this device acknowledged. */
 export function checkMayReplace(state: RingState, name: string, codes: readonly Code[] = []): void {
   const [id, device] = getDevice(state, name);
-  // Its disk was given up before.
+  // The device's disk has already been replaced.
   if (device.refilled !== undefined) return;
   const others = idsOf(state, (one) => isAway(one) || one.refilled !== undefined);
   const exposure = exposureOf(state.view);
@@ -106,7 +106,7 @@ export function checkMayReplace(state: RingState, name: string, codes: readonly 
   throw new Failure('busy', 'device-needed', message);
 }
 
-/** Fragments have a placement of their own, so any devices count. In a small ring each holds several. */
+/** Fragments are placed separately, so all devices count. In a small ring each has several. */
 function codesAtRisk({ view }: RingState, missing: ReadonlySet<number>, codes: readonly Code[]) {
   const devices = weightedDevices(view);
   const atRisk = codes.filter(({ k, m }) => missing.size * Math.ceil((k + m) / devices) > m);

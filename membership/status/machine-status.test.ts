@@ -1,4 +1,4 @@
-/** What `status` and `may-stop` say about a cluster of storage nodes. */
+/** The output of `status` and `may-stop` for a cluster of storage nodes. */
 
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '#common';
@@ -117,7 +117,7 @@ test('an uneven ring stays healthy, and its single point of failure is named', a
   ]);
 });
 
-test('erasure codes count', async () => {
+test('the loss forecast takes erasure codes into account', async () => {
   const narrow = await clusterOf({ policies: 'cold=4+2' });
   await narrow.mayStop('m1');
   expect((await narrow.machine('m1'))?.ifLost.consequences.at(-1)?.text).toContain('as replicas');

@@ -1,4 +1,4 @@
-/** Composes the machines, regions and redundancy of `status` from the devices' states and the roles' reports. Pure. */
+/** Computes the machines, regions and redundancy of `status` from devices and roles. Pure. */
 import type { Code } from '#cluster';
 import type { Membership } from '../membership.ts';
 import type { DeviceLine } from './cloud-status.ts';

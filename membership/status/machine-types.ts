@@ -10,7 +10,10 @@ export type MachineKind = 'member' | 'storage' | 'compute';
 export interface Consequence {
   /** What is affected, such as `storage`, `control plane`, `volumes` or `servers`. */
   readonly subject: string;
-  /** `degraded`: the cloud continues or recovers by itself. `outage`: something waits for the machine or an operator. `data-loss`: the machine has the only copy. */
+  /**
+   * `degraded`: the cloud continues or recovers by itself. `outage`: something waits for the
+   * machine or an operator. `data-loss`: the machine has the only copy.
+   */
   readonly severity: 'degraded' | 'outage' | 'data-loss';
   /** A clause in the conditional: "2 servers would restart on other machines". */
   readonly text: string;
@@ -59,7 +62,10 @@ export interface RingRegionLine {
   readonly ifLost: LossForecast;
 }
 
-/** What a role contributes about one machine, in `ControlStatus.machines`. Reports with the same name are merged. */
+/**
+ * What a role contributes about one machine, in `ControlStatus.machines`. Reports with the same
+ * name are merged.
+ */
 export interface MachineReport extends Pick<MachineLine, 'maintenance' | 'drain' | 'dashboard'> {
   readonly name: string;
   /** A report with a kind also lists a machine that has no devices. */

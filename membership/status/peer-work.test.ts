@@ -48,7 +48,7 @@ test("the controller lists a node's failing work until it recovers or the node l
 test.each([
   ['of an earlier version', {}],
   ['that sends something else', { 'failing-work': async () => [{ ...work, since: 'never' }] }],
-])('a node %s is asked once', async (_which, calls) => {
+])('a node %s is polled only once', async (_which, calls) => {
   const { clock, peers, following, close } = link(calls);
   await clock.advance(5000);
   await following;

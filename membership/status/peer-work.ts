@@ -1,4 +1,7 @@
-/** The background jobs and failing work of the processes that are linked to the controller. They are polled, so a frozen one does not delay `status`. */
+/**
+ * The background jobs and failing work of the processes that are linked to the controller. They are
+ * polled, so a frozen one does not delay `status`.
+ */
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import {
@@ -59,7 +62,7 @@ const Jobs = Type.Array(
   { maxItems: jobsReportedMax },
 );
 
-/** What a linked process serves. */
+/** The calls that a connected process serves. */
 export const workCalls = (health: {
   failing(): readonly FailingWork[];
 }): Readonly<Record<string, CallHandler>> => ({
@@ -85,7 +88,7 @@ export class PeerWork {
     return [...this.jobReports.values()].flat();
   }
 
-  /** Polls until the connection ends. A process that does not know a call, such as one of an earlier version, is asked once. */
+  /** Polls until the connection ends. A call that the peer does not implement is not repeated. */
   async follow(node: string, client: Peer): Promise<void> {
     await Promise.all([
       this.poll({ node, asking: client, call: 'failing-work' }, this.reports, (answer) => {
@@ -113,7 +116,7 @@ export class PeerWork {
         try {
           reports.set(asking, parse(await asking.call(call, {}, { signal })));
         } catch (error) {
-          // The last report stands while the node is slow.
+          // A slow node keeps its last report.
           if (!signal.aborted && !isFailure(error, 'busy')) throw error;
         }
       }

@@ -69,7 +69,7 @@ class RingExposure {
     return this.count(devices, () => true);
   }
 
-  /** Partitions whose writes these devices can acknowledge alone; with `on`, only that device's partitions. */
+  /** Partitions whose writes these devices can acknowledge alone. `on` limits it to one device. */
   withMajorityOn(devices: Devices, on?: number): number {
     return this.count(on === undefined ? devices : [on], (group) => isMajority(group, devices));
   }
@@ -151,7 +151,7 @@ class RingExposure {
     return new Set([...devices].flatMap((id) => this.groupsOf.get(id) ?? []));
   }
 
-  /** Among the partitions with a replica on `devices`, so that the cost does not grow with the ring. */
+  /** Counts only partitions with a replica on `devices`, so the cost is independent of the ring. */
   private count(devices: Iterable<number>, matches: (group: ReplicaGroup) => boolean): number {
     let partitions = 0;
     for (const group of this.touching(devices)) if (matches(group)) partitions += group.partitions;

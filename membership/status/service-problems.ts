@@ -14,6 +14,6 @@ export const outageText = (line: ServiceLine): string =>
 export const publicOutageText = (line: ServiceLine): string =>
   line.state === 'disabled' ? outageText(line) : `${summaryOf(line)}; see \`pileus status\``;
 
-/** Those that should be running and are not. */
+/** The services that should be running and are not. */
 export const downServices = (lines: readonly ServiceLine[]): ServiceLine[] =>
   lines.filter(({ state }) => state === 'failed' || state === 'waiting');

@@ -8,7 +8,9 @@ import type { Membership } from '../membership.ts';
 
 const statMsMax = 300;
 
-/** Each device is examined once after it opens, so that a disk that hangs blocks at most one thread. */
+/**
+ * Each device is examined once after it opens, so that a disk that hangs blocks at most one thread.
+ */
 export function watchFileSystems(
   folder: DataFolder,
   membership: Pick<Membership, 'clock' | 'local'>,

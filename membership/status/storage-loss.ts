@@ -9,7 +9,7 @@ export interface StorageState {
   readonly replicas: number;
   /** Devices that are down or being refilled. */
   readonly unusable: ReadonlySet<number>;
-  /** Of stored blobs and usable storage policies. */
+  /** The erasure codes of stored blobs and usable storage policies. */
   readonly codes: readonly Code[];
 }
 
@@ -22,7 +22,7 @@ const storageSubject = 'storage';
 export const rebalanceRemedy = 'disperse the replicas: pileus ring apply --wait';
 const recoverRemedy = 'bring back the machines and devices that are down';
 
-/** For the latest state of each ring: the dashboard asks about every machine each second. */
+/** A cache for each ring's latest state. The dashboard polls every machine each second. */
 const known = new WeakMap<RingView, { state: string; losses: Map<string, Consequence[]> }>();
 
 export function storageConsequences(state: StorageState, loss: Loss): readonly Consequence[] {

@@ -1,4 +1,4 @@
-/** What `status`, `/health` and the metrics say of a cloud that is damaged. */
+/** The output of `status`, `/health` and the metrics for a damaged cloud. */
 import { afterEach, expect, test } from 'vitest';
 import { assert, createMetrics, Failure, systemClock } from '#common';
 import { buildRing, parseRingSpec } from '#ring';

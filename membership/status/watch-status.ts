@@ -53,7 +53,7 @@ export interface StatusParts {
 const irreparableShown = 20;
 const failingWorkShown = 20;
 
-/** Returns how to ask. */
+/** Returns a function that collects the status. */
 export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
   const { clock } = parts.membership;
   const startedMs = clock.monotonicMs();
@@ -91,7 +91,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
         text: `container shards cannot be read: ${containers}. Remedy: correct the problems of the devices`,
         isTolerated: false,
       });
-    // All machines see the same devices: if one failure made each answer 503, a load balancer would drop them all.
+    // All machines see the same devices, so one failed device must not make them all answer 503.
     const isServing =
       storage.length === 0 ||
       (machineReport.redundancy.unavailable === 0 &&
@@ -116,7 +116,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     return {
       healthy: problems.length === 0 && !isImpaired,
       degraded: problems.length === 0 && isServing && isImpaired,
-      // One project's network says nothing about the health of the whole.
+      // A problem in one project's network does not affect the cloud's health.
       problems: [
         ...storage.map(({ text }) => text),
         ...problems,

@@ -1,5 +1,6 @@
 /**
- * Keeps a certificate from an ACME CA: decides when to order, and when to try again. Its files in `secrets/`:
+ * Keeps a certificate from an ACME CA: decides when to order, and when to try again. Its files in
+ * `secrets/`:
  *
  *   acme.pem, acme.key   the certificate and its key
  *   acme-directory       the CA that issued it
@@ -54,7 +55,7 @@ type Attempt = Static<typeof Attempt>;
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 const retryAfterMsMax = 7 * 24 * hourMs;
-/** 2, 4, 8 … minutes: five attempts in the first hour, which is Let's Encrypt's limit of failed validations. */
+/** 2, 4, 8 … minutes: five attempts in the first hour, which is Let's Encrypt's limit. */
 const backoff = { firstMs: minuteMs, maxMs: hourMs };
 
 const renewal = {
@@ -100,7 +101,7 @@ export class AcmeCertificate {
     return fits ? pair : undefined;
   }
 
-  /** Orders a certificate if one is due. Fails only when there is no valid one; `problem` then says why. */
+  /** Orders a certificate if one is due. Fails, and sets `problem`, if no valid one exists. */
   find(): Promise<CertificateAndKey> {
     this.finding ??= this.ensure().finally(() => {
       this.finding = undefined;
@@ -207,7 +208,10 @@ export class AcmeCertificate {
     return { certificate: await client.download(order.url), key };
   }
 
-  /** Within the CA's suggested window, which moves into the past on revocation; without one, when a third of the lifetime is left. */
+  /**
+   * Within the CA's suggested window, which moves into the past on revocation; without one, when a
+   * third of the lifetime is left.
+   */
   private async isDue({ certificate }: CertificateAndKey): Promise<boolean> {
     const { validFromDate, validToDate, raw } = new X509Certificate(certificate);
     // The end of the signature is random, and picks the same moment at every start.
@@ -289,7 +293,7 @@ export class AcmeCertificate {
     writePrivate(this.attemptPath, JSON.stringify(attempt));
   }
 
-  /** Earlier releases did not record the CA; their certificate counts as from the configured one. */
+  /** Earlier releases did not record the CA, so their certificate counts as this CA's. */
   private isFromThisCa(): boolean {
     const { acmeDirectory } = this.parts.settings;
     return ensureSecret(this.parts.folder, 'acme-directory', () => acmeDirectory) === acmeDirectory;

@@ -1,4 +1,7 @@
-/** The cluster CA and the certificates in `secrets` that this machine signs for itself. They are made when first needed, and renewed with the same key. */
+/**
+ * The cluster CA and the certificates in `secrets` that this machine signs for itself. They are
+ * made when first needed, and renewed with the same key.
+ */
 import { createHash, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import {
@@ -20,7 +23,7 @@ import {
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 
 export interface OwnCertificate {
-  /** Of its two files. */
+  /** The base name of its `.pem` and `.key` files. */
   readonly file: string;
   readonly name: string;
   readonly hosts?: readonly string[];
@@ -28,7 +31,7 @@ export interface OwnCertificate {
 
 /** A machine may be off for this long and still renew its certificate. */
 const renewDays = 365;
-/** Longer than a certificate lasts, so every machine gets the renewed CA with its next certificate. */
+/** Longer than a certificate lasts, so every machine gets the new CA at its next renewal. */
 const caRenewDays = 3 * 365;
 const checkEveryMs = 3_600_000;
 
@@ -80,7 +83,7 @@ export async function ensureCertificate(
   return { ...pair, authority: authority.certificate };
 }
 
-/** Updates `tls` in place, now and every hour. Listeners and clients read it for each new connection. */
+/** Updates `tls` in place, now and every hour. Each new connection reads it. */
 export function keepRenewed(
   tls: TlsIdentity,
   {
@@ -107,7 +110,7 @@ export function findPair(folder: DataFolder, name: string): CertificateAndKey | 
   return { certificate: read('pem'), key: read('key') };
 }
 
-/** The key first: a certificate without its key would be of no use. */
+/** The key is written first, because a certificate is useless without it. */
 export function writePair(
   folder: DataFolder,
   name: string,
@@ -119,7 +122,7 @@ export function writePair(
   return pair;
 }
 
-/** Of this very certificate. `lastingFingerprint` also holds for its renewals. */
+/** Changes at each renewal, unlike `lastingFingerprint`. */
 export function fingerprintOf(certificate: string | Buffer): string {
   return createHash('sha256').update(new X509Certificate(certificate).raw).digest('hex');
 }

@@ -1,4 +1,7 @@
-/** The certificate of a process of `pileus run`. A machine without the CA's key has it renewed at the cluster port, where the old one is its proof. */
+/**
+ * The certificate of a process of `pileus run`. A machine without the CA's key has it renewed at
+ * the cluster port, where the old one is its proof.
+ */
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -73,7 +76,7 @@ export function openNodeCertificate(
   return keepRenewed(tls, { renew, log, clock }, opened);
 }
 
-/** The cluster port's answer. */
+/** The cluster port's response to a renewal request. */
 export async function renewalResponse(
   old: string,
   authority: CertificateAndKey,

@@ -16,7 +16,7 @@ const file = (name: string, text: string) => {
   return join(scratch, name);
 };
 
-test('a certificate of somebody else is taken with its key, and refused with another or none', async () => {
+test("an operator's certificate is accepted with its key, and refused with another or none", async () => {
   const parts = { clock: systemClock, random: systemRandom };
   const authority = await createAuthority({ cluster: 'another', ...parts });
   const issue = () =>
@@ -24,14 +24,14 @@ test('a certificate of somebody else is taken with its key, and refused with ano
   const [one, other] = await Promise.all([issue(), issue()]);
   const certificate = file('one.pem', `${one.certificate}\n${authority.certificate}`);
   const pair = ownCertificate(certificate, file('one.key', one.key));
-  // The CA that clients know already is not named to them.
+  // Clients trust that CA already, so none is returned.
   expect(pair).toEqual({ certificate: fs.readFileSync(certificate, 'utf8'), key: one.key });
   expect(() => ownCertificate(certificate, file('other.key', other.key))).toThrow('does not match');
   expect(() => ownCertificate(certificate, '')).toThrow('api.keyFile');
   expect(() => ownCertificate(file('no.pem', 'hello'), join(scratch, 'one.key'))).toThrow('api.');
 });
 
-test('a renewed certificate is in use within a minute, half of one never', async () => {
+test('a renewed certificate is in use within a minute, and a half-written one never', async () => {
   const parts = { clock: systemClock, random: systemRandom };
   const authority = await createAuthority({ cluster: 'renewing', ...parts });
   const issue = () =>
@@ -68,7 +68,7 @@ test('a renewed certificate is in use within a minute, half of one never', async
 
 const printOf = (pem: string) => new X509Certificate(pem).fingerprint256;
 
-/** Which certificate a new client is shown. */
+/** The certificate that a new client receives. */
 function shownBy(server: Server): Promise<string | undefined> {
   const { port } = server.address() as AddressInfo;
   return new Promise((resolve, reject) => {

@@ -1,4 +1,7 @@
-/** The certificate of the public listeners: from a file, an ACME CA or the cluster's own CA. It is replaced without a restart. */
+/**
+ * The certificate of the public listeners: from a file, an ACME CA or the cluster's own CA. It is
+ * replaced without a restart.
+ */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -49,11 +52,11 @@ export interface ListenersTls {
   readonly tls: ServerTls;
   readonly authority?: string | undefined;
   report(): CertificateReport;
-  /** Looks for another certificate now. */
+  /** Reloads the certificate now. */
   refresh?(): Promise<void>;
 }
 
-/** For `status`. */
+/** The certificate's part of `status`. */
 export interface CertificateReport {
   /** Clients reject the certificate. */
   readonly outages: readonly string[];
@@ -85,7 +88,10 @@ export async function openPublicTls(
   };
 }
 
-/** The start does not depend on the CA: the listeners use the stored certificate, or one of the cluster's CA, until there is a better one. */
+/**
+ * The start does not depend on the CA: the listeners use the stored certificate, or one of the
+ * cluster's CA, until there is a better one.
+ */
 async function openAcme(
   parts: PublicTlsParts,
   context: MembershipContext,
@@ -132,7 +138,7 @@ export interface Following {
   readonly log: Logger;
 }
 
-/** Puts another certificate in use when there is one; what is no certificate leaves the last one in use. */
+/** Switches to each new certificate. An invalid one leaves the last one in use. */
 export function followCertificate({ tls, look, clock, log }: Following, opened: Undo): void {
   let timer: Timer;
   let isClosed = false;
@@ -233,7 +239,10 @@ export function ownCertificate(certificateFile: string, keyFile: string): Public
   return pair;
 }
 
-/** The CA file for `openrc` and `clouds.yaml`, if clients need one. Writes the cluster's CA to `ca.pem` when the listeners use it. */
+/**
+ * The CA file for `openrc` and `clouds.yaml`, if clients need one. Writes the cluster's CA to
+ * `ca.pem` when the listeners use it.
+ */
 export function clientCa(
   folder: DataFolder,
   api: ApiSettings,

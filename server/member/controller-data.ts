@@ -1,4 +1,4 @@
-/** The data plane as the control plane of a member sees it: identity goes to all members, and traffic comes from all. */
+/** The data plane's interface for a member's control plane, extended to all members. */
 
 import type { CallRouter } from '#membership/members/controller/call-router';
 import type { MemberCore } from '#membership/members/member-core';

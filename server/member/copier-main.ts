@@ -1,4 +1,7 @@
-/** The process that copies the database between SQLite and PostgreSQL. In the data plane that would stall requests, and keep every migration in memory. */
+/**
+ * The process that copies the database between SQLite and PostgreSQL. In the data plane that would
+ * stall requests, and keep every migration in memory.
+ */
 import { loadCopier, openState, stateSettings } from '#cloud/state';
 import {
   defaultsOf,

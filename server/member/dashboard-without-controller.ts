@@ -1,9 +1,11 @@
 /**
- * The dashboard's port on a member while no controller answers. Other requests wait for a controller, but these are answered at once:
+ * The dashboard's port on a member while no controller answers. Other requests wait for a
+ * controller, but these are answered at once:
  *
  *  - the page and its assets, so that a reload explains the outage;
  *  - the status and the history, for a logged-in administrator of the whole cloud;
- *  - any other GET with `Prefer: wait=0`, with 503. A browser has six connections, and waiting requests would take them all.
+ *  - any other GET with `Prefer: wait=0`, with 503. A browser has six connections, and waiting
+ *    requests would take them all.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Bundler } from '#cloud/dashboard/bundle';
@@ -68,7 +70,7 @@ export function withoutController(
   };
 }
 
-/** By this member's copy of identity, as for S3 and Swift. */
+/** Uses this member's copy of identity, as S3 and Swift do. */
 async function isCloudAdministrator(
   request: IncomingMessage,
   { context, dataPlane }: Omit<MemberParts, 'local'>,

@@ -1,4 +1,7 @@
-/** The endpoints and the administrator's credentials as a member shows them, in `up`, `openrc` and `clouds.yaml`. They need no controller. */
+/**
+ * The endpoints and the administrator's credentials as a member shows them, in `up`, `openrc` and
+ * `clouds.yaml`. They need no controller.
+ */
 import * as fs from 'node:fs';
 import type { AdminCredentials } from '#cloud/identity';
 import { isFailure } from '#common';

@@ -1,4 +1,7 @@
-/** The compute host of a member. It runs in the data plane, so its guests and its switch do not depend on the control plane. */
+/**
+ * The compute host of a member. It runs in the data plane, so its guests and its switch do not
+ * depend on the control plane.
+ */
 
 import assert from 'node:assert/strict';
 import type { NetworkHost } from '#cloud/network/member';
@@ -22,7 +25,7 @@ import type { callTable } from '../operator/call-table.ts';
 import { openNetworkOf } from './member-network.ts';
 import type { RoleMember } from './role-member.ts';
 
-/** How long after `stop-guests` the host waits for the stop of its process, before it serves again. */
+/** After `stop-guests`, the host serves again if its process still runs after this long. */
 const stoppingMs = 60_000;
 
 export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => {
@@ -61,7 +64,7 @@ export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => 
   });
   member.addCalls<typeof callTable>({
     'stop-guests': async ({ graceMs }) => {
-      // The controller does not hear of it, and so restarts these servers when the member is back.
+      // The controller is not notified, so it restarts these servers when the member is back.
       stoppingUntilMs = context.clock.monotonicMs() + graceMs + stoppingMs;
       session.drop();
       // Paused guests cannot shut down; the command powers them off.

@@ -1,4 +1,7 @@
-/** The network of a member's compute host. Its folders and devices are those of a single machine, so the first machine's guests stay connected. */
+/**
+ * The network of a member's compute host. Its folders and devices are those of a single machine, so
+ * the first machine's guests stay connected.
+ */
 
 import * as fs from 'node:fs';
 import { networkInterfaces } from 'node:os';

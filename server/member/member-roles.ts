@@ -1,4 +1,7 @@
-/** The roles that a member opens, in this order. Each imports its code when it applies, so that a storage-only member stays small. */
+/**
+ * The roles that a member opens, in this order. Each imports its code when it applies, so that a
+ * storage-only member stays small.
+ */
 
 import type { MemberRole } from '#membership/members/member-interfaces';
 import type { RoleMember } from './role-member.ts';

@@ -1,4 +1,4 @@
-/** On a member: exchanges counters and histories with the others, and reports what only this machine knows. */
+/** The member role that exchanges metric histories, and reports this machine's details. */
 
 import type { HistoryPeer } from '#cloud/dashboard/history/history-recorder';
 import { isFailure, unlessLate } from '#common';

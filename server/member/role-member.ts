@@ -1,4 +1,4 @@
-/** A member as the roles of this folder see it: with the parts of the data plane that they wire to it. */
+/** The context of this folder's roles: a member, with the parts of the data plane they need. */
 import type { FailoverMember } from '#failover/open-failover';
 import type { MemberContext } from '#membership/members/member-interfaces';
 import type { OpenedDataPlane } from '../data-plane/data-plane.ts';

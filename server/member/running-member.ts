@@ -1,8 +1,10 @@
 /**
  * Wires a member together, on top of a data plane that is already open.
  *
- *  1. `openMember`: the certificate, the record, the connections to the others, and the devices' listener.
- *  2. `start`: once the member is active, its roles open. Then it resumes its term, if it was the controller.
+ *  1. `openMember`: the certificate, the record, the connections to the others, and the devices'
+ *     listener.
+ *  2. `start`: once the member is active, its roles open. Then it resumes its term, if it was the
+ *     controller.
  */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
@@ -57,7 +59,7 @@ export interface MemberParts {
 
 const dayMs = 86_400_000;
 
-/** What `below` closes must outlast the data plane, whose volumes write their last checkpoints while it closes. */
+/** `below` must close after the data plane, whose volumes write checkpoints as it closes. */
 export async function openMember(parts: MemberParts, below: Undo): Promise<RunningMember> {
   const { context, dataPlane } = parts;
   const { folder, membership } = dataPlane;

@@ -1,4 +1,7 @@
-/** A member's session with the controller, over which its compute host is called. It follows a failover, and lasts only while the host holds its lease. */
+/**
+ * A member's session with the controller, over which its compute host is called. It follows a
+ * failover, and lasts only while the host holds its lease.
+ */
 import type { Duplex } from 'node:stream';
 import { Failure, messageOf, type Timer } from '#common';
 import { type CallHandler, serveCalls } from '#wire';

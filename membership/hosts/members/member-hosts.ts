@@ -1,4 +1,4 @@
-/** The compute hosts that are members. They are in the registry of hosts, with the member's ID in place of a certificate. */
+/** The compute hosts of members. The registry has a member ID in place of their certificate. */
 import { hostname } from 'node:os';
 import { Failure } from '#common';
 import type { Members as Registry } from '#compute-hooks';
@@ -63,7 +63,7 @@ export class MemberHosts {
     await this.registry.put(this.context.clock.nowUs(), (hosts) => {
       const own = hosts.find((host) => host.fingerprint === fingerprint);
       if (own !== undefined) return own;
-      // The first machine keeps the name, devices and address that its servers and ports already use.
+      // The first machine keeps the name, NICs and address that its servers already use.
       if (hosts.every((host) => memberIdOf(host.fingerprint) === undefined))
         return { fingerprint, name: hostname(), tunnel: this.firstTunnel };
       const namesake = hosts.find(({ name }) => name === member.name);

@@ -1,4 +1,7 @@
-/** The controller's periodic work on the hosts of members: fencing, evacuation, readmission, and the cleanup after a member's removal. */
+/**
+ * The controller's periodic work on the hosts of members: fencing, evacuation, readmission, and the
+ * cleanup after a member's removal.
+ */
 import type { Networks } from '#cloud/network';
 import {
   type Clock,

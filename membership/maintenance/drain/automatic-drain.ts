@@ -1,8 +1,9 @@
 /**
  * Drains a machine that stays down, and restores its weights when it returns.
  *
- * Invariant: a drained device stays in the ring with weight 0. Tombstones are purged only when every device of the ring responds and has no
- * older version of the row, so the device cannot bring back deleted data.
+ * Invariant: a drained device stays in the ring with weight 0. Tombstones are purged only when
+ * every device of the ring responds and has no older version of the row, so the device cannot bring
+ * back deleted data.
  */
 import * as fs from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
@@ -37,7 +38,7 @@ const service = 'drain';
 
 export class AutomaticDrain {
   private readonly member: MemberContext;
-  /** As this controller has seen it, so a failover restarts the delay. */
+  /** Observed by this controller only, so a failover restarts the delay. */
   private readonly seen = new Map<string, { isDown: boolean; sinceMs: number }>();
   private lines: ReadonlyMap<string, DrainLine> = new Map();
   private built: { readonly key: string; readonly target: Ring } | undefined;
@@ -70,7 +71,7 @@ export class AutomaticDrain {
     }
     const { lines, saved, weights } = await this.plan(before);
     this.lines = lines;
-    // Before the ring changes, so that a crash cannot lose the weights.
+    // Saved before the ring changes, so that a crash cannot lose the weights.
     if (!isDeepStrictEqual(saved, before)) await shared.set(weightsKey, saved);
     if (Object.keys(weights).length === 0) return;
     const dead = Object.entries(weights).flatMap(([id, weight]) => (weight > 0 ? [] : Number(id)));
@@ -119,7 +120,7 @@ export class AutomaticDrain {
     this.seen.set(name, { isDown, sinceMs });
     const devices = ids.flatMap((id) => {
       const [device, line] = [goal.devices[id], lines.get(id)];
-      // A new member's device has no line before its first wave.
+      // A new member's device has no status before its first wave.
       const isUsable = line === undefined || (line.state === 'ok' && line.refilled === undefined);
       return device ? { id, name: device.device, weight: device.weight, isUsable } : [];
     });

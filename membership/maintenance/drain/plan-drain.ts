@@ -1,4 +1,4 @@
-/** Decides which machine is drained, which gets its weights back, and what `status` says of each. Pure. */
+/** Decides which machine is drained or gets its weights back, and each one's status. Pure. */
 
 import type { Weights } from '../../status/drain-obstacles.ts';
 import type { DrainLine } from '../../status/machine-types.ts';
@@ -6,7 +6,7 @@ import type { DrainLine } from '../../status/machine-types.ts';
 export interface DrainDevice {
   readonly id: number;
   readonly name: string;
-  /** Once the running ring change, if any, is complete. */
+  /** The weight after the running ring change, if there is one. */
   readonly weight: number;
   readonly isUsable: boolean;
 }
@@ -37,7 +37,7 @@ export interface DrainFacts {
 export interface DrainPlan {
   readonly lines: ReadonlyMap<string, DrainLine>;
   readonly saved: Weights;
-  /** To apply now. */
+  /** The weights to apply now. */
   readonly weights: Weights;
 }
 

@@ -38,7 +38,7 @@ export class Installation {
     return versionIn(fs.readFileSync(join(this.root, 'package.json'), 'utf8'));
   }
 
-  /** The commit that a tag, branch or hash names. A branch of `origin` takes precedence over the local one. */
+  /** Resolves a tag, branch or hash to a commit. A branch of `origin` wins over a local one. */
   async resolve(ref: string): Promise<string> {
     this.requireKind('git');
     if (ref === 'HEAD') return this.head();
@@ -50,7 +50,7 @@ export class Installation {
     );
   }
 
-  /** Returns the release's version, or fails if it could not be installed. `file` is its package. */
+  /** Returns the version of the package `file`, or fails if it could not be installed. */
   async check(release: Release, file: string): Promise<string> {
     this.requireKind(release.kind);
     if (release.kind === 'git' && (await this.head()) === release.id) return this.version;
@@ -80,7 +80,7 @@ export class Installation {
     await this.test(paths.data);
   }
 
-  /** Has the installed program read the settings. The launcher also installs its dependencies and bundles it, which shortens the restart. */
+  /** Runs the installed program once. That also builds its bundle, which shortens the restart. */
   async test(data: string): Promise<void> {
     await run(this.launcher, ['settings', 'show', '--data', data]);
   }

@@ -1,4 +1,4 @@
-/** Runs the steps of a rolling upgrade on the controller, and stores each in the cluster record for the next one. */
+/** Runs a rolling upgrade on the controller, and stores each step in the cluster record. */
 import { Failure } from '#common';
 import type { UpgradeReport } from '../../call-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';

@@ -1,4 +1,4 @@
-/** On the member where the command is typed: brings the release to every member and has each check it, before any is changed. */
+/** Sends a release to every member and has each check it, before any member is changed. */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { ifThere, messageOf, randomHex } from '#common';

@@ -1,4 +1,4 @@
-/** What each member does for a rolling upgrade. Every call may be repeated, by this controller or the next. */
+/** A member's side of a rolling upgrade. Every call may be repeated, by any controller. */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ export interface InstallState {
 }
 
 export interface UpgradeAgent {
-  /** Fetches and checks the release without installing it. Returns the version that a restart would then run. */
+  /** Fetches and checks the release. Returns the version that a restart would run after it. */
   stage(release: Release | null, content?: AsyncIterable<Buffer>): Promise<string>;
   /** Starts the installation once per attempt, and does not wait for it. */
   install(attempt: string, release: Release | null): Promise<InstallState>;

@@ -29,10 +29,10 @@ export type StepOutcome = { readonly next: UpgradeEntry } | { readonly pending: 
 
 const knownProblemsMax = 100;
 
-/** Without the counts and times in it. */
+/** Identifies a problem across polls, by its text without counts and times. */
 const problemKey = (problem: string): string => problem.replace(/\b\d[\w.:]*/g, '#').slice(0, 160);
 
-/** The controller comes last, so it moves once, and to an upgraded member. A member that failed comes first. */
+/** A failed member comes first. The controller is last, so that its role moves only once. */
 export async function planUpgrade(
   request: UpgradeRequest,
   last: UpgradeEntry | undefined,

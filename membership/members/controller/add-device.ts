@@ -1,3 +1,4 @@
+/** `pileus ring add-device` on a member: it opens the device, and the controller records it. */
 import type { DeviceService } from '#wire';
 import type { MembershipArguments, MembershipHandlers } from '../../call-table.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
@@ -65,7 +66,7 @@ async function addToRing(
   const [id = 0] = data.deviceIds.give(membership.map, 1);
   await core.commit();
   const devices = [...member.devices, ...(await open(id))];
-  // A ring that waits for this device takes it by itself.
+  // If the ring is blocked for lack of devices, the reconciler gives this one its weight.
   const isPlaced = member.isPlaced && !reconciler.isBlocked;
   await core.commit((record) => withMember(record, member.id, { devices, isPlaced }));
   await reconciler.updateMap(closing.signal);

@@ -1,4 +1,4 @@
-/** Where an operator's call runs: on the member where it was typed, in the controller's data plane, or in its control plane. */
+/** Routes an operator's call: to this member, or to the controller's data or control plane. */
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -82,7 +82,7 @@ export class CallRouter<Handlers> {
     return this.parts.folder.path('run', 'uploads');
   }
 
-  /** What the call wrote to a shared file, such as a token, a ring change or a password, is on a majority before it is answered. */
+  /** Shared files that the call changed, such as tokens, are on a majority before it returns. */
   private async answer(...call: Call): Promise<unknown> {
     const { core, local, dispatch } = this.parts;
     const isOwn = Object.hasOwn(this.atController, call[0]);

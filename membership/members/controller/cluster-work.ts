@@ -1,3 +1,8 @@
+/**
+ * Which member coordinates repair, collects garbage and applies lifecycle rules: the controller,
+ * or after a minute without one, the first live member. The work is idempotent, so two members
+ * that disagree for a moment only waste effort.
+ */
 import type { MemberCore } from '../member-core.ts';
 
 const takeOverMs = 60_000;

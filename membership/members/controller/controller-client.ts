@@ -1,3 +1,7 @@
+/**
+ * How a member reaches the controller. Each request first probes it, so a request that has to
+ * wait has not been sent yet.
+ */
 import type { Duplex } from 'node:stream';
 import { Failure, Forwarder, isFailure } from '#common';
 import type { HttpRoute } from '#common/http/forwarding';

@@ -1,4 +1,7 @@
-/** Whether the remaining members can hold a departing one's data. A wave that fills a device cannot end, and would also keep a replacement from being filled. */
+/**
+ * Whether the remaining members can hold a departing one's data. A wave that fills a device cannot
+ * end, and would also keep a replacement from being filled.
+ */
 import { isFailure, unlessLate } from '#common';
 import type { Ring } from '#ring';
 import { deviceName } from '../../folder/device-name.ts';

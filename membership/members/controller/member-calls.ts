@@ -20,7 +20,7 @@ export interface MemberCallsParts {
   readonly data: RingParts;
 }
 
-/** `ofNodes` answers for storage nodes. */
+/** `ofNodes` handles storage nodes. */
 export function memberCalls(
   ofNodes: Partial<MembershipHandlers<'node-'>>,
   parts: MemberCallsParts,
@@ -68,7 +68,10 @@ function lineOf(
   };
 }
 
-/** A living member is drained first. A dead one loses its vote and its name at once, and its replicas are rebuilt where there is room. */
+/**
+ * A live member is drained first. A dead one loses its vote and its name at once, and its replicas
+ * are rebuilt on the others.
+ */
 async function removeMember(
   { core, data, reconciler }: MemberCallsParts,
   member: MemberEntry,

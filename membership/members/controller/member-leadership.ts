@@ -1,4 +1,4 @@
-/** `Leadership`: starts and stops the control plane and the controller's work as this member gains and loses its term. */
+/** Starts and stops the control plane and the controller's work as this member's term changes. */
 import { Failure, Gate, Undo } from '#common';
 import { decodeMap, encodeMap } from '../../cluster-map.ts';
 import { type ClusterRecord, withoutMembers } from '../../record/cluster-record.ts';
@@ -102,7 +102,7 @@ export class MemberLeadership implements Leadership {
     this.hasResigned = true;
     if (how === 'orderly') await this.turns.within(() => this.stopProcess(how));
     record.resign();
-    // Again, behind a `lead` that is under way.
+    // Repeated, because a `lead` may be in progress.
     await this.turns.within(async () => {
       const stopped = this.stop('kill');
       record.resign();
@@ -135,7 +135,7 @@ export class MemberLeadership implements Leadership {
     return { isListening: process.find('listening') !== undefined, failedStarts };
   }
 
-  /** The roles have opened. */
+  /** Allows `lead`. Called when the roles have opened. */
   open(): void {
     this.ready.resolve();
   }

@@ -1,10 +1,11 @@
 /**
- * The controller's loop that makes the map and the ring follow the list of members. Each step follows from the record alone, so the next controller continues it.
+ * The controller's loop that makes the map and the ring follow the list of members. Each step
+ * follows from the record alone, so the next controller continues it.
  *
- *  1. A joining member that answers becomes active.
+ *  1. A joining member that answers heartbeats becomes active.
  *  2. The map gets the members' nodes and the term.
- *  3. A ring change fills new members and drains departing ones. A change that is running gets a new target.
- *  4. Members and devices that have left the ring are forgotten.
+ *  3. A ring change fills new members and drains departing ones. A running one is redirected.
+ *  4. Members and devices that have left the ring are dropped from the record.
  */
 
 import { Gate } from '#common';
@@ -28,7 +29,7 @@ import { findLackOfSpace } from './lack-of-space.ts';
 
 /** A wave costs two maps whatever it moves, so small partitions move in larger waves. */
 const waveBytes = 256 * 1024 * 1024;
-/** The size of a change is estimated from so many partitions. */
+/** The number of partitions that are measured to estimate the size of a change. */
 const sampledMax = 64;
 const spaceCheckMs = 60_000;
 
@@ -90,7 +91,10 @@ export class Reconciler {
     });
   }
 
-  /** Begins a ring change, or gives the running one a new target. A wave that waits for the `dead` devices is abandoned. */
+  /**
+   * Begins a ring change, or gives the running one a new target. A wave that waits for the `dead`
+   * devices is abandoned.
+   */
   retarget(
     plan: (rings: { ring: Ring; goal: Ring }) => Ring,
     dead: readonly number[],
@@ -116,7 +120,7 @@ export class Reconciler {
       const hasCopy = (core.mesh.others.get(member.name)?.last?.identity.term ?? 0) > 0;
       if (member.state !== 'joining' || !hasCopy) continue;
       this.isBlocked = false;
-      // To the end of the list, so that the order of active members never changes.
+      // Appended, so that the order of active members never changes.
       await core.commit((record) => {
         const others = record.members.filter(({ id }) => id !== member.id);
         return { ...record, members: [...others, { ...member, state: 'active' }] };
@@ -138,7 +142,7 @@ export class Reconciler {
     });
     const nodes = [
       ...active.map((member) => nodeOf(member, member.name)),
-      // Under another name, since its replacement may take the old one.
+      // The node is renamed, because the member's replacement may take its name.
       ...draining.map((one) =>
         nodeOf(one, `${one.name.slice(0, 50)}-removed-${one.id.slice(0, 4)}`),
       ),
@@ -152,7 +156,7 @@ export class Reconciler {
     const { core, data } = this;
     const { members, removed } = core.record.value;
     const running = data.change.target();
-    // It is being undone.
+    // The change is being undone.
     if (running === undefined && data.change.isRunning) return;
     const { ring } = core.membership.map;
     const goal = running ?? ring;

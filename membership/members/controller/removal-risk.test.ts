@@ -18,10 +18,10 @@ test('one dead machine of three may be removed', () => {
   expect(findRemovalRisk(ring, removal)).toBeUndefined();
 });
 
-test("not while another machine's disk is unusable", () => {
+test("a dead machine may not be removed while another machine's disk is unusable", () => {
   expect(findRemovalRisk(ring, { ...removal, unusable: [2] })).toContain('no majority');
 });
 
-test('not if it has more fragments than a code can lose', () => {
+test('a dead machine may not be removed if it has more fragments than a code can lose', () => {
   expect(findRemovalRisk(ring, { ...removal, codes: [{ k: 5, m: 1 }] })).toContain('5+1');
 });

@@ -1,4 +1,4 @@
-/** Why a dead member's devices may not be given up. Pure. */
+/** Checks whether a dead member's devices can be removed without data loss. Pure. */
 
 import type { Code } from '#cluster';
 import type { Ring } from '#ring';

@@ -16,7 +16,7 @@ export interface RingControl extends Pick<Reconciler, 'retarget'> {
   progress(): RingProgress;
   /** By ring ID. */
   devices(): Promise<ReadonlyMap<number, DeviceLine>>;
-  /** Of stored blobs and usable storage policies. */
+  /** The erasure codes of stored blobs and usable storage policies. */
   codes(): readonly Code[];
 }
 

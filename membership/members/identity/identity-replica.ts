@@ -1,11 +1,14 @@
 /**
  * Keeps a member's copy of identity current, with or without a controller.
  *
- *  1. A member answers from its copy only under a lease: within the last `leaseMs`, a quorum has told it of no newer version.
- *  2. A member that hears of a newer version fetches it from whoever has it.
- *  3. The controller acknowledges a change when a quorum has stored it, and every other member has stored it too or has lost its lease.
+ *  1. A member uses its copy only under a lease: within the last `leaseMs`, the heartbeats of a
+ *     quorum showed no newer version.
+ *  2. A member that sees a newer version in a heartbeat fetches it from that peer.
+ *  3. The controller acknowledges a change when a quorum has stored it, and every other member has
+ *     stored it too or has lost its lease.
  *
- * The two quorums overlap, so no member accepts a key after its revocation was acknowledged. A dead member's lease has run out, so it delays nothing.
+ * The two quorums overlap, so no member accepts a key after its revocation was acknowledged. A dead
+ * member's lease has expired, so it delays nothing.
  */
 import {
   type Clock,
@@ -44,10 +47,10 @@ export interface ReplicaParts {
     fetch(member: string): Promise<void>;
   };
   others(): readonly string[];
-  /** The newest that this member has accepted. */
+  /** The newest entry of the record that this member has accepted. */
   entry(): Electorate;
   promisedTerm(): number;
-  /** Calls `receive` on the other members; returns the answers of those that gave one. */
+  /** Calls `receive` on the other members, and returns the results of the successful calls. */
   send(version: CopyVersion): Promise<Map<string, HeartbeatAges>>;
 }
 
@@ -66,7 +69,7 @@ export class IdentityReplica {
   private readonly confirmedMs = new Map<string, number>();
   private readonly answeredMs = new Map<string, number>();
   private readonly startedMs: number;
-  /** The voters may have changed without this member. */
+  /** The newest entry in any heartbeat. The voters may have changed without this member. */
   private newestHeard: Electorate | undefined;
   /** Set while this member's control plane writes the file. */
   private leading: Position | undefined;
@@ -104,7 +107,7 @@ export class IdentityReplica {
     const { store, log } = this.parts;
     const { accepted, identity: version } = answer;
     if (isNewer(accepted, this.newestHeard ?? this.parts.entry())) this.newestHeard = accepted;
-    // A member without a copy vouches for nothing.
+    // A member without a copy does not count towards a lease.
     if (version.term === 0) return;
     if (isNewerCopy(version, store.version) && this.turns.waiting === 0)
       await this.catchUp(member, version).then(
@@ -115,7 +118,7 @@ export class IdentityReplica {
       this.confirmedMs.set(member, Math.max(sentMs, this.confirmedMs.get(member) ?? sentMs));
   }
 
-  /** Before the control plane starts: this copy gets every acknowledged change, and then supersedes all others. */
+  /** Before the control plane starts: fetches every acknowledged change, and begins a version. */
   async lead({ term, serial }: Position): Promise<void> {
     const { clock, store } = this.parts;
     const electedMs = clock.monotonicMs();
@@ -128,12 +131,12 @@ export class IdentityReplica {
     });
   }
 
-  /** After the control plane has ended. */
+  /** Called after the control plane has ended. */
   follow(): void {
     this.leading = undefined;
   }
 
-  /** The control plane has written a change to the file. Resolves when no member answers without it. */
+  /** Distributes a change to the file. Resolves when no member can serve without it. */
   async publish(): Promise<void> {
     const { self, clock } = this.parts;
     const needed = ++this.changes;
@@ -143,7 +146,7 @@ export class IdentityReplica {
     if (version.term !== this.parts.promisedTerm()) throw notTheController();
     stored.set(self, ownAges);
     requireQuorum(this.parts.entry(), (name) => stored.has(name));
-    // Also of a member that was removed a moment ago.
+    // This includes a member that was removed a moment ago.
     const ages = [...stored.values()].flatMap((of) =>
       [...of].flatMap(([name, ageMs]) => (stored.has(name) ? [] : ageMs)),
     );
@@ -174,7 +177,7 @@ export class IdentityReplica {
     });
   }
 
-  /** Changes that wait together share one version. With one each, a slow disk would let the queue grow without end. */
+  /** Waiting changes share one version, so that a slow disk cannot make the queue grow. */
   private async versionWith(change: number): Promise<CopyVersion> {
     const { store } = this.parts;
     if (this.leading?.term !== this.parts.promisedTerm()) throw notTheController();
@@ -204,7 +207,7 @@ export class IdentityReplica {
 
   private isConfirmedSince(sinceMs: number): boolean {
     const { self, store } = this.parts;
-    // A member that has lost its copy cannot vouch for what it once stored.
+    // A member that has lost its copy does not count itself.
     const confirms = (name: string) =>
       name === self
         ? store.version.term > 0

@@ -87,7 +87,7 @@ export function openIdentity({
       mesh.gather('identity', (peer: IdentityCalls) => inTime(clock, peer.receive(self, version))),
   });
   mesh.offer<IdentityCalls>('identity', {
-    // The version first: the file may only be newer.
+    // The version is read first, because the file may be newer than it, but not older.
     read: async (known) =>
       store.version.term === 0
         ? undefined

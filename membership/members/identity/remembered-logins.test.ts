@@ -30,7 +30,7 @@ test('the same user and password get the same token until it is revoked', async 
   await expect(logins.logIn('p:u', 'right')).rejects.toThrow('no controller');
 });
 
-test('three wrong passwords end the memory', async () => {
+test('three wrong passwords remove the cached login', async () => {
   const { logins } = await afterControllerDied();
   for (const password of ['one', 'two', 'three', 'right'])
     await expect(logins.logIn('p:u', password)).rejects.toThrow('no controller');

@@ -1,6 +1,7 @@
 /**
- * Swift logins while there is no controller. Members have no password hashes, so they remember recent logins in memory, and answer the same password with
- * the same token, as TempAuth does. A change of the password revokes that token, and a few wrong guesses end the memory, so lockouts cannot be bypassed.
+ * Swift logins while there is no controller. Members have no password hashes, so they cache recent
+ * logins in memory, and return the same token for the same password, as TempAuth does. A password
+ * change revokes that token. A few wrong guesses remove the entry, so lockouts cannot be bypassed.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { IdentitySource, ObjectIdentity } from '#cloud/identity/follower';

@@ -1,4 +1,7 @@
-/** The controller's side of `pileus join`. The machine enters the record as `joining`; it votes and gets data only after it has started. */
+/**
+ * The controller's side of `pileus join`. The machine enters the record as `joining`; it votes and
+ * gets data only after it has started.
+ */
 import { Failure } from '#common';
 import type { Invitations } from '../../nodes/invitations.ts';
 import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';

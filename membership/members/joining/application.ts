@@ -1,4 +1,4 @@
-/** What a joining machine and the cluster say to each other. */
+/** The request of a joining machine, and the cluster's response. */
 import { type Static, Type } from 'typebox';
 import { portBaseMax } from '../../ports.ts';
 

@@ -1,4 +1,7 @@
-/** Turns the data folder of a single machine into that of a cluster's only member. `member-id` is written last, so a crash before it changes nothing. */
+/**
+ * Turns the data folder of a single machine into that of a cluster's only member. `member-id` is
+ * written last, so a crash before it changes nothing.
+ */
 import { hostname } from 'node:os';
 import { Failure, randomHex } from '#common';
 import { type ClusterMap, encodeMap, ownDevices } from '../../cluster-map.ts';

@@ -1,4 +1,4 @@
-/** What a new member still lacks, for `pileus join` to wait on. */
+/** The steps that a new member has not finished, which `pileus join` waits for. */
 
 import type { Progress } from '#wire/operator/protocol';
 import type { CloudStatus } from '../../status/cloud-status.ts';
@@ -10,7 +10,7 @@ export interface ProgressParts {
   readonly controller: ControllerClient;
   readonly joinSteps: readonly (() => Promise<string | undefined>)[];
   hasRoles(): boolean;
-  /** Both are asked on the controller. */
+  /** Both are called on the controller. */
   ring(): CloudStatus['ring'];
   isRingBlocked(): boolean;
 }
@@ -21,7 +21,7 @@ interface ProgressCalls {
 
 const step = (what: string): Progress => ({ what, done: 0, total: 0, unit: 'steps' });
 
-/** Returns how to ask; the answer is null when the member is complete. */
+/** Returns a function that reports the progress, or null when the join is complete. */
 export function followJoin(parts: ProgressParts): () => Promise<Progress | null> {
   const { core, controller } = parts;
   core.mesh.offer<ProgressCalls>('join-progress', {

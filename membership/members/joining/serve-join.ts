@@ -1,4 +1,7 @@
-/** Answers a machine that connects with a member's token. It is not authenticated, so nothing happens before its token is checked. */
+/**
+ * Answers a machine that connects with a member's token. It is not authenticated, so nothing
+ * happens before its token is checked.
+ */
 import type { TLSSocket } from 'node:tls';
 import { Value } from 'typebox/value';
 import { type Clock, Failure, type Logger, systemClock } from '#common';

@@ -1,4 +1,4 @@
-/** A member's certificate, which it issues and renews itself, and the TLS connections that it opens with it. */
+/** The mesh's TLS transport, and the certificate that a member issues and renews itself. */
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import { type Clock, messageOf } from '#common';
 import type { CertificateAndKey, TlsIdentity } from '#wire';

@@ -1,4 +1,4 @@
-/** `Peers`: every member connects to every other one. Calls share that connection, and each stream has its own. */
+/** The full mesh of members. Calls to a peer share one connection; each stream has its own. */
 
 import { type Duplex, duplexPair } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
@@ -19,7 +19,7 @@ export interface MeshParts {
   readonly timeoutMs: number;
   readonly transport: MeshTransport;
   wasRemoved(id: string): boolean;
-  /** `asker` is undefined for a machine that is not in this member's record. */
+  /** `caller` is undefined for a machine that is not in this member's record. */
   answer(caller: string | undefined): Heartbeat;
   heard(member: string, heartbeat: Heartbeat, sentMs: number): void;
 }
@@ -74,7 +74,7 @@ export class Mesh implements Peers {
     });
   }
 
-  /** Asks all other members at once; returns the answers of those that gave one. */
+  /** Calls all other members in parallel, and returns the results of the successful calls. */
   async gather<Calls extends object, Answer>(
     service: string,
     invoke: (calls: Calls) => Promise<Answer>,

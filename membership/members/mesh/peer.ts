@@ -1,4 +1,4 @@
-/** The connection to one other member: it carries this member's calls and heartbeats, and reconnects until it is closed. */
+/** The connection to one other member, for calls and heartbeats. It reconnects until closed. */
 import type { Duplex } from 'node:stream';
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
 import { Link } from '#wire/rpc/link';
@@ -9,9 +9,9 @@ import { memberUnreachable } from './transport.ts';
 
 /** The answer to a heartbeat. */
 export interface Heartbeat {
-  /** Whether the asker is in the answering member's record. */
+  /** Whether the caller is in the responding member's record. */
   readonly isMember: boolean;
-  /** Its committed entry. */
+  /** The position of the responding member's committed entry. */
   readonly record: Position;
   readonly accepted: Electorate;
   readonly identity: CopyVersion;

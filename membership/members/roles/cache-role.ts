@@ -1,4 +1,7 @@
-/** Carries invalidations of cached accounts and containers between members, so that a change applies on all of them when it is acknowledged. */
+/**
+ * Carries invalidations of cached accounts and containers between members, so that a change applies
+ * on all of them when it is acknowledged.
+ */
 
 import { messageOf } from '#common';
 import type { Invalidation, ObjectService } from '#objects';

@@ -1,4 +1,7 @@
-/** A removed member cannot upload its write log, which holds the latest flushed writes of its volumes with durability `local`. */
+/**
+ * A removed member cannot upload its write log, which holds the latest flushed writes of its
+ * volumes with durability `local`.
+ */
 import type { VolumesOfGateway } from '#block-gateway';
 import { Failure } from '#common';
 import type { MemberContext } from '../member-interfaces.ts';
