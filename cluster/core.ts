@@ -1,6 +1,14 @@
 /** Shared state of the cluster client: replicas, the version clock, deadlines, settings and counters. */
 
-import { type Clock, Counter, Failure, type Logger, type Metrics, type Random } from '#common';
+import {
+  backoffMs,
+  type Clock,
+  Counter,
+  Failure,
+  type Logger,
+  type Metrics,
+  type Random,
+} from '#common';
 import type { DeviceService } from '#wire';
 import { absentDevice } from './absent-device.ts';
 import { Epochs } from './epochs.ts';
@@ -29,6 +37,7 @@ export interface CoreParts {
 }
 
 const oneMachine = new FailureDomains();
+const conflictBackoff = { firstMs: 1, maxMs: 64 };
 
 export class Core {
   /** Another one may take its place at any time: what must agree with itself looks once. */
@@ -122,8 +131,7 @@ export class Core {
 
   /** A short random rest before trying again, longer with each attempt, so that rivals don't meet again. */
   rest(attempt: number): Promise<void> {
-    const mostMs = Math.min(64, 2 ** attempt);
-    return this.clock.sleep(this.random.unit() * mostMs);
+    return this.clock.sleep(this.random.unit() * backoffMs(attempt, conflictBackoff));
   }
 
   replica(device: number): Replica {

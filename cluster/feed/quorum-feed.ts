@@ -6,7 +6,7 @@
  * 3. One device may list a write before a quorum has it. The row is reported when a majority lists it or a quorum read returns it: a caller that
  *    read it sooner would see the old value, and the second device might die before its feed is read.
  */
-import { isFailure, randomHex } from '#common';
+import { isFailure, randomHex, unlessLate } from '#common';
 import { type ChangedRow, compareVersions, type FeedPage, type Version } from '#wire';
 import type { Core } from '../core.ts';
 import type { Placement } from '../placement.ts';
@@ -36,7 +36,7 @@ export class QuorumFeed implements FeedReader {
   private readonly tables: Pick<Tables, 'lookUp'>;
   private readonly positions: Map<number, string>;
   private readonly fresh = new Set<number>();
-  private readonly asking = new Set<number>();
+  private readonly polling = new Set<number>();
   /** Pages that have not been processed. One that arrives late is taken by the next pass. */
   private readonly pages = new Map<number, FeedPage>();
   private readonly unconfirmed = new Map<string, Unconfirmed>();
@@ -50,13 +50,13 @@ export class QuorumFeed implements FeedReader {
     this.positions = new Map(Object.entries(cursors).map(([id, cursor]) => [Number(id), cursor]));
   }
 
-  async read(isWanted: (row: RowRef) => boolean): Promise<FeedPass> {
+  async read(filter: (row: RowRef) => boolean): Promise<FeedPass> {
     const { placement } = this.core;
     const wasFresh = [...this.fresh];
-    const answered = await this.askAll(placement);
+    const answered = await this.pollAll(placement);
     const pages = new Map(this.pages);
     this.pages.clear();
-    this.take(pages, isWanted);
+    this.take(pages, filter);
     const continuous = answered.filter((device) => !this.fresh.has(device));
     const hasGap = !this.covers(placement, continuous) && this.covers(placement, answered);
     if (hasGap) this.fresh.clear();
@@ -96,29 +96,26 @@ export class QuorumFeed implements FeedReader {
   }
 
   /** Returns the devices that were asked in this pass and have answered. */
-  private async askAll(placement: Placement): Promise<readonly number[]> {
+  private async pollAll(placement: Placement): Promise<readonly number[]> {
     const answered: number[] = [];
     if (this.unconfirmed.size >= unconfirmedMax) return answered;
     const idle = this.core.all.filter(
-      ({ device }) => !this.asking.has(device) && !this.pages.has(device),
+      ({ device }) => !this.polling.has(device) && !this.pages.has(device),
     );
     const all = Promise.all(
-      idle.map(async (replica) => (await this.ask(replica)) && answered.push(replica.device)),
+      idle.map(async (replica) => (await this.poll(replica)) && answered.push(replica.device)),
     );
     const isAtEnd = (device: number) => {
       const page = this.pages.get(device);
       return page?.hasGap === false && !page.more && !this.fresh.has(device);
     };
     for (;;) {
-      const waited = Promise.withResolvers<undefined>();
-      const timer = this.core.clock.after(stragglerMs, () => waited.resolve(undefined));
-      const isDone = (await Promise.race([all, waited.promise])) !== undefined;
-      timer.cancel();
+      const isDone = (await unlessLate(this.core.clock, stragglerMs, all)) !== undefined;
       if (isDone || this.covers(placement, answered.filter(isAtEnd))) return [...answered];
     }
   }
 
-  private async ask(replica: Replica): Promise<boolean> {
+  private async poll(replica: Replica): Promise<boolean> {
     const { device } = replica;
     const request = {
       after: this.positions.get(device) ?? '',
@@ -126,7 +123,7 @@ export class QuorumFeed implements FeedReader {
       newId: randomHex(this.core.random, 8),
       limit: pageEntries,
     };
-    this.asking.add(device);
+    this.polling.add(device);
     try {
       const { feed } = await replica.call('scan', 0, (service) =>
         service.survey({ what: 'feed', ...request }),
@@ -138,19 +135,19 @@ export class QuorumFeed implements FeedReader {
       if (isFailure(error)) return false;
       throw error;
     } finally {
-      this.asking.delete(device);
+      this.polling.delete(device);
     }
   }
 
-  private take(pages: ReadonlyMap<number, FeedPage>, isWanted: (row: RowRef) => boolean): void {
-    const found = { cursors: this.cursors(), sinceMs: this.core.clock.monotonicMs() };
+  private take(pages: ReadonlyMap<number, FeedPage>, filter: (row: RowRef) => boolean): void {
+    const origin = { cursors: this.cursors(), sinceMs: this.core.clock.monotonicMs() };
     for (const [device, page] of pages) {
       if (page.hasGap) this.fresh.add(device);
       this.positions.set(device, page.cursor);
       for (const { key, version } of page.changes) {
-        if (!isWanted(key)) continue;
+        if (!filter(key)) continue;
         const id = `${version.timeUs} ${version.coordinator} ${nameOf(key)}`;
-        const entry = this.unconfirmed.get(id) ?? { key, version, devices: new Set(), ...found };
+        const entry = this.unconfirmed.get(id) ?? { key, version, devices: new Set(), ...origin };
         entry.devices.add(device);
         this.unconfirmed.set(id, entry);
       }

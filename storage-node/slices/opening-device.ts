@@ -5,7 +5,7 @@
  * 2. When all stores are open, the views serve.
  * 3. After a failure that may pass, the opening is tried again at growing intervals.
  */
-import { type Clock, Failure, isFailure, type Logger, messageOf } from '#common';
+import { backoffMs, type Clock, Failure, isFailure, type Logger, messageOf } from '#common';
 import type { DeviceService } from '#wire';
 import { percentOf } from '../store/reindexing-device.ts';
 import type { WholeDevice } from './open-slices.ts';
@@ -22,8 +22,7 @@ export interface OpeningParts {
   readonly open: (stores: DeviceStores, attempt: { isRetry: boolean }) => Promise<WholeDevice>;
 }
 
-const retryMsMin = 2000;
-const retryMsMax = 60_000;
+const backoff = { firstMs: 2000, maxMs: 60_000 };
 
 export class OpeningDevice {
   readonly service: DeviceService;
@@ -60,7 +59,7 @@ export class OpeningDevice {
   private async run(first: PromiseWithResolvers<void>): Promise<WholeDevice | undefined> {
     const { clock, log, open } = this.parts;
     const { signal } = this.stop;
-    for (let retryMs = retryMsMin; !signal.aborted; retryMs = Math.min(2 * retryMs, retryMsMax)) {
+    for (let retries = 0; !signal.aborted; retries++) {
       const isRetry = this.failure !== undefined;
       try {
         const whole = await open(this.stores, { isRetry });
@@ -70,9 +69,9 @@ export class OpeningDevice {
       } catch (error) {
         if (!signal.aborted) await this.failed(error);
         first.reject(error);
-        if (!mayPass(error)) break;
+        if (!isTransient(error)) break;
       }
-      await clock.sleep(retryMs, signal).catch((error: unknown) => {
+      await clock.sleep(backoffMs(retries, backoff), signal).catch((error: unknown) => {
         if (!isFailure(error, 'closed')) throw error;
       });
     }
@@ -107,7 +106,7 @@ export class OpeningDevice {
 }
 
 /** Damage and a wrong disk wait for the operator, who may be copying files into the folder. */
-function mayPass(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   if (!isFailure(error)) return false;
   return ['unreachable', 'busy', 'missing'].includes(error.kind) || error.code === 'device-in-use';
 }

@@ -1,5 +1,5 @@
 /** Serves devices to other nodes: a session per connection, over frames on a socket or over gRPC. */
-import type { Address, Clock, Logger, Random } from '#common';
+import { type Address, type Clock, type Logger, pollUntil, type Random } from '#common';
 import type { DeviceService } from '../device-service.ts';
 import type { Link } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
@@ -68,7 +68,8 @@ async function close(
     if (session.writing > 0) return waitedMs < blobsWaitMs;
     return session.inFlight > 0 && waitedMs < closeWaitMs;
   };
-  while ([...sessions].filter(isNeeded).length > 0) await clock.sleep(closeStepMs);
+  const polling = { clock, everyMs: closeStepMs, limitMs: Number.POSITIVE_INFINITY };
+  await pollUntil(polling, () => [...sessions].filter(isNeeded).length === 0);
   for (const session of [...sessions]) session.end();
   await listener.close();
 }
