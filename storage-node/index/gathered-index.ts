@@ -6,6 +6,8 @@
  * 2. A batch that is large enough, or asked for (`catchUp`), is closed and sent; batches go one at a time, in their order.
  * 3. One that fails stays, and goes first at the next `catchUp`. Until then the index `isBehind`, and no more should be gathered.
  */
+
+import { assert, type Logger } from '#common';
 import type {
   FilesChecked,
   IndexBatch,
@@ -44,8 +46,8 @@ export class GatheredIndex implements IndexStore {
   }
 
   /** Filters lookups of absent keys, unless the index is too large for that. */
-  filterKeys(estimatedKeys: number): void {
-    this.lookups.filter = new KeyFilter(this.inner, estimatedKeys);
+  filterKeys(estimatedKeys: number, logger: Logger): void {
+    this.lookups.filter = new KeyFilter(this.inner, estimatedKeys, logger);
   }
 
   /** What is gathered next joins a batch that was begun before. */
@@ -89,6 +91,8 @@ export class GatheredIndex implements IndexStore {
       await this.inner.reopen();
       throw error;
     }
+    // Invariant: the inner index receives batches one at a time, in order.
+    assert(this.closed[0] === oldest, 'the oldest batch was applied');
     this.lookups.applied(oldest);
     this.closed.shift();
     this.hasFailed = false;

@@ -1,3 +1,4 @@
+import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { GatheredIndex } from './gathered-index.ts';
 import type { IndexRange } from './index-store.ts';
@@ -7,6 +8,7 @@ class CountedIndex extends MemoryIndex {
   override filterBytes = 1024;
   looked = 0;
   scans = 0;
+  failsScans = false;
 
   override lookUp(keys: readonly string[]) {
     this.looked += keys.length;
@@ -16,6 +18,7 @@ class CountedIndex extends MemoryIndex {
   /** Batches overtake its pages. */
   override async scan(range: IndexRange) {
     this.scans += 1;
+    if (this.failsScans) throw new Error('injected');
     const page = await super.scan(range);
     for (let turns = 0; turns < 200; turns++) await undefined;
     return page;
@@ -26,7 +29,8 @@ async function setUp(stored: number) {
   const inner = new CountedIndex();
   await inner.apply(new Map(Array.from({ length: stored }, (_, at) => [`r old ${at}`, 'old'])));
   const index = new GatheredIndex(inner, 4);
-  index.filterKeys(stored);
+  const logged: unknown[] = [];
+  index.filterKeys(stored, pino({}, { write: (line) => void logged.push(JSON.parse(line)) }));
   const get = (key: string) =>
     index.decide(
       'client',
@@ -37,7 +41,7 @@ async function setUp(stored: number) {
     await get(key);
     index.gather(new Map([[key, value]]));
   };
-  return { inner, get, write };
+  return { inner, get, write, logged };
 }
 
 test('new keys soon need no lookup, and every stored key is still found', async () => {
@@ -68,4 +72,14 @@ test('an index that is too large for the filter, or only read, is not scanned', 
     await read.get(`r old ${at}`);
   }
   expect([large.inner.scans, read.inner.scans]).toEqual([0, 0]);
+});
+
+test('a failed scan is logged and retried, and hides no stored key', async () => {
+  const { inner, get, logged } = await setUp(300);
+  inner.failsScans = true;
+  for (let at = 0; at < 250; at++) await get(`b absent ${at}`);
+  expect(inner.scans).toBe(2);
+  const warning = { msg: expect.stringContaining('key filter'), err: { message: 'injected' } };
+  expect(logged).toMatchObject([warning, warning]);
+  expect(await get('r old 7')).toBe('old');
 });

@@ -5,6 +5,7 @@
  * It is not stored. Each lookup of an absent key pays for a few keys of a scan that fills it, so an index that gets no new keys is never
  * scanned. Deleted keys stay in it; when it is saturated, it is filled again.
  */
+import type { Logger } from '#common';
 import { finishMix, mixText } from '../mixing.ts';
 import type { IndexBatch, IndexStore } from './index-store.ts';
 
@@ -23,6 +24,7 @@ type State = 'empty' | 'filling' | 'complete' | 'off';
 
 export class KeyFilter {
   private readonly index: IndexStore;
+  private readonly logger: Logger;
   private readonly bytes: number;
   private state: State;
   private words = new Int32Array(0);
@@ -31,8 +33,9 @@ export class KeyFilter {
   private cursor: string | undefined;
   private isScanning = false;
 
-  constructor(index: IndexStore, keys: number) {
+  constructor(index: IndexStore, keys: number, logger: Logger) {
     this.index = index;
+    this.logger = logger;
     this.bytes = index.filterBytes - (index.filterBytes % (4 * blockWords));
     this.state = this.bytes === 0 || keys > 2 * this.bytes ? 'off' : 'empty';
   }
@@ -56,7 +59,9 @@ export class KeyFilter {
     this.credit += absentKeys * keysPerLookup;
     if (this.credit < Math.min(pageKeys, this.bytes) || this.isScanning) return;
     // The page is tried again after further lookups, which report what is wrong with the index.
-    this.scanPage().catch(() => {});
+    this.scanPage().catch((error: unknown) => {
+      this.logger.warn({ err: error }, 'could not scan the index to fill its key filter');
+    });
   }
 
   private async scanPage(): Promise<void> {

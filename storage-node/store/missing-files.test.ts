@@ -1,4 +1,5 @@
 /** Files that are not there, or not as the log left them: somebody removed them, or a process ended at a bad moment. */
+import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import {
   createMetrics,
@@ -31,7 +32,7 @@ class World {
   readonly index = new MemoryIndex();
   readonly clock = new VirtualClock();
 
-  open(): Promise<DeviceStore> {
+  open(log = silentLogger): Promise<DeviceStore> {
     return openDevice({
       folder: '/device',
       settings,
@@ -40,7 +41,7 @@ class World {
       hasPeers: true,
       random: seededRandom(7),
       clock: this.clock,
-      log: silentLogger,
+      log,
       metrics: createMetrics(),
     });
   }
@@ -79,6 +80,27 @@ test.each([
   expect(await device.listQuarantined(10)).toEqual([{ name: `b00000005${key.id}`, what: 'blob' }]);
   await device.putBlob(key, [content], {});
   await expectWhole(device);
+});
+
+test('a failure to record a quarantine is logged, and the read still fails as corrupt', async () => {
+  const logged: { msg: string }[] = [];
+  const world = new World();
+  const before = await world.open();
+  await before.putBlob(key, [content], {});
+  await before.close();
+  for (const path of await world.files('/device/blobs')) await world.disk.remove(path);
+  const device = await world.open(
+    pino({}, { write: (line) => void logged.push(JSON.parse(line)) }),
+  );
+  // A batch that the index has rejected makes all later changes fail.
+  world.index.faults.apply = new Failure('unreachable', 'disk-error', 'injected');
+  await device.raiseFence({ scope: 'any', epoch: 1 });
+  await world.clock.advance(2 * settings.upkeepIdleMs);
+  await expect(device.readBlob(key, 0, 10)).rejects.toMatchObject({ code: 'blob-corrupt' });
+  await world.clock.advance(1);
+  expect(logged.map(({ msg }) => msg)).toContain('could not quarantine a corrupt blob');
+  world.index.faults.apply = undefined;
+  await device.close();
 });
 
 test('a blob whose file is gone is found by the scrub', async () => {

@@ -101,13 +101,20 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
   };
   const { clock, disk, folder, log: logger, hasPeers: peers = false } = options;
   const hasPeers = typeof peers === 'function' ? peers : () => peers;
-  const open = (anew: boolean, watch: OpeningWatch) => {
+  const open = (wipesIndex: boolean, watch: OpeningWatch) => {
     const onLoss = (loss: Failure) =>
       device?.lost(loss, async (identity) => {
         if (guard.isLogLost() && hasPeers()) await markLostLog(disk, folder, identity);
       });
     const guard: FileGuard = new FileGuard({ disk, folder, onLoss });
-    return openOnce({ ...options, ...watch, anew, onIndexDamage, guard, hasPeers: hasPeers() });
+    return openOnce({
+      ...options,
+      ...watch,
+      wipesIndex,
+      onIndexDamage,
+      guard,
+      hasPeers: hasPeers(),
+    });
   };
   device = new ReindexingDevice({ open, clock, logger }, await open(false, {}));
   if (early !== undefined) device.damaged(early);
@@ -116,7 +123,7 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
 
 interface OpenOnceOptions extends OpenDeviceOptions {
   /** Throw the index away first. */
-  readonly anew: boolean;
+  readonly wipesIndex: boolean;
   readonly guard: FileGuard;
   readonly hasPeers: boolean;
   readonly onIndexDamage: (reason: string) => void;
@@ -138,7 +145,7 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
     random,
     newMark: options.newMark,
   });
-  const place =
+  const storage =
     options.index ??
     levelIndex(disk, joinPath(folder, 'index'), {
       cacheBytes: settings.indexCacheBytes,
@@ -148,9 +155,9 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
       tablesMax: settings.indexTablesMax,
     });
   if (options.replaced === true && !hasLog && !refill.active) await refill.begin();
-  const opened = await openIndex(place, {
+  const opened = await openIndex(storage, {
     logger: options.log,
-    anew: options.anew,
+    wipesIndex: options.wipesIndex,
     batchEntries: settings.indexBatchEntries,
     hasLog,
   });
@@ -166,8 +173,8 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
       isDirect: settings.directLog,
       openMax: () => Math.min(openLogFilesMax, Math.ceil(share() / 2)),
     });
-    const found = { identity, opened, log, refill };
-    if ((await checkLog(found, options)) === 'matches') return await assemble(options, found);
+    const parts = { identity, opened, log, refill };
+    if ((await checkLog(parts, options)) === 'matches') return await assemble(options, parts);
   } catch (error) {
     // The first failure is the one to report.
     await Promise.allSettled([log?.close()]);
@@ -175,7 +182,7 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
     throw error;
   }
   await opened.index.close();
-  return openOnce({ ...options, anew: true });
+  return openOnce({ ...options, wipesIndex: true });
 }
 
 interface Opened {
@@ -265,6 +272,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   // A gate of their own, so that they do not queue behind large blob writes.
   const rowReads = new Gate({ name: 'row-reads', inFlightMax: diskCallsMax, waitingMax });
   const rows = new Rows({
+    logger: options.log,
     reader: new RowReader(log, rowReads),
     readMemory,
     registers,
@@ -277,6 +285,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const gate = new Gate({ name: 'disk', inFlightMax: diskCallsMax, waitingMax });
   const scans = new Gate({ name: 'scans', inFlightMax: scansMax, waitingMax });
   const blobs = new Blobs({
+    logger: options.log,
     batcher: new RecordBatcher(options.clock, settings.diskCallsMax),
     holdings,
     fences,

@@ -40,7 +40,7 @@ const noLink: Link = {
 export interface IndexOptions {
   readonly logger: Logger;
   /** Throw it away first. */
-  readonly anew: boolean;
+  readonly wipesIndex: boolean;
   /** The device has a log, so that an index without anything in it is one that was lost. */
   readonly hasLog: boolean;
   /** Entries that are gathered into one batch. */
@@ -48,30 +48,30 @@ export interface IndexOptions {
 }
 
 export async function openIndex(
-  place: IndexPlace,
-  { logger, anew, hasLog, batchEntries }: IndexOptions,
+  storage: IndexPlace,
+  { logger, wipesIndex, hasLog, batchEntries }: IndexOptions,
 ): Promise<OpenedIndex> {
-  const open = async () => new GatheredIndex(await place.open(), batchEntries);
-  const beginAnew = async () => {
-    await place.wipe();
-    return begin(await open());
+  const open = async () => new GatheredIndex(await storage.open(), batchEntries);
+  const wipeAndBegin = async () => {
+    await storage.wipe();
+    return begin(await open(), logger);
   };
-  if (anew) return beginAnew();
+  if (wipesIndex) return wipeAndBegin();
   try {
     const index = await open();
-    const found = await believe(index);
-    if (found !== undefined) return found;
+    const valid = await validate(index, logger);
+    if (valid !== undefined) return valid;
     await index.close();
     if (hasLog) logger.warn({}, 'the index is missing or incomplete; rebuilding it from the log');
   } catch (error) {
     if (!isFailure(error, 'corrupt')) throw error;
     logger.error({ err: error }, 'the index is damaged; rebuilding it from the log');
   }
-  return beginAnew();
+  return wipeAndBegin();
 }
 
-async function begin(index: GatheredIndex): Promise<OpenedIndex> {
-  index.filterKeys(0);
+async function begin(index: GatheredIndex, logger: Logger): Promise<OpenedIndex> {
+  index.filterKeys(0, logger);
   await index.apply(new Map([[checkpointKey, `0 ${writeLink(noLink, noLink.group, noLink)}`]]));
   return {
     index,
@@ -84,7 +84,7 @@ async function begin(index: GatheredIndex): Promise<OpenedIndex> {
 }
 
 /** The index is whole when the numbers of its batches since the checkpoint have no gap. */
-async function believe(index: GatheredIndex): Promise<OpenedIndex | undefined> {
+async function validate(index: GatheredIndex, logger: Logger): Promise<OpenedIndex | undefined> {
   const [checkpoint, format, clean] = await index.lookUp([checkpointKey, formatKey, cleanKey]);
   const isMiscounted = format === miscountedFormat;
   if ((format !== indexFormat && !isMiscounted) || checkpoint === undefined) return undefined;
@@ -106,7 +106,7 @@ async function believe(index: GatheredIndex): Promise<OpenedIndex | undefined> {
     if (entries.length === 0) break;
   }
   const ledger = await readLedger(index, link);
-  index.filterKeys(link.rows + link.blobs);
+  index.filterKeys(link.rows + link.blobs, logger);
   return { index, ledger, batch, link, clean, isMiscounted };
 }
 

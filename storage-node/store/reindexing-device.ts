@@ -25,8 +25,8 @@ export function percentOf({ doneBytes, totalBytes }: ReplayProgress): number {
 }
 
 export interface ReindexingParts {
-  /** `anew`: throw the index away first. */
-  readonly open: (anew: boolean, watch: OpeningWatch) => Promise<DiskDevice>;
+  /** `wipesIndex`: throw the index away first. */
+  readonly open: (wipesIndex: boolean, watch: OpeningWatch) => Promise<DiskDevice>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -46,8 +46,8 @@ export class ReindexingDevice implements DeviceStore {
   private readonly stop = new AbortController();
   private now: DiskDevice | undefined;
   private lastStatus: DeviceStatus;
-  private mending: Promise<void> | undefined;
-  private mendedMs = Number.NEGATIVE_INFINITY;
+  private rebuilding: Promise<void> | undefined;
+  private rebuiltMs = Number.NEGATIVE_INFINITY;
   private notice: string | undefined;
   private loss: Failure | undefined;
   private closingLost: Promise<void> | undefined;
@@ -61,16 +61,16 @@ export class ReindexingDevice implements DeviceStore {
 
   /** To be told of everything in the index that cannot be right. */
   damaged(reason: string): void {
-    if (this.stop.signal.aborted || this.mending !== undefined) return;
+    if (this.stop.signal.aborted || this.rebuilding !== undefined) return;
     this.parts.logger.error({ reason }, 'the index is damaged; rebuilding it from the log');
-    this.mending = this.reindex(reason)
+    this.rebuilding = this.reindex(reason)
       .catch((error: unknown) => {
         if (isFailure(error, 'unreachable'))
           this.parts.logger.error({ err: error }, 'the index cannot be rebuilt');
         else if (!isFailure(error, 'closed')) throw error;
       })
       .finally(() => {
-        this.mending = undefined;
+        this.rebuilding = undefined;
       });
   }
 
@@ -92,7 +92,7 @@ export class ReindexingDevice implements DeviceStore {
   private async reindex(reason: string): Promise<void> {
     const { clock, logger } = this.parts;
     const { signal } = this.stop;
-    const waitMs = this.mendedMs + betweenMs - clock.monotonicMs();
+    const waitMs = this.rebuiltMs + betweenMs - clock.monotonicMs();
     if (waitMs > 0) await clock.sleep(waitMs, signal);
     // Opening a folder that was emptied or unmounted would create a new device in it.
     await this.now?.checkFiles();
@@ -118,13 +118,13 @@ export class ReindexingDevice implements DeviceStore {
         await clock.sleep(retryMs, signal);
       }
     }
-    this.mendedMs = clock.monotonicMs();
+    this.rebuiltMs = clock.monotonicMs();
     this.notice = `its index was damaged (${reason}) at ${foundAt} and was rebuilt`;
     logger.info({}, 'the index was rebuilt');
   }
 
   /** What was under way when the device was closed is told why. */
-  private ask<T>(work: (device: DiskDevice) => Promise<T>): Promise<T> {
+  private forward<T>(work: (device: DiskDevice) => Promise<T>): Promise<T> {
     const device = this.now;
     if (device === undefined) return Promise.reject(this.loss ?? reindexing());
     return work(device).catch((error: unknown) => {
@@ -133,34 +133,35 @@ export class ReindexingDevice implements DeviceStore {
   }
 
   readonly readRow: DeviceService['readRow'] = (key, want) =>
-    this.ask((device) => device.readRow(key, want));
+    this.forward((device) => device.readRow(key, want));
   readonly acceptRow: DeviceService['acceptRow'] = (write) =>
-    this.ask((device) => device.acceptRow(write));
+    this.forward((device) => device.acceptRow(write));
   readonly prepareRow: DeviceService['prepareRow'] = (key, ballot) =>
-    this.ask((device) => device.prepareRow(key, ballot));
+    this.forward((device) => device.prepareRow(key, ballot));
   readonly scanRows: DeviceService['scanRows'] = (request) =>
-    this.ask((device) => device.scanRows(request));
+    this.forward((device) => device.scanRows(request));
   readonly aggregate: DeviceService['aggregate'] = (table, partition, hash, fence) =>
-    this.ask((device) => device.aggregate(table, partition, hash, fence));
+    this.forward((device) => device.aggregate(table, partition, hash, fence));
   readonly putBlob: DeviceService['putBlob'] = (key, chunks, options) =>
-    this.ask((device) => device.putBlob(key, chunks, options));
+    this.forward((device) => device.putBlob(key, chunks, options));
   readonly openBlob: DeviceService['openBlob'] = (key, options) =>
-    this.ask((device) => device.openBlob(key, options));
+    this.forward((device) => device.openBlob(key, options));
   readonly readBlob: DeviceService['readBlob'] = (key, offset, length) =>
-    this.ask((device) => device.readBlob(key, offset, length));
+    this.forward((device) => device.readBlob(key, offset, length));
   readonly statBlob: DeviceService['statBlob'] = (key) =>
-    this.ask((device) => device.statBlob(key));
+    this.forward((device) => device.statBlob(key));
   readonly deleteBlob: DeviceService['deleteBlob'] = (key) =>
-    this.ask((device) => device.deleteBlob(key));
+    this.forward((device) => device.deleteBlob(key));
   readonly listBlobs: DeviceService['listBlobs'] = (request) =>
-    this.ask((device) => device.listBlobs(request));
+    this.forward((device) => device.listBlobs(request));
   readonly raiseFence: DeviceService['raiseFence'] = (fence) =>
-    this.ask((device) => device.raiseFence(fence));
+    this.forward((device) => device.raiseFence(fence));
   readonly survey: DeviceService['survey'] = (request) =>
-    this.ask((device) => device.survey(request));
+    this.forward((device) => device.survey(request));
   readonly listQuarantined: DeviceStore['listQuarantined'] = (limit) =>
-    this.ask((device) => device.listQuarantined(limit));
-  readonly compactNow: DeviceStore['compactNow'] = () => this.ask((device) => device.compactNow());
+    this.forward((device) => device.listQuarantined(limit));
+  readonly compactNow: DeviceStore['compactNow'] = () =>
+    this.forward((device) => device.compactNow());
 
   async status(): Promise<DeviceStatus> {
     if (this.loss !== undefined) throw this.loss;
@@ -170,7 +171,7 @@ export class ReindexingDevice implements DeviceStore {
 
   async close(): Promise<void> {
     this.stop.abort();
-    await this.mending;
+    await this.rebuilding;
     await this.closingLost;
     await this.now?.close();
   }

@@ -1,5 +1,5 @@
 /** The blob half of a device. */
-import { type DiskFile, type Gate, giveBack, isFailure } from '#common';
+import { type DiskFile, type Gate, giveBack, isFailure, type Logger } from '#common';
 import type { BlobInfo, BlobKey, BlobListRequest, BlobWriteOptions, BlobWriter } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockReader } from '../../blobs/block-reader.ts';
@@ -27,6 +27,7 @@ export interface BlobsOptions {
   readonly fences: Fences;
   readonly committer: Committer;
   readonly log: Log;
+  readonly logger: Logger;
   readonly heads: RecordHeads;
   readonly slots: Slots;
   readonly direct: DirectWrites;
@@ -117,7 +118,7 @@ export class Blobs implements BlobSink {
     options: BlobWriteOptions,
   ): Promise<void> {
     const { length, table, chunks } = content;
-    if (await this.isThere(key, length, table)) return;
+    if (await this.isStored(key, length, table)) return;
     const header = () => encodeBlobHeader({ ...key, length, table });
     const name = `${key.id} ${length} ${table.toString('base64')}`;
     const ready = this.options.direct.prepare({
@@ -152,7 +153,7 @@ export class Blobs implements BlobSink {
   }
 
   /** True when the same content is there; throws when other content is. */
-  private isThere(key: BlobKey, length: number, table: Buffer): Promise<boolean> {
+  private isStored(key: BlobKey, length: number, table: Buffer): Promise<boolean> {
     const { holdings } = this.options;
     return holdings.decide('client', key, async () => {
       const current = holdings.current(key);
@@ -188,7 +189,7 @@ export class Blobs implements BlobSink {
     const { length, table, slot } = content;
     let change: BlobChange | undefined;
     try {
-      if (await this.isThere(key, length, table)) return;
+      if (await this.isStored(key, length, table)) return;
       await this.decideWrite(key, options, () => {
         committer.checkSpace();
         const done = this.appendContent(key, content);
@@ -338,9 +339,9 @@ export class Blobs implements BlobSink {
     const header = encodeBlobHeader({ ...key, length: state.length, table: state.table });
     let isGood = true;
     await this.writeSlot(state.slot, async (file) => {
-      const found = Buffer.allocUnsafe(blobHeaderBytes);
-      await file.read(found, 0);
-      isGood = found.equals(header);
+      const stored = Buffer.allocUnsafe(blobHeaderBytes);
+      await file.read(stored, 0);
+      isGood = stored.equals(header);
       if (isGood) return;
       const { holdings } = this.options;
       const now = await holdings.decide('upkeep', key, () => holdings.committed(key));
@@ -354,7 +355,9 @@ export class Blobs implements BlobSink {
 
   private markLost(key: BlobKey, state: BlobState): void {
     // The reader is told `corrupt` whether or not this could be noted.
-    this.quarantine(key, state).catch(() => {});
+    this.quarantine(key, state).catch((error: unknown) => {
+      this.options.logger.warn({ err: error, id: key.id }, 'could not quarantine a corrupt blob');
+    });
   }
 
   /** The copy is corrupt until the blob is stored again or deleted. */
@@ -408,14 +411,18 @@ export class Blobs implements BlobSink {
   }
 
   /** Copies a blob's record to the log's end, if it is live. The caller may reuse `body` at once. */
-  copy(key: BlobKey, place: LogPosition, body: Buffer | undefined): Promise<void> | undefined {
+  copy(key: BlobKey, position: LogPosition, body: Buffer | undefined): Promise<void> | undefined {
     const own = body && Buffer.from(body);
-    return this.options.holdings.decide('upkeep', key, () => this.copyNow(key, place, own));
+    return this.options.holdings.decide('upkeep', key, () => this.copyNow(key, position, own));
   }
 
-  private copyNow(key: BlobKey, place: LogPosition, body: Buffer | undefined) {
+  private copyNow(key: BlobKey, position: LogPosition, body: Buffer | undefined) {
     const current = this.options.holdings.current(key);
-    if (current === undefined || current.file !== place.file || current.offset !== place.offset)
+    if (
+      current === undefined ||
+      current.file !== position.file ||
+      current.offset !== position.offset
+    )
       return undefined;
     const { length, table, slot } = current;
     const lost = current.lost || (slot === 0 && body === undefined);

@@ -1,5 +1,5 @@
 /** Reads the meta and body of a row from its log record, and quarantines a row whose record fails its checksum. */
-import { giveBack } from '#common';
+import { giveBack, type Logger } from '#common';
 import type { Row, RowKey } from '#wire';
 import type { ReadMemory } from '../../blobs/read-memory.ts';
 import { rowCorrupt } from '../../failures.ts';
@@ -16,6 +16,7 @@ export interface RowRecordsOptions {
   readonly registers: Registers;
   readonly committer: Committer;
   readonly log: Log;
+  readonly logger: Logger;
   readonly reader: RowReader;
   readonly readMemory: ReadMemory;
   /** Bodies up to this are kept with their cached rows. */
@@ -52,16 +53,16 @@ export class RowRecords {
 
   private async bodyFromLog(at: NamedKey, row: RowState): Promise<Buffer> {
     const { reader, readMemory, cachedBodyBytesMax } = this.options;
-    const place = placeOf(this.hasMoved(row) ? await this.findAgain(at, row) : row, 'body');
+    const position = positionOf(this.hasMoved(row) ? await this.relocate(at, row) : row, 'body');
     const isCached = row.bodyLength <= cachedBodyBytesMax;
     const body = isCached
       ? Buffer.allocUnsafe(row.bodyLength)
-      : readMemory.take(row.bodyLength, place.offset);
-    const filled = reader.fill(body, place);
+      : readMemory.take(row.bodyLength, position.offset);
+    const filled = reader.fill(body, position);
     // Without a wait, the bytes are checked while the processor still caches them.
     if (!(filled === true || (await filled)) || !matches(body, row.bodyCrc)) {
       giveBack(body);
-      this.condemn(at, row);
+      this.failCorrupt(at, row);
     }
     const { cache } = this.options.registers.parts;
     if (isCached && cache.get(at.name) === row) cache.set(at.name, { ...row, body });
@@ -70,9 +71,9 @@ export class RowRecords {
 
   async withMetaFromLog(at: NamedKey, row: RowState): Promise<Row> {
     const meta = Buffer.allocUnsafe(row.metaLength);
-    const place = placeOf(this.hasMoved(row) ? await this.findAgain(at, row) : row, 'meta');
-    const isFilled = await this.options.reader.fill(meta, place);
-    if (!isFilled || !matches(meta, row.metaCrc)) this.condemn(at, row);
+    const position = positionOf(this.hasMoved(row) ? await this.relocate(at, row) : row, 'meta');
+    const isFilled = await this.options.reader.fill(meta, position);
+    if (!isFilled || !matches(meta, row.metaCrc)) this.failCorrupt(at, row);
     return rowOf(at.key.sort, row, meta);
   }
 
@@ -81,21 +82,27 @@ export class RowRecords {
     return this.options.log.find(row.file) === undefined;
   }
 
-  private findAgain(at: NamedKey, row: RowState): Decided<RowState> {
+  private relocate(at: NamedKey, row: RowState): Decided<RowState> {
     const { registers } = this.options;
     const find = () => registers.committedRow(at) ?? row;
     return registers.parts.index.decide('client', () => registers.keysOfRow(at), find);
   }
 
   /** Marks the copy corrupt, in the index as well, and says so. */
-  private condemn(at: NamedKey, row: RowState): never {
+  private failCorrupt(at: NamedKey, row: RowState): never {
     this.markLost(at, row);
     throw rowCorrupt(at.key, 'checksum');
   }
 
   markLost(at: NamedKey, row: RowState): void {
     // The caller is told `corrupt` whether or not this could be noted.
-    this.quarantine(at.key, row).catch(() => {});
+    this.quarantine(at.key, row).catch((error: unknown) => {
+      const { table, partition, sort } = at.key;
+      this.options.logger.warn(
+        { err: error, table, partition, sort },
+        'could not quarantine a corrupt row',
+      );
+    });
   }
 
   /** The copy is corrupt until a write replaces it. */
@@ -117,7 +124,7 @@ export class RowRecords {
   async contentOf(row: RowState): Promise<RowContent> {
     const read = async (part: 'meta' | 'body', length: number, crc: number) => {
       const bytes = Buffer.allocUnsafe(length);
-      const isFilled = await this.options.reader.fill(bytes, placeOf(row, part));
+      const isFilled = await this.options.reader.fill(bytes, positionOf(row, part));
       return isFilled && matches(bytes, crc) ? bytes : undefined;
     };
     return {
@@ -127,7 +134,7 @@ export class RowRecords {
   }
 }
 
-function placeOf(row: RowState, part: 'meta' | 'body'): LogPosition {
+function positionOf(row: RowState, part: 'meta' | 'body'): LogPosition {
   const offset = row.offset + row.headBytes + (part === 'meta' ? 0 : row.metaLength);
   return { file: row.file, offset };
 }
