@@ -4,7 +4,7 @@
  * A device that lags too far (`StreamLag`) holds the writer back as well, but only for its grace period plus a third of the stream's time.
  * Then it is dropped, like one that fails, and its copy is repaired later.
  */
-import { Failure } from '#common';
+import { assert, Failure } from '#common';
 import type { Core } from './core.ts';
 import { Lane, type LaneParts } from './lane.ts';
 import { quorumFailure } from './quorum.ts';
@@ -67,6 +67,8 @@ export class Lanes {
     for (const lane of this.all) lane.commit();
     this.heldMs = 0;
     await this.reached(isEnough);
+    // Invariant: a blob is acknowledged only when a quorum has it on disk.
+    assert(this.holders.length >= this.needed, 'a quorum has committed the blob');
     this.isCommitted = true;
   }
 

@@ -1,4 +1,5 @@
 /** `Blobs` over replicas. */
+import { assert } from '#common';
 import type { BlobKey, BlobWriteOptions, Fence } from '#wire';
 import { blobReadBytesMax } from '#wire';
 import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter } from '../blobs.ts';
@@ -67,6 +68,9 @@ export class ReplicatedBlobs implements Blobs {
       ...(mayHandOff ? { spare: handoffSpare(this.core, key.hash, 'blob') } : {}),
     });
     readers.end();
+    // Invariant: a fenced blob is stored only on primaries, since handoffs may lack the fence.
+    assert(mayHandOff || holders.every((one) => replicas.includes(one)), 'no handoff was used');
+
     if (verdict !== 'enough') throw quorumFailure('blob', quorum.failures);
     if (this.core.placement !== placement) await this.repair.settle(key, length, holders);
   }
@@ -99,10 +103,10 @@ export class ReplicatedBlobs implements Blobs {
     let ahead = this.readAhead(key, at, end);
     while (ahead !== undefined) {
       const chunk = await ahead;
-      const wanted = Math.min(blobReadBytesMax, end - at);
+      const readBytes = Math.min(blobReadBytesMax, end - at);
       at += chunk.length;
       // Fewer bytes than asked for come only at the blob's end.
-      ahead = chunk.length < wanted ? undefined : this.readAhead(key, at, end);
+      ahead = chunk.length < readBytes ? undefined : this.readAhead(key, at, end);
       if (chunk.length > 0) yield chunk;
     }
   }

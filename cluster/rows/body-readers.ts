@@ -3,7 +3,7 @@
  * and handoffs that are asked after the quorum has answered.
  */
 import type { Buffer } from 'node:buffer';
-import { giveBack, shareLoan } from '#common';
+import { assert, giveBack, shareLoan } from '#common';
 import { isReply } from '../replica.ts';
 
 export class BodyReaders {
@@ -17,6 +17,8 @@ export class BodyReaders {
 
   /** After a failure that is not the device's reply, the bytes may still wait in a socket. They are then left to the garbage collector. */
   track<T>(call: Promise<T>): Promise<T> {
+    // Invariant: no call starts after the body has returned to its pool.
+    assert(this.count > 0, 'the body is still held');
     this.count += 1;
     call.then(this.end, (error: unknown) => {
       if (isReply(error)) this.end();

@@ -17,7 +17,7 @@
  * - The caller goes by what its change said last. When an open attempt comes to light after the change has decided again,
  *   the row holds something else than that, so the answer is update-contended too.
  */
-import { Failure, isFailure } from '#common';
+import { assert, Failure, isFailure } from '#common';
 import type { RowWrite } from '#wire';
 import {
   type AcceptOutcome,
@@ -139,8 +139,8 @@ export class RowRegister {
       const promised = await this.prepare(key, frees, ballot);
       if (promised === undefined) continue;
       const newest = newestOf([promised.present, held]) ?? held;
-      const again = copyOf(key, newest, againVersion(newest, promised.ballot));
-      const { verdict, quorum } = await this.accept(again, promised);
+      const rewritten = copyOf(key, newest, againVersion(newest, promised.ballot));
+      const { verdict, quorum } = await this.accept(rewritten, promised);
       if (verdict === 'enough') return;
       checkSpace(quorum);
     }
@@ -203,13 +203,13 @@ export class RowRegister {
       : decide(change, promised.present, promised.ballot);
     if (decided.error === undefined && decided.value !== 'keep')
       return this.write(key, promised, decided.value, past);
-    const buried = open.length > 0;
-    const verdict = buried
-      ? (await this.accept(againOf(key, promised), promised)).verdict
+    const supersedesOpen = open.length > 0;
+    const verdict = supersedesOpen
+      ? (await this.accept(rewriteOf(key, promised), promised)).verdict
       : await this.stabilize(key, promised);
     if (verdict !== 'enough') return {};
     if (decided.error !== undefined) throw decided.error.thrown;
-    const stamped = promised.settled && !buried ? present?.version : promised.ballot;
+    const stamped = promised.settled && !supersedesOpen ? present?.version : promised.ballot;
     const version = present === undefined ? undefined : stamped;
     return { outcome: { version, changed: false, previous: present } };
   }
@@ -245,13 +245,13 @@ export class RowRegister {
     key: RowKey,
     frees: boolean,
     ballot: Version = this.core.versions.next(),
-    askedLast?: readonly number[],
+    deferred?: readonly number[],
   ): Promise<Promised | undefined> {
     const primaries = this.core.primariesOf(key.hash);
     const quorum = new Quorum<Row | undefined>(primaries.length);
     const verdict = await gather<PrepareOutcome>({
       quorum,
-      ...awakeFirst(primaries, quorum, askedLast),
+      ...awakeFirst(primaries, quorum, deferred),
       send: (replica) => replica.call('row', 0, (device) => device.prepareRow(key, ballot)),
       sort: (replica, reply) => {
         if (reply.outcome === 'promised') quorum.yes(replica.device, reply.row);
@@ -265,7 +265,7 @@ export class RowRegister {
       const epoch = epochOf(quorum.newestRefusal);
       if (epoch <= epochOf(ballot)) return undefined;
       const { timeUs } = this.core.versions.next();
-      return this.prepare(key, frees, inEpoch({ ...ballot, timeUs }, epoch), askedLast);
+      return this.prepare(key, frees, inEpoch({ ...ballot, timeUs }, epoch), deferred);
     }
     const rows = quorum.answers.map(({ value }) => value);
     const present = newestOf(rows);
@@ -276,10 +276,13 @@ export class RowRegister {
   private async stabilize(key: RowKey, promised: Promised): Promise<Verdict> {
     const { present, settled } = promised;
     if (present === undefined || settled) return 'enough';
-    return (await this.accept(againOf(key, promised), promised)).verdict;
+    return (await this.accept(rewriteOf(key, promised), promised)).verdict;
   }
 
-  private async accept(row: RowWrite, { frees }: Promised): Promise<Sent> {
+  private async accept(row: RowWrite, { ballot, frees }: Promised): Promise<Sent> {
+    // Invariant: a value is accepted only under the ballot that a quorum has promised.
+    assert(row.version.timeUs === ballot.timeUs, 'an accept carries its prepared ballot');
+
     const write = freeing(row, frees);
     const primaries = this.core.primariesOf(write.key.hash);
     const quorum = new Quorum<AcceptOutcome>(primaries.length, { patient: true });
@@ -339,7 +342,7 @@ export function decide(change: RowChange, row: Row | undefined, ballot?: Version
 }
 
 /** The present row, or that there is none, under the new ballot. */
-function againOf(key: RowKey, { present, ballot }: Promised): RowWrite {
+function rewriteOf(key: RowKey, { present, ballot }: Promised): RowWrite {
   if (present === undefined) return writeOf(key, ballot, undefined);
   return copyOf(key, present, againVersion(present, ballot));
 }

@@ -10,7 +10,7 @@
  * 5. A majority out of reach: in `available` mode handoffs have been asked already, each for a primary that failed.
  * 6. Fenced, but a minority took it or may have: the caller resumes it under the new fence, as in step 3.
  */
-import { Failure, isFailure, isLent } from '#common';
+import { assert, Failure, isFailure, isLent } from '#common';
 import { type AcceptOutcome, type DeviceService, epochOf, type RowKey, type RowWrite } from '#wire';
 import type { Core } from '../core.ts';
 import { awakeFirst, gather } from '../gather.ts';
@@ -62,6 +62,8 @@ export class RowWriter {
     for (let attempt = 0; attempt < this.core.settings.writeAttemptsMax; attempt++) {
       // The first retry needs no backoff: the conflicting write has finished.
       if (attempt > 1) await this.core.rest(attempt);
+      // Invariant: a strict write is retried only if no replica can have accepted it.
+      assert(mode !== 'strict' || open.length === 0, 'no earlier attempt is open');
       const version = this.core.versions.next(epoch);
       try {
         allow?.(version);

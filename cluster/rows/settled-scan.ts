@@ -8,7 +8,7 @@
  * 3. Where many rows are not settled, the remaining replicas scan as well: one that was away is then outvoted.
  * 4. What is left (writes in flight, mostly) is read row by row, which settles it on a majority before it is shown.
  */
-import { compareUtf8 } from '#common';
+import { assert, compareUtf8 } from '#common';
 import {
   type Aggregate,
   compareVersions,
@@ -118,7 +118,7 @@ export class SettledScan {
     const awake = others.filter((replica) => !replica.suspect);
     const candidates = awake.length < needed ? others : awake;
     const { table, partition, hash, fence } = request;
-    const asked = await askHedged<Aggregate>({
+    const round = await askHedged<Aggregate>({
       wheel: this.core.wheel,
       kind: 'row',
       candidates,
@@ -127,7 +127,7 @@ export class SettledScan {
         replica.call('row', 0, (device) => device.aggregate(table, partition, hash, fence)),
       patienceMs: shortestLimitMs(candidates, 'row'),
     });
-    return asked.answers;
+    return round.answers;
   }
 
   private async merged(
@@ -136,6 +136,8 @@ export class SettledScan {
     unasked: readonly Replica[],
     majority: number,
   ): Promise<SettledPage> {
+    // Invariant: the pages come from a quorum, so they include every acknowledged write.
+    assert(majorityPages.length >= majority, 'a quorum has scanned');
     this.core.counters.listings.inc({ way: 'merge' });
     this.remember(nameOf(request));
     let pages = majorityPages;

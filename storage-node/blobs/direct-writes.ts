@@ -2,7 +2,7 @@
  * Direct I/O for blob files (decision 21). What has to be copied to aligned memory is copied once for all replicas of this thread.
  * Anything that the file system does not accept that way falls back to buffered I/O.
  */
-import type { DiskFile } from '#common';
+import { assert, type DiskFile } from '#common';
 import { totalLength } from '../checks.ts';
 import { BlockImage } from './block-image.ts';
 import { DirectBackoff } from './direct-backoff.ts';
@@ -53,6 +53,8 @@ export class DirectWrites {
         await (how.isSynced ? file.writeSynced(chunks, position) : file.write(chunks, position));
       },
       release: () => {
+        // Invariant: an image returns to the pool once, after its last write.
+        assert(shared === undefined || shared.users > 0, 'an image is released once by each user');
         if (shared === undefined || --shared.users > 0) return;
         if (images.get(stretch.name) === shared) images.delete(stretch.name);
         shared.image.release();

@@ -49,9 +49,9 @@ export class Slots {
   private readonly opened = new Map<number, OpenSlot>();
   /** Folders from which files were removed since they were last listed, the oldest first. */
   private readonly thinned = new Set<number>();
-  private madeFolder: string | undefined;
+  private lastFolder: string | undefined;
   private nextSlot: number;
-  private making: Promise<void> | undefined;
+  private creating: Promise<void> | undefined;
   /** Of files beyond `openMax`. No request waits for them; `close` does, and reports their failure. */
   private closing: Promise<unknown> = Promise.resolve();
   private closed = false;
@@ -76,6 +76,7 @@ export class Slots {
   }
 
   private addFree(slot: FreeSlot): void {
+    // Invariant: no slot is handed out while the stray scan could remove its file.
     assert(slot.slot >= this.strayBelow, 'a slot that may count as stray is not used again');
     this.free.push(slot);
     this.freeBytes += slot.bytes;
@@ -85,33 +86,33 @@ export class Slots {
   async take(bytes: number): Promise<FreeSlot> {
     for (;;) {
       this.checkOpen();
-      const found = this.pick(bytes);
-      if (found !== undefined) {
-        if (found.bytes === 0) this.makeAhead();
-        if (await this.isThere(found.slot)) return found;
+      const candidate = this.pick(bytes);
+      if (candidate !== undefined) {
+        if (candidate.bytes === 0) this.createAhead();
+        if (await this.exists(candidate.slot)) return candidate;
         continue;
       }
-      await this.startMaking();
+      await this.startCreating();
     }
   }
 
   /** While the device grows, no write should wait for files to be created. */
-  private makeAhead(): void {
-    if (this.making !== undefined) return;
+  private createAhead(): void {
+    if (this.creating !== undefined) return;
     const unused = this.free.filter(({ bytes }) => bytes === 0).length;
     // The write that finds no slot tries again, and is told of the failure.
-    if (unused < this.options.batch / 2) this.startMaking().catch(() => {});
+    if (unused < this.options.batch / 2) this.startCreating().catch(() => {});
   }
 
-  private startMaking(): Promise<void> {
-    this.making ??= this.make().finally(() => {
-      this.making = undefined;
+  private startCreating(): Promise<void> {
+    this.creating ??= this.createBatch().finally(() => {
+      this.creating = undefined;
     });
-    return this.making;
+    return this.creating;
   }
 
   /** Somebody may have removed the file of a free slot. It is written to next, and so opened already. */
-  private async isThere(slot: number): Promise<boolean> {
+  private async exists(slot: number): Promise<boolean> {
     if (this.opened.has(slot) && this.options.disk.identify(this.pathOf(slot)) === undefined) {
       await this.unlink(slot);
       return false;
@@ -138,21 +139,21 @@ export class Slots {
     return slot;
   }
 
-  private async make(): Promise<void> {
+  private async createBatch(): Promise<void> {
     const { disk, batch } = this.options;
-    const made: number[] = [];
+    const created: number[] = [];
     const folders = new Set<string>();
     for (let i = 0; i < batch; i++) {
       const slot = this.nextSlot++;
       this.options.onNextSlot?.(this.nextSlot);
       const folder = folderOf(this.options, folderNumberOf(slot));
-      if (folder !== this.madeFolder) await disk.makeDirectory(folder);
-      this.madeFolder = folder;
+      if (folder !== this.lastFolder) await disk.makeDirectory(folder);
+      this.lastFolder = folder;
       folders.add(folder);
-      if (await this.createEmpty(slot)) made.push(slot);
+      if (await this.createEmpty(slot)) created.push(slot);
     }
     for (const folder of folders) await disk.syncDirectory(folder);
-    for (const slot of made) this.addFree({ slot, bytes: 0 });
+    for (const slot of created) this.addFree({ slot, bytes: 0 });
   }
 
   /** False when the file exists: it is not known to be free. */
@@ -185,8 +186,8 @@ export class Slots {
       return;
     }
     const { freeMax, freeBytesMax } = this.options;
-    const room = this.free.length < freeMax && this.freeBytes + slot.bytes <= freeBytesMax;
-    if (keep && room) this.addFree(slot);
+    const fits = this.free.length < freeMax && this.freeBytes + slot.bytes <= freeBytesMax;
+    if (keep && fits) this.addFree(slot);
     else await this.unlink(slot.slot);
   }
 
@@ -266,9 +267,9 @@ export class Slots {
     const openMax = this.options.openMax();
     if (this.opened.size <= openMax) return;
     // Several at a time: finding the oldest walks over the places of all that were used lately.
-    const kept = Math.ceil((openMax * 31) / 32);
+    const target = Math.ceil((openMax * 31) / 32);
     for (const [slot, open] of this.opened) {
-      if (this.opened.size <= kept) return;
+      if (this.opened.size <= target) return;
       if (open.pins > 0) continue;
       this.opened.delete(slot);
       const closing = open.opening.then((file) => file.close());
@@ -289,7 +290,7 @@ export class Slots {
 
   async close(): Promise<void> {
     this.closed = true;
-    await this.making?.catch(() => {});
+    await this.creating?.catch(() => {});
     for (const open of this.opened.values()) await (await open.opening).close();
     this.opened.clear();
     await this.closing;

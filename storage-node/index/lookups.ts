@@ -77,6 +77,7 @@ export class Lookups {
   get(key: string): string | undefined {
     const value = this.young.get(key);
     if (value !== undefined || this.young.has(key)) return value;
+    // Invariant: a decision reads only keys that it named, so an uncached key is filtered.
     assert(this.filter?.excludes(key) === true, 'a decision names the keys that it reads');
     return undefined;
   }
@@ -87,9 +88,9 @@ export class Lookups {
     const [first] = keys;
     if (first === undefined) return decision();
     const ahead = queue.byFirstKey.get(first);
-    if (ahead === undefined && this.areAtHand(keys)) return decision();
+    if (ahead === undefined && this.areAvailable(keys)) return decision();
     if (queue.waiters >= queue.waitersMax) throw tooManyWaiting();
-    const missing = keys.filter((key) => !this.isAtHand(key));
+    const missing = keys.filter((key) => !this.isAvailable(key));
     const lookup = ahead ?? this.join(queue, missing);
     return new Promise((resolve, reject) => {
       const run = () => resolve(decision() as Awaited<T>);
@@ -116,12 +117,12 @@ export class Lookups {
     }
   }
 
-  private areAtHand(keys: readonly string[]): boolean {
-    for (const key of keys) if (!this.isAtHand(key)) return false;
+  private areAvailable(keys: readonly string[]): boolean {
+    for (const key of keys) if (!this.isAvailable(key)) return false;
     return true;
   }
 
-  private isAtHand(key: string): boolean {
+  private isAvailable(key: string): boolean {
     if (this.young.has(key)) return true;
     if (!this.old.has(key)) return this.isGathered(key) || this.filter?.excludes(key) === true;
     this.keep(key, this.old.get(key));
@@ -199,7 +200,7 @@ export class Lookups {
     try {
       const keys = waiter.keysOf();
       const ahead = queue.byFirstKey.get(waiter.first);
-      if (ahead === undefined && this.areAtHand(keys)) waiter.run();
+      if (ahead === undefined && this.areAvailable(keys)) waiter.run();
       // All keys this time: what is at hand now may be gone when the rest arrives.
       else this.wait(queue, ahead ?? this.join(queue, keys), waiter);
     } catch (error) {

@@ -192,10 +192,11 @@ export class Log {
   async append(group: GroupBuffer): Promise<LogPosition> {
     if (this.closed) throw refusalOf('closed');
     if (this.dirtyTail) await this.repairTail();
-    const tail = this.tailWithRoom(group.length) ?? (await this.nextTail());
+    const tail = this.tailThatFits(group.length) ?? (await this.nextTail());
     const offset = tail.end;
     this.dirtyTail = true;
     await this.writer.write(tail.file, group, offset);
+    // Invariant: one group is written at a time (rule 2).
     assert(tail === this.tail || this.closed, 'the log does not roll during a write');
     assert(tail.end === offset, 'one group is written at a time');
     this.dirtyTail = false;
@@ -237,10 +238,10 @@ export class Log {
     if (this.closed) throw refusalOf('closed');
     await this.repairTail();
     this.leave(this.tailNumber);
-    if (this.tailWithRoom(0) === undefined) await this.nextTail();
+    if (this.tailThatFits(0) === undefined) await this.nextTail();
   }
 
-  private tailWithRoom(bytes: number): Tail | undefined {
+  private tailThatFits(bytes: number): Tail | undefined {
     const { tail, isLeft } = this;
     const fits = tail !== undefined && !isLeft && tail.end + bytes <= this.options.fileBytes;
     // A group larger than a file gets one to itself.
@@ -262,6 +263,7 @@ export class Log {
   }
 
   private async begin(number: number): Promise<Tail> {
+    // Invariant: only the last file can end in a torn group (rule 1).
     assert(!this.has(number), 'a new log file does not replace one in use');
     assert(this.tail?.size === this.tail?.end, 'a log file is sealed before the next begins');
     const { disk, folder } = this.options;
@@ -316,6 +318,8 @@ export class Log {
   async remove(number: number): Promise<void> {
     const file = this.removing.get(number) ?? this.pin(number);
     if (file === undefined) return;
+    // Invariant: the file that receives writes is never removed.
+    assert(number !== this.tail?.number, 'only a sealed log file is removed');
     this.removing.set(number, file);
     // A reader that has pinned it may not have opened it yet.
     await file.file.open();

@@ -4,7 +4,7 @@
  * A direct write covers whole blocks, so it repeats the acknowledged bytes of the last partial block, as the page cache does. Each sector of that block
  * holds the same acknowledged bytes before and after, so no torn or lost write changes them.
  */
-import { alignedPool, type DiskFile, directBlockBytes, giveBack } from '#common';
+import { alignedPool, assert, type DiskFile, directBlockBytes, giveBack } from '#common';
 import { DirectBackoff } from '../blobs/direct-backoff.ts';
 import { type GroupBuffer, wholeBlocks } from './group-buffer.ts';
 
@@ -55,6 +55,9 @@ export class TailWriter {
       this.backoff.noteRefusal();
       await this.filling;
     }
+    // Invariant: direct and buffered writes never overlap in time, since the kernel could
+    // write a stale page over a direct write.
+    assert(!this.isDirect || this.filling === undefined, 'no direct zero-fill is in flight');
     this.isDirect = false;
     await file.writeSynced([group.records], offset);
   }

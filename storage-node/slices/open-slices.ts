@@ -8,7 +8,7 @@
  *
  * Steps 3 and 4 also precede the first write to any other slice.
  */
-import { type Disk, Failure, isFailure, joinPath, KeyedLocks, type Logger } from '#common';
+import { assert, type Disk, Failure, isFailure, joinPath, KeyedLocks, type Logger } from '#common';
 import type { DeviceService } from '#wire';
 import { refusalOf } from '../failures.ts';
 import type { DeviceStore } from '../store/device-store.ts';
@@ -74,10 +74,10 @@ class Slices {
 
   async open(): Promise<SliceMap> {
     const { disk, folder } = this.options;
-    const found = await findSliceMap(disk, folder);
-    if (found === undefined && this.identity.format === deviceFormat) throw sliceMapLost(folder);
-    this.map = found ?? firstSliceOnly;
-    if (found !== undefined) {
+    const stored = await findSliceMap(disk, folder);
+    if (stored === undefined && this.identity.format === deviceFormat) throw sliceMapLost(folder);
+    this.map = stored ?? firstSliceOnly;
+    if (stored !== undefined) {
       // A process that was killed may have renamed the file without syncing its name.
       await disk.syncDirectory(folder);
       if (this.identity.format < deviceFormat) await this.raiseFormat();
@@ -110,16 +110,16 @@ class Slices {
   /** A device that has no space for more stores keeps working with those that it has. */
   private async createStores(): Promise<number[]> {
     const { stores, log } = this.options;
-    const wanted = [...this.map.keys()].filter(
+    const missing = [...this.map.keys()].filter(
       (slice) => slice < stores.workers && this.map[slice] === undefined,
     );
-    if (wanted.length === 0) return [];
+    if (missing.length === 0) return [];
     try {
       const { state, refilling = false } = await this.first.status();
       if (state !== 'ok') throw refusalOf(state);
-      const created = await allDone(wanted.map((store) => this.createStore(store, refilling)));
+      const created = await allDone(missing.map((store) => this.createStore(store, refilling)));
       await copyFences(this.first, created);
-      return wanted;
+      return missing;
     } catch (error) {
       if (!isFailure(error, 'busy')) throw error;
       log.warn({ err: error }, 'cannot create a store for each worker; the next start tries again');
@@ -175,6 +175,11 @@ class Slices {
     const { disk, folder } = this.options;
     try {
       if (!(await hasIdentity(disk, folder, this.identity))) throw refusalOf('failed');
+      // Invariant: a slice never changes its store.
+      assert(
+        this.map.every((store, slice) => store === undefined || store === map[slice]),
+        'a recorded slice keeps its store',
+      );
       await writeSliceMap(disk, folder, map);
       await this.raiseFormat();
     } catch (error) {

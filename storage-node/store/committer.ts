@@ -10,7 +10,7 @@
  * they were decided upon it. When 3 fails, the group is kept and goes first next time: the log has it already. While the index
  * cannot write its batches, groups are refused before 2.
  */
-import { Failure, isFailure } from '#common';
+import { assert, Failure, isFailure } from '#common';
 import type { GatheredIndex } from '../index/gathered-index.ts';
 import { chainKey } from '../index/keys.ts';
 import { GroupBuffer, leadBytesMax } from '../log/group-buffer.ts';
@@ -23,7 +23,7 @@ export interface Effect {
   /** The key of the aggregate that `stage` changes. */
   readonly aggregate?: string | undefined;
   /** Puts its entries into the batch; `place` is where its record is. Called in log order. */
-  stage(batch: Map<string, string | undefined>, place: LogPosition): void;
+  stage(batch: Map<string, string | undefined>, position: LogPosition): void;
   /** The batch is in the index. */
   publish(): void;
   /** The group could not be written. */
@@ -51,7 +51,7 @@ export interface Replayed {
   readonly place: LogPosition;
 }
 
-interface Member {
+interface GroupEntry {
   readonly effect: Effect;
   /** Place of the record in the group. */
   readonly at: number;
@@ -63,7 +63,7 @@ class Group {
   records = 0;
   /** It begins a new file, even without records. */
   rolls = false;
-  readonly members: Member[] = [];
+  readonly members: GroupEntry[] = [];
   readonly done: Promise<void>;
   resolve: () => void = () => {};
   reject: (error: unknown) => void = () => {};
@@ -248,6 +248,8 @@ export class Committer {
     }
     this.sinceCheckpointBytes += group.used;
     const { number, used, members } = group;
+    // Invariant: groups reach the index in log order, and none is skipped.
+    assert(this.unapplied === undefined, 'the previous group is indexed');
     this.unapplied = { group: { number, used, members }, start };
     this.applyLeftover();
   }

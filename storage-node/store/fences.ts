@@ -1,4 +1,5 @@
 /** Fences: the lowest epoch that may still write, per scope. */
+import { assert } from '#common';
 import { type BlobWriteOptions, type Fence, forgottenScope } from '#wire';
 import { fenced, rowFenced } from '../failures.ts';
 import type { GatheredIndex } from '../index/gathered-index.ts';
@@ -132,6 +133,8 @@ export class Fences {
   /** A change to `epoch`; for recovery, which has the record already. */
   change(scope: string, epoch: number): FenceChange {
     const before = this.current(scope);
+    // Invariant: a fence never decreases, or a fenced writer would be admitted again.
+    assert(before === undefined || before.epoch <= epoch, 'a fence does not decrease');
     const change = new FenceChange(
       scope,
       before,
@@ -173,12 +176,16 @@ export class Fences {
   /** Copies a live record to the log's end. */
   copy(
     scope: string,
-    place: LogPosition,
+    position: LogPosition,
     committer: Committer,
   ): Decided<Promise<void> | undefined> {
     const copy = () => {
       const current = this.current(scope);
-      if (current === undefined || current.file !== place.file || current.offset !== place.offset)
+      if (
+        current === undefined ||
+        current.file !== position.file ||
+        current.offset !== position.offset
+      )
         return undefined;
       return this.append(scope, current.epoch, committer);
     };
@@ -208,13 +215,13 @@ export class FenceChange implements Effect {
     this.overtaken = parts.pending.get(scope);
   }
 
-  stage(batch: Map<string, string | undefined>, place: LogPosition): void {
+  stage(batch: Map<string, string | undefined>, position: LogPosition): void {
     const { ledger } = this.parts;
-    this.after.file = place.file;
-    this.after.offset = place.offset;
+    this.after.file = position.file;
+    this.after.offset = position.offset;
     if (this.before !== undefined) ledger.dropLive(this.before, lengthOf(this.scope));
-    ledger.addLive(place, lengthOf(this.scope));
-    batch.set(fenceKey(this.scope), `${this.after.epoch} ${place.file} ${place.offset}`);
+    ledger.addLive(position, lengthOf(this.scope));
+    batch.set(fenceKey(this.scope), `${this.after.epoch} ${position.file} ${position.offset}`);
   }
 
   publish(): void {

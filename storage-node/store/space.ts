@@ -1,5 +1,5 @@
 /** Decides synchronously whether the device accepts a write, from free space that is polled and estimated in between. Deletions may use the reserve. */
-import { type Clock, type Disk, type DiskSpace, type Failure, isFailure } from '#common';
+import { assert, type Clock, type Disk, type DiskSpace, type Failure, isFailure } from '#common';
 import type { DeviceState } from '#wire';
 import { refusalOf } from '../failures.ts';
 import { isAdmitted, type WriteClass } from '../reserve.ts';
@@ -13,8 +13,8 @@ export interface SpaceOptions {
 
 const freshMs = 1000;
 /** Other stores and devices may fill the same file system, so each asks it again when it has used this share of the free space. */
-const unaskedShare = 1 / 256;
-const unaskedBytesMin = 1024 * 1024;
+const unpolledShare = 1 / 256;
+const unpolledBytesMin = 1024 * 1024;
 /** Of the disk: as long as so much is free, nothing is done for the sake of space. */
 const plentyShare = 1 / 16;
 
@@ -29,7 +29,7 @@ export class Space {
   /** Admitted and not written yet. */
   private heldBytes = 0;
   private knownAtMs = 0;
-  private asking: Promise<void> | undefined;
+  private polling: Promise<void> | undefined;
   trouble: { readonly state: 'full' | 'read-only' | 'failed'; readonly atMs: number } | undefined;
   closed = false;
 
@@ -77,6 +77,8 @@ export class Space {
 
   /** The write that was held has ended. */
   release(bytes: number): void {
+    // Invariant: every release matches an earlier hold.
+    assert(bytes <= this.heldBytes, 'only held space is released');
     this.heldBytes -= bytes;
     this.charge(bytes);
   }
@@ -84,8 +86,8 @@ export class Space {
   /** True when a write may go ahead without asking the disk first. */
   isOpen(bytes: number): boolean {
     const age = this.options.clock.monotonicMs() - this.knownAtMs;
-    const unaskedBytesMax = Math.max(unaskedBytesMin, this.known.freeBytes * unaskedShare);
-    if (age > freshMs || this.chargedBytes > unaskedBytesMax) this.askSoon();
+    const unpolledBytesMax = Math.max(unpolledBytesMin, this.known.freeBytes * unpolledShare);
+    if (age > freshMs || this.chargedBytes > unpolledBytesMax) this.pollSoon();
     return !this.closed && this.trouble === undefined && this.freeBytes > bytes;
   }
 
@@ -94,20 +96,20 @@ export class Space {
     if (this.closed) throw refusalOf('closed');
     await this.refresh();
     const leftBytes = this.leftBytes - bytes;
-    const hasRoom = isAdmitted(writeClass, { leftBytes, reserveBytes: this.options.reserveBytes });
-    this.checkTrouble(bytes, hasRoom);
-    if (hasRoom) return this.hold(holdBytes);
+    const fits = isAdmitted(writeClass, { leftBytes, reserveBytes: this.options.reserveBytes });
+    this.checkTrouble(bytes, fits);
+    if (fits) return this.hold(holdBytes);
     this.trouble = { state: 'full', atMs: this.options.clock.monotonicMs() };
     throw refusalOf('full');
   }
 
-  private checkTrouble(bytes: number, hasRoom: boolean): void {
+  private checkTrouble(bytes: number, fits: boolean): void {
     const { trouble } = this;
     if (trouble === undefined) return;
     if (trouble.state === 'full') {
       // Space came back, or there may be enough of it for what makes more.
       if (this.freeBytes > bytes) this.trouble = undefined;
-      if (this.trouble === undefined || hasRoom) return;
+      if (this.trouble === undefined || fits) return;
     }
     // Now and then one is let through to see whether the disk takes writes again.
     const { clock } = this.options;
@@ -128,20 +130,20 @@ export class Space {
     if (isFailure(error)) this.note(error);
   }
 
-  private askSoon(): void {
-    if (this.asking !== undefined) return;
+  private pollSoon(): void {
+    if (this.polling !== undefined) return;
     // The next write that needs to know asks again and is told of the failure.
     this.refresh().catch(() => {});
   }
 
   refresh(): Promise<void> {
-    this.asking ??= this.ask().finally(() => {
-      this.asking = undefined;
+    this.polling ??= this.poll().finally(() => {
+      this.polling = undefined;
     });
-    return this.asking;
+    return this.polling;
   }
 
-  private async ask(): Promise<void> {
+  private async poll(): Promise<void> {
     const { disk, clock, folder } = this.options;
     this.knownAtMs = clock.monotonicMs();
     const charged = this.chargedBytes;

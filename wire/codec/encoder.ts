@@ -5,7 +5,7 @@
  * Large payloads are not copied: they stay where they are, as pieces between those of the buffer. Their owner may not change
  * them until the message has left.
  */
-import { Failure } from '#common';
+import { assert, Failure } from '#common';
 
 const lengthBytes = 4;
 /** Room beyond a large field, for what follows it. */
@@ -49,6 +49,8 @@ export class Encoder {
 
   /** The same in pieces, the first of which holds the head. */
   pieces(): Buffer[] {
+    // Invariant: space was reserved for every byte. A write past the end would be lost silently.
+    assert(this.at <= this.buffer.length, 'the message fits its buffer');
     const pieces: Buffer[] = [];
     let from = 0;
     for (const { at, bytes } of this.outside) {

@@ -1,12 +1,13 @@
 /**
  * gRPC health checks and server reflection. Their libraries parse `.proto` files and take several MB, so each is loaded by the first call that needs it.
  */
-import assert from 'node:assert/strict';
+
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type * as ProtoLoader from '@grpc/proto-loader';
 import type * as Reflection from '@grpc/reflection';
 import type * as Health from 'grpc-health-check';
+import { assert } from '#common';
 import type { Grpc } from './library.ts';
 
 type Registry = Pick<Grpc.Server, 'addService'>;
@@ -68,9 +69,9 @@ function addLazily(server: Grpc.Server, add: Load, kinds: Readonly<Record<string
   for (const [path, kind] of Object.entries(kinds)) {
     const method = (): Method => {
       if (methods.size === 0) add({ addService });
-      const found = methods.get(path);
-      assert(found !== undefined, `the library implements ${path}`);
-      return found;
+      const loaded = methods.get(path);
+      assert(loaded !== undefined, `the library implements ${path}`);
+      return loaded;
     };
     server.register(
       path,

@@ -6,6 +6,7 @@
  * What cannot be understood ends this stream with a status that says why, and nothing else.
  */
 import {
+  assert,
   type Clock,
   Failure,
   giveBack,
@@ -210,6 +211,8 @@ export class Session {
   }
 
   private reply(id: number, reply: Reply): void {
+    // Invariant: each request is answered exactly once.
+    assert(this.ids.has(id), 'a reply belongs to a request in progress');
     this.heldBytes -= this.ids.get(id) ?? 0;
     this.ids.delete(id);
     const unwanted = this.cancelled.delete(id);

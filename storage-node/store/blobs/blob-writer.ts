@@ -1,5 +1,5 @@
 /** A blob being streamed in: gathered into large writes, one of them in flight while the next is gathered. */
-import { type DiskFile, directBlockBytes } from '#common';
+import { assert, type DiskFile, directBlockBytes } from '#common';
 import { type BlobKey, type BlobWriteOptions, type BlobWriter, blobBytesMax } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockSums } from '../../blobs/block-sums.ts';
@@ -107,6 +107,9 @@ export class StreamedBlob implements BlobWriter {
     this.state = 'ended';
     const table = this.sums.finish();
     const length = this.sums.length;
+    // Invariant: a committed blob has every byte that its checksums cover.
+    assert(this.written + this.gatheredBytes === length, 'no byte of the blob is missing');
+
     try {
       await this.inFlight;
       if (this.slot !== undefined || length >= this.how.ownFileBytesMin)
@@ -173,10 +176,10 @@ function takeEnd(chunks: Buffer[], bytes: number): Buffer {
   for (let left = bytes; left > 0; ) {
     const last = chunks.pop();
     if (last === undefined) throw new RangeError('The chunks are too short');
-    const kept = Math.max(0, last.length - left);
-    left -= last.length - kept;
-    last.copy(end, left, kept);
-    if (kept > 0) chunks.push(last.subarray(0, kept));
+    const leftBytes = Math.max(0, last.length - left);
+    left -= last.length - leftBytes;
+    last.copy(end, left, leftBytes);
+    if (leftBytes > 0) chunks.push(last.subarray(0, leftBytes));
   }
   return end;
 }

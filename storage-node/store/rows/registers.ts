@@ -1,5 +1,5 @@
 /** The committed and pending state of rows and their Paxos promises across log, index and cache. */
-import { InFlightMap } from '#common';
+import { assert, InFlightMap } from '#common';
 import { compareVersions, inEpoch, type RowKey, type Version } from '#wire';
 import { count, type Sums } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
@@ -140,6 +140,9 @@ export class Registers {
     part: RecordPart,
     before = this.current(named),
   ): RegisterChange {
+    // Invariant: neither the accepted version nor the promised ballot ever decreases.
+    assert(isInOrder(before.row?.version, after.row?.version), 'a row version does not decrease');
+    assert(isInOrder(before.promise?.ballot, after.promise?.ballot), 'a promise does not decrease');
     const change = new RegisterChange(this, named, { before, after, part });
     this.pending.set(named.name, change);
     return change;
@@ -177,11 +180,11 @@ export class RegisterChange implements Effect {
     return isSameVersion(before.row, after.row) ? undefined : this.named.aggregate;
   }
 
-  stage(batch: Map<string, string | undefined>, place: LogPosition): void {
+  stage(batch: Map<string, string | undefined>, position: LogPosition): void {
     const { before, after, part } = this.step;
-    if (part === 'row' && after.row !== undefined) moveTo(after.row, place);
-    if (part === 'promise' && after.promise !== undefined) moveTo(after.promise, place);
-    if (part === 'forget') stageTombstone(this.registers.parts.ledger, this.named.key, place);
+    if (part === 'row' && after.row !== undefined) moveTo(after.row, position);
+    if (part === 'promise' && after.promise !== undefined) moveTo(after.promise, position);
+    if (part === 'forget') stageTombstone(this.registers.parts.ledger, this.named.key, position);
     if (after.row !== before.row) this.stageRow(batch, before.row, after.row);
     if (after.promise !== before.promise) this.stagePromise(batch, before.promise, after.promise);
   }
@@ -194,7 +197,7 @@ export class RegisterChange implements Effect {
     const { ledger } = this.registers.parts;
     const { name } = this.named;
     if (after === undefined) {
-      if (before !== undefined) this.stageForgotten(batch, before);
+      if (before !== undefined) this.stagePurge(batch, before);
       return;
     }
     if (before !== undefined) ledger.dropLive(before, recordLength(before));
@@ -210,7 +213,7 @@ export class RegisterChange implements Effect {
     this.registers.parts.feed.stage(batch, this.named, after);
   }
 
-  private stageForgotten(batch: Map<string, string | undefined>, before: RowState): void {
+  private stagePurge(batch: Map<string, string | undefined>, before: RowState): void {
     const { ledger } = this.registers.parts;
     const { name } = this.named;
     ledger.dropLive(before, recordLength(before));
@@ -277,8 +280,8 @@ export class ForgottenRecord implements Effect {
     this.key = key;
   }
 
-  stage(_batch: Map<string, string | undefined>, place: LogPosition): void {
-    stageTombstone(this.ledger, this.key, place);
+  stage(_batch: Map<string, string | undefined>, position: LogPosition): void {
+    stageTombstone(this.ledger, this.key, position);
   }
 
   publish(): void {}
@@ -286,10 +289,14 @@ export class ForgottenRecord implements Effect {
   discard(): void {}
 }
 
-function stageTombstone(ledger: Ledger, key: RowKey, place: LogPosition): void {
+function stageTombstone(ledger: Ledger, key: RowKey, position: LogPosition): void {
   const length = padded(headBytesOf(key));
-  ledger.addLive(place, length);
-  ledger.statsOf(place.file).tombstones += length;
+  ledger.addLive(position, length);
+  ledger.statsOf(position.file).tombstones += length;
+}
+
+function isInOrder(before: Version | undefined, after: Version | undefined): boolean {
+  return before === undefined || after === undefined || compareVersions(before, after) <= 0;
 }
 
 function isSameVersion(one: RowState | undefined, other: RowState | undefined): boolean {
@@ -297,9 +304,9 @@ function isSameVersion(one: RowState | undefined, other: RowState | undefined): 
   return compareVersions(one.version, other.version) === 0;
 }
 
-function moveTo(target: { file: number; offset: number }, place: LogPosition): void {
-  target.file = place.file;
-  target.offset = place.offset;
+function moveTo(target: { file: number; offset: number }, position: LogPosition): void {
+  target.file = position.file;
+  target.offset = position.offset;
 }
 
 function encodePromise(promise: PromiseState): string {
