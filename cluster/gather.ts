@@ -39,10 +39,10 @@ export interface Asked {
 export function awakeFirst(
   replicas: readonly Replica[],
   quorum: Quorum<unknown>,
-  askedLast?: readonly number[],
+  deferred?: readonly number[],
 ): Asked {
   const aside = replicas.filter(
-    (replica) => replica.aside || replica.isSilent || askedLast?.includes(replica.device),
+    (replica) => replica.aside || replica.isSilent || deferred?.includes(replica.device),
   );
   if (aside.length === 0 || replicas.length - aside.length < quorum.thresholds.majority)
     return { replicas };
@@ -87,11 +87,11 @@ export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
         resolve(verdict);
       } else if (quorum.hasHeardMajority) grace ??= afterGrace(waiting, leaveStragglers);
     };
-    const ask = (replica: Replica): void => {
+    const sendTo = (replica: Replica): void => {
       const failed = (error: unknown) => {
         const other = spare?.(replica, error);
         quorum.failed(replica.device, error, other !== undefined);
-        if (other !== undefined) ask(other);
+        if (other !== undefined) sendTo(other);
         decide();
       };
       waiting.push(replica);
@@ -112,7 +112,7 @@ export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
     };
     decide();
     isStarted = true;
-    for (const replica of gathering.replicas) ask(replica);
+    for (const replica of gathering.replicas) sendTo(replica);
   });
 }
 
@@ -209,14 +209,14 @@ class HedgedRound<T> {
   }
 
   start(): void {
-    for (let count = 0; count < this.request.needed; count++) this.askNext(count === 0);
+    for (let count = 0; count < this.request.needed; count++) this.sendNext(count === 0);
     this.armHedge();
     const { wheel, patienceMs } = this.request;
     if (patienceMs !== undefined) this.patience = wheel.add(patienceMs, () => this.finish());
     this.decide();
   }
 
-  private askNext(whole: boolean): void {
+  private sendNext(whole: boolean): void {
     const replica = this.request.candidates[this.next];
     if (replica === undefined) return;
     this.next += 1;
@@ -235,7 +235,7 @@ class HedgedRound<T> {
         this.waiting.delete(replica);
         if (this.done) return;
         this.failures.push({ device: replica.device, error });
-        this.askNext(whole);
+        this.sendNext(whole);
         this.decide();
       },
     );
@@ -251,7 +251,7 @@ class HedgedRound<T> {
     this.hedge = this.request.wheel.add(limitMs, () => {
       for (const [replica, whole] of [...this.waiting]) {
         if (replica.distanceMs < limitMs) replica.overtaken();
-        this.askNext(whole);
+        this.sendNext(whole);
       }
       this.armHedge();
     });

@@ -77,20 +77,20 @@ export function searchedHandoffs(core: Core, hash: number): readonly Replica[] {
   const known = searched.get(owners);
   if (known !== undefined) return known;
   const domainOf = core.domains.ofSearches(owners.map(({ device }) => device));
-  const wanted = new Map(
+  const remaining = new Map(
     domainOf && owners.map(({ device }) => [domainOf(device), handoffsPerDomain]),
   );
-  const found: Replica[] = [];
+  const handoffs: Replica[] = [];
   for (const handoff of core.handoffsOf(hash)) {
-    if (found.length >= owners.length && wanted.size === 0) break;
+    if (handoffs.length >= owners.length && remaining.size === 0) break;
     const domain = domainOf?.(handoff.device);
-    const left = wanted.get(domain) ?? 0;
-    if (found.length < owners.length || left > 0) found.push(handoff);
-    if (left > 1) wanted.set(domain, left - 1);
-    else wanted.delete(domain);
+    const left = remaining.get(domain) ?? 0;
+    if (handoffs.length < owners.length || left > 0) handoffs.push(handoff);
+    if (left > 1) remaining.set(domain, left - 1);
+    else remaining.delete(domain);
   }
-  searched.set(owners, found);
-  return found;
+  searched.set(owners, handoffs);
+  return handoffs;
 }
 
 /** The failure of a suspended device that was skipped in favour of a handoff. */

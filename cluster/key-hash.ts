@@ -4,13 +4,13 @@ import { Failure } from '#common';
 
 const hasher = await xxhash();
 
-const rememberedMax = 1024;
+const cachedKeysMax = 1024;
 
 export class KeyHasher {
   private readonly seed: bigint;
   private readonly prefix: string;
   // Partition keys come in bursts (one container, one volume); remembering them saves an encode and two bigints a call.
-  private remembered = new Map<string, number>();
+  private cache = new Map<string, number>();
 
   /** `salt` is the cluster's secret: 16 bytes or more, the same for the cluster's whole life. */
   constructor(salt: Buffer) {
@@ -26,11 +26,11 @@ export class KeyHasher {
   ofPartition(table: string, partition: string): number {
     // Table names have no '/', so the two parts cannot be confused.
     const name = `${table}/${partition}`;
-    const known = this.remembered.get(name);
+    const known = this.cache.get(name);
     if (known !== undefined) return known;
     const hash = this.hash(`row:${name}`);
-    if (this.remembered.size >= rememberedMax) this.remembered.clear();
-    this.remembered.set(name, hash);
+    if (this.cache.size >= cachedKeysMax) this.cache.clear();
+    this.cache.set(name, hash);
     return hash;
   }
 

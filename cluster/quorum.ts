@@ -145,9 +145,9 @@ function isWithoutEffect(error: unknown): boolean {
 
 /** What a caller is told when no majority could be had: what each replica said, and its kind where that helps the caller. */
 export function quorumFailure(what: string, failures: readonly ReplicaFailure[]): Failure {
-  const said = failures.map(({ device, error }) => `device ${device}: ${messageOf(error)}`);
+  const replies = failures.map(({ device, error }) => `device ${device}: ${messageOf(error)}`);
   const errors = failures.map(({ error }) => error);
-  const options = { facts: { what, said: said.join('; ') }, cause: new AggregateError(errors) };
+  const options = { facts: { what, said: replies.join('; ') }, cause: new AggregateError(errors) };
   const agreed = agreedFailure(errors);
   if (agreed === undefined) {
     const message = 'No quorum: too few replicas responded. Check the devices with `pileus status`';
@@ -161,9 +161,9 @@ const passedOnByOne = new Set(['invalid', 'denied', 'conflict']);
 
 function agreedFailure(errors: readonly unknown[]): Failure | undefined {
   const failures = errors.filter((error) => error instanceof Failure);
-  const telling = failures.find((failure) => passedOnByOne.has(failure.kind));
+  const decisive = failures.find((failure) => passedOnByOne.has(failure.kind));
   const first = failures[0];
-  if (telling !== undefined || first?.kind !== 'busy') return telling;
+  if (decisive !== undefined || first?.kind !== 'busy') return decisive;
   return failures.length === errors.length && failures.every(({ code }) => code === first.code)
     ? first
     : undefined;

@@ -11,7 +11,7 @@ export interface ReferringRow {
 /** Names every blob that the row needs, itself or by what it leads to; throws when it cannot be said, and then nothing is freed. */
 export type RowReferences = (
   row: ReferringRow,
-  found: (blobId: string) => void,
+  onBlob: (blobId: string) => void,
   /** Lets the caller write what was found to disk. Await it between batches of many IDs. */
   drain?: () => Promise<void>,
 ) => Promise<void> | void;

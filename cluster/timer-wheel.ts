@@ -14,9 +14,9 @@ const coarseDelayMsMin = 2000;
 const slotCount = 64;
 const lateTicksMax = 4;
 
-class Link {
-  previous: Link = this;
-  next: Link = this;
+class ListNode {
+  previous: ListNode = this;
+  next: ListNode = this;
 
   get linked(): boolean {
     return this.next !== this;
@@ -29,7 +29,7 @@ class Link {
     this.next = this;
   }
 
-  insertBefore(head: Link): void {
+  insertBefore(head: ListNode): void {
     this.previous = head.previous;
     this.next = head;
     head.previous.next = this;
@@ -37,7 +37,7 @@ class Link {
   }
 }
 
-export class Deadline extends Link {
+export class Deadline extends ListNode {
   readonly expire: () => void;
   /** Whole turns of the wheel still to go. */
   rounds: number;
@@ -74,7 +74,10 @@ export class TimerWheel {
 class Wheel {
   private readonly clock: Clock;
   private readonly tickMs: number;
-  private readonly slots: readonly Link[] = Array.from({ length: slotCount }, () => new Link());
+  private readonly slots: readonly ListNode[] = Array.from(
+    { length: slotCount },
+    () => new ListNode(),
+  );
   private at = 0;
   private turnedMs = 0;
   private turning = false;
@@ -114,10 +117,10 @@ class Wheel {
     if (head === undefined) return;
     // Gathered first: what expires may add and cancel entries of this very slot.
     const due: Deadline[] = [];
-    for (let link = head.next; link !== head; link = link.next) {
-      if (!(link instanceof Deadline)) continue;
-      if (link.rounds > 0) link.rounds -= 1;
-      else due.push(link);
+    for (let node = head.next; node !== head; node = node.next) {
+      if (!(node instanceof Deadline)) continue;
+      if (node.rounds > 0) node.rounds -= 1;
+      else due.push(node);
     }
     for (const entry of due) if (entry.cancel()) entry.expire();
   }

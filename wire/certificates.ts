@@ -29,7 +29,7 @@ export interface IssueParts {
 }
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
-const authorityDays = 3650;
+const caDays = 3650;
 const certificateDays = 825;
 const dayUs = 86_400_000_000;
 
@@ -45,7 +45,7 @@ export async function createAuthority(parts: CaParts): Promise<CertificateAndKey
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(parts.random),
     name: [{ O: ['Pileus'] }, { CN: [`cluster ${parts.cluster}`] }],
-    ...validity(parts.clock, parts.validDays ?? authorityDays),
+    ...validity(parts.clock, parts.validDays ?? caDays),
     signingAlgorithm: algorithm,
     keys,
     extensions: [
@@ -63,12 +63,12 @@ export async function createAuthority(parts: CaParts): Promise<CertificateAndKey
 /** A server and client certificate, signed by the CA. */
 export async function issueCertificate(parts: IssueParts): Promise<CertificateAndKey> {
   const x509 = await loadX509();
-  const authority = new x509.X509Certificate(parts.authority.certificate);
+  const ca = new x509.X509Certificate(parts.authority.certificate);
   const keys = await makeKeys();
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serialNumber(parts.random),
     subject: [{ O: ['Pileus'] }, { CN: [parts.name] }],
-    issuer: authority.subject,
+    issuer: ca.subject,
     ...validity(parts.clock, parts.validDays ?? certificateDays),
     signingAlgorithm: algorithm,
     publicKey: keys.publicKey,
@@ -86,7 +86,7 @@ export async function issueCertificate(parts: IssueParts): Promise<CertificateAn
           value: host,
         })),
       ),
-      await x509.AuthorityKeyIdentifierExtension.create(authority.publicKey),
+      await x509.AuthorityKeyIdentifierExtension.create(ca.publicKey),
     ],
   });
   return { certificate: certificate.toString('pem'), key: await pemOf(keys.privateKey) };
@@ -107,7 +107,7 @@ export async function renewCertificate(
     const names = extension.names.toJSON().filter(({ type }) => type !== 'url');
     return new x509.SubjectAlternativeNameExtension([...names, first]);
   });
-  const days = new X509Certificate(certificate).ca ? authorityDays : certificateDays;
+  const days = new X509Certificate(certificate).ca ? caDays : certificateDays;
   const renewed = await x509.X509CertificateGenerator.create({
     serialNumber: serialNumber(random),
     subject: old.subjectName,
@@ -164,7 +164,7 @@ export async function issueLogonCertificate(parts: {
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(parts.random),
     name: [{ CN: [parts.user] }],
-    ...validity(parts.clock, authorityDays),
+    ...validity(parts.clock, caDays),
     signingAlgorithm: rsa,
     keys,
     extensions: [

@@ -16,13 +16,13 @@ export function deviceServiceContract(
   makeDevice: () => Promise<DeviceUnderTest>,
 ): void {
   describe(`${name} as a device`, () => {
-    let made: DeviceUnderTest;
+    let subject: DeviceUnderTest;
     let device: DeviceService;
     beforeEach(async () => {
-      made = await makeDevice();
-      device = made.device;
+      subject = await makeDevice();
+      device = subject.device;
     });
-    afterEach(() => made.close());
+    afterEach(() => subject.close());
     const use = () => device;
     describe('rows', () => rowContract(use));
     describe('prepare', () => prepareContract(use));
@@ -218,7 +218,7 @@ function scanContract(use: () => DeviceService): void {
     return page.rows.map((row) => row.sort);
   };
   beforeEach(async () => {
-    const shuffled = [3, 0, 6, 1, 7, 5, 2, 4].map((place) => sorts[place] ?? '');
+    const shuffled = [3, 0, 6, 1, 7, 5, 2, 4].map((index) => sorts[index] ?? '');
     await Promise.all(shuffled.map((sort) => use().acceptRow(writeOf(sort, at(2)))));
     await use().acceptRow(writeOf('x', at(2), { key: keyOf('x', 'p2') }));
     await use().acceptRow(writeOf('y', at(2), { key: { ...keyOf('y'), table: 'objects2' } }));
@@ -359,8 +359,8 @@ function blobContract(use: () => DeviceService): void {
       const content = patterned(size, 7);
       const key = blobOf(String(size));
       const writer = await use().openBlob(key, { lengthHint: content.length });
-      let [given, released] = [0, 0];
-      for (let done = 0; done < size; done += step, given++) {
+      let [appended, released] = [0, 0];
+      for (let done = 0; done < size; done += step, appended++) {
         const chunk = Buffer.from(content.subarray(done, done + step));
         await writer.append([chunk], () => {
           released++;
@@ -368,7 +368,7 @@ function blobContract(use: () => DeviceService): void {
         });
       }
       await writer.commit();
-      expect(released).toBeLessThanOrEqual(given);
+      expect(released).toBeLessThanOrEqual(appended);
       for (let done = 0; done < size; done += blobReadBytesMax) {
         const part = await use().readBlob(key, done, blobReadBytesMax);
         expect(part.equals(content.subarray(done, done + blobReadBytesMax))).toBe(true);

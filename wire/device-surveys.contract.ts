@@ -36,9 +36,9 @@ export function surveyContract(use: () => DeviceService): void {
 
   test('fragments are blobs of their own, beside their whole, and have no part in digests', async () => {
     const whole = blobOf('7', 0x90000000);
-    const ask = { what: 'digests', power: 1, first: 0, count: 2 } as const;
+    const request = { what: 'digests', power: 1, first: 0, count: 2 } as const;
     await use().putBlob(whole, [patterned(10, 1)], {});
-    const before = (await use().survey(ask)).digests;
+    const before = (await use().survey(request)).digests;
     const sizes = [100, 2_000_000];
     const fragments = sizes.map((_, at) => ({ ...whole, id: `${whole.id}0104020${at}` }));
     for (const [at, key] of fragments.entries())
@@ -55,7 +55,7 @@ export function surveyContract(use: () => DeviceService): void {
       const content = patterned(sizes[at] ?? 0, at).subarray(0, 1000);
       expect((await use().readBlob(key, 0, 1000)).equals(content)).toBe(true);
     }
-    expect((await use().survey(ask)).digests.equals(before)).toBe(true);
+    expect((await use().survey(request)).digests.equals(before)).toBe(true);
     await use().deleteBlob(fragments[0] ?? whole);
     expect((await use().readBlob(whole, 0, 10)).equals(patterned(10, 1))).toBe(true);
     await refuses(use().statBlob({ ...whole, id: `${whole.id}01` }), 'invalid', 'bad-request');
@@ -84,13 +84,13 @@ export function surveyContract(use: () => DeviceService): void {
         ...writeOf('a', at(1)),
         key: { table: 't', partition: `p${hash}`, sort: 'a', hash },
       });
-    const ask = { what: 'partitions', from: 3, until: 2 ** 32 } as const;
-    const first = await use().survey({ ...ask, limit: 2 });
+    const request = { what: 'partitions', from: 3, until: 2 ** 32 } as const;
+    const first = await use().survey({ ...request, limit: 2 });
     expect(first.partitions.map(({ hash }) => hash)).toEqual([3, 5]);
     expect(first.partitions[0]?.aggregate).toEqual(await use().aggregate('t', 'p3', 3));
     expect(first.next).toBeDefined();
     const after = { table: 't', partition: 'p5', hash: 5 };
-    const second = await use().survey({ ...ask, after, limit: 9 });
+    const second = await use().survey({ ...request, after, limit: 9 });
     expect(second.partitions.map(({ hash }) => hash)).toEqual([9, 0xffffffff]);
     expect(second.next).toBeUndefined();
     const none = await use().survey({ what: 'partitions', from: 6, until: 9, limit: 9 });
@@ -119,8 +119,8 @@ export function surveyContract(use: () => DeviceService): void {
     expect(within.digests.length).toBe(64);
     const found: string[] = [];
     for (let bucket = 0; bucket < 8; bucket++) {
-      const ask = { what: 'versions', of, power, buckets: [bucket], limit: 9 } as const;
-      const { versions } = await use().survey(ask);
+      const request = { what: 'versions', of, power, buckets: [bucket], limit: 9 } as const;
+      const { versions } = await use().survey(request);
       const sum = within.digests.subarray(bucket * 8, bucket * 8 + 8);
       expect(versions.length > 0).toBe(!sum.equals(Buffer.alloc(8)));
       found.push(...versions.map(({ sort }) => sort));
@@ -135,12 +135,12 @@ export function surveyContract(use: () => DeviceService): void {
     await use().acceptRow(writeOf('b', at(2), { body: Buffer.alloc(0) }));
     await use().acceptRow(writeOf('d', at(2), gone));
     const { table, partition, hash } = keyOf('a');
-    const ask = { what: 'versions', of: { table, partition, hash }, limit: 9 } as const;
-    const whole = await use().survey({ ...ask, contentBytesMax: 1_000_000 });
+    const request = { what: 'versions', of: { table, partition, hash }, limit: 9 } as const;
+    const whole = await use().survey({ ...request, contentBytesMax: 1_000_000 });
     expect(whole.next).toBeUndefined();
     for (const [index, sort] of sorts.entries())
       expect(whole.versions[index]?.row).toEqual(await use().readRow(keyOf(sort), { body: true }));
-    const page = await use().survey({ ...ask, contentBytesMax: 3010 });
+    const page = await use().survey({ ...request, contentBytesMax: 3010 });
     expect(page.versions.map(({ sort }) => sort)).toEqual(['a', 'b', 'c']);
     expect(page.next).toBe('c');
   });
@@ -179,9 +179,9 @@ export function surveyContract(use: () => DeviceService): void {
 }
 
 export function forgetContract(use: () => DeviceService): void {
-  const gone = { deleted: true, meta: Buffer.alloc(0), bytes: 0, body: Buffer.alloc(0) };
+  const tombstone = { deleted: true, meta: Buffer.alloc(0), bytes: 0, body: Buffer.alloc(0) };
   const { table, partition, hash } = keyOf('a');
-  const forget = async (sort: string, version: Version) => {
+  const purge = async (sort: string, version: Version) => {
     const rows = [{ key: keyOf(sort), version }];
     return (await use().survey({ what: 'forget', rows })).records;
   };
@@ -190,10 +190,10 @@ export function forgetContract(use: () => DeviceService): void {
   test('a row is gone without a trace, and only in the version that was named', async () => {
     const empty = await digest();
     await use().acceptRow(writeOf('a', at(5), { bytes: 7 }));
-    expect(await forget('a', at(4))).toBe(0);
-    expect(await forget('b', at(5))).toBe(0);
+    expect(await purge('a', at(4))).toBe(0);
+    expect(await purge('b', at(5))).toBe(0);
     expect((await use().readRow(keyOf('a'), { body: false }))?.version).toEqual(at(5));
-    expect(await forget('a', at(5))).toBe(1);
+    expect(await purge('a', at(5))).toBe(1);
     expect(await use().readRow(keyOf('a'), { body: false })).toBeUndefined();
     expect(await digest()).toBe(empty);
     const everything = { what: 'partitions', from: 0, until: 2 ** 32, limit: 9 } as const;
@@ -205,7 +205,7 @@ export function forgetContract(use: () => DeviceService): void {
   });
 
   test('after a tombstone was forgotten only newer writes are taken, and copies', async () => {
-    await use().acceptRow(writeOf('a', at(5), gone));
+    await use().acceptRow(writeOf('a', at(5), tombstone));
     await use().acceptRow(writeOf('known', at(2)));
     const { versions } = await use().survey({
       what: 'versions',
@@ -213,7 +213,7 @@ export function forgetContract(use: () => DeviceService): void {
       limit: 9,
     });
     expect(versions[0]).toEqual({ sort: 'a', version: at(5), deleted: true });
-    expect(await forget('a', at(5))).toBe(1);
+    expect(await purge('a', at(5))).toBe(1);
     for (const sort of ['a', 'b'])
       expect(await use().acceptRow(writeOf(sort, at(5)))).toMatchObject({ outcome: 'superseded' });
     expect(await use().prepareRow(keyOf('c'), at(5))).toMatchObject({ outcome: 'superseded' });
@@ -226,13 +226,13 @@ export function forgetContract(use: () => DeviceService): void {
   });
 
   test('a promise is kept by the time that a row leaves, deleted or not', async () => {
-    await use().acceptRow(writeOf('a', at(5), gone));
+    await use().acceptRow(writeOf('a', at(5), tombstone));
     await use().prepareRow(keyOf('a'), at(8));
-    expect(await forget('a', at(5))).toBe(1);
+    expect(await purge('a', at(5))).toBe(1);
     expect(await use().acceptRow(writeOf('a', at(7)))).toMatchObject({ outcome: 'superseded' });
     expect(await use().acceptRow(writeOf('a', at(9)))).toMatchObject({ outcome: 'ok' });
     await use().prepareRow(keyOf('a'), at(11));
-    expect(await forget('a', at(9))).toBe(1);
+    expect(await purge('a', at(9))).toBe(1);
     expect(await use().acceptRow(writeOf('a', at(10)))).toMatchObject({ outcome: 'superseded' });
     expect(await use().acceptRow(writeOf('a', at(12)))).toMatchObject({ outcome: 'ok' });
   });

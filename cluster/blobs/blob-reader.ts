@@ -51,20 +51,20 @@ export class BlobReader {
     const isLacking = (failures: readonly ReplicaFailure[]) =>
       failures.filter(({ error }) => isFailure(error, 'missing')).length >=
       lackingNeeded(primaries);
-    const near = await this.ask(readOrder(primaries, key.hash, 'blob'), run, {
+    const near = await this.hedge(readOrder(primaries, key.hash, 'blob'), run, {
       late,
       isConclusive: isLacking,
     });
     const answer = near.answers[0];
     this.repairLater(key, near.failures, answer !== undefined);
     if (answer !== undefined) return answer.value;
-    const far = await this.ask(searchedHandoffs(this.core, key.hash), run, { late });
-    const found = far.answers[0];
-    if (found !== undefined) return found.value;
+    const far = await this.hedge(searchedHandoffs(this.core, key.hash), run, { late });
+    const handoffAnswer = far.answers[0];
+    if (handoffAnswer !== undefined) return handoffAnswer.value;
     throw verdictOf(key, lackingNeeded(primaries), near.failures, far.failures);
   }
 
-  private ask<T>(
+  private hedge<T>(
     candidates: readonly Replica[],
     run: (device: DeviceService) => Promise<T>,
     options: Pick<HedgedRequest<T>, 'late' | 'isConclusive'>,
@@ -80,9 +80,9 @@ export class BlobReader {
     });
   }
 
-  private repairLater(key: BlobKey, failures: readonly ReplicaFailure[], found: boolean): void {
+  private repairLater(key: BlobKey, failures: readonly ReplicaFailure[], wasRead: boolean): void {
     for (const { device, error } of failures) {
-      const absent = found && isFailure(error, 'missing');
+      const absent = wasRead && isFailure(error, 'missing');
       if (absent || isFailure(error, 'corrupt')) this.repair.later(key, device);
     }
   }
@@ -108,10 +108,10 @@ function verdictOf(
   const all = near.concat(far);
   const bad = all.find(({ error }) => isFailure(error, 'corrupt'));
   if (bad !== undefined) {
-    const allTold = all.every(
+    const allAnswered = all.every(
       ({ error }) => isFailure(error, 'corrupt') || isFailure(error, 'missing'),
     );
-    if (!allTold) return quorumFailure('blob', all);
+    if (!allAnswered) return quorumFailure('blob', all);
     const message =
       'All replicas of the blob are corrupt. Restore the object or volume from a backup';
     return new Failure('corrupt', 'blob-corrupt', message, {
@@ -120,8 +120,8 @@ function verdictOf(
     });
   }
   const lacking = near.filter(({ error }) => isFailure(error, 'missing')).length;
-  const farLacks = far.every(({ error }) => isFailure(error, 'missing'));
-  if (lacking >= lackingMin && farLacks) return missing(key);
+  const isMissingOnHandoffs = far.every(({ error }) => isFailure(error, 'missing'));
+  if (lacking >= lackingMin && isMissingOnHandoffs) return missing(key);
   return quorumFailure('blob', all);
 }
 

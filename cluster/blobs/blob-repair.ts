@@ -97,9 +97,9 @@ export class BlobRepair {
     );
     try {
       for (let offset = 0; offset < length; offset += blobReadBytesMax) {
-        const wanted = Math.min(blobReadBytesMax, length - offset);
+        const readBytes = Math.min(blobReadBytesMax, length - offset);
         const chunk = await source.call('blob', 0, (device) =>
-          device.readBlob(key, offset, wanted),
+          device.readBlob(key, offset, readBytes),
         );
         await bad.call('blob', chunk.length, () => writer.append([chunk], () => giveBack(chunk)));
       }

@@ -25,7 +25,7 @@ export function lookUpFenced<T>(core: Core, { hash, fence, ask }: Lookup<T>): Pr
   const answers: T[] = [];
   const failures: ReplicaFailure[] = [];
   const waiting = new Set(primaries);
-  const askFenced = async (device: DeviceService) => {
+  const queryFenced = async (device: DeviceService) => {
     if (fence !== undefined) await device.raiseFence(fence);
     return await ask(device);
   };
@@ -47,7 +47,7 @@ export function lookUpFenced<T>(core: Core, { hash, fence, ask }: Lookup<T>): Pr
     };
     for (const replica of primaries)
       void replica
-        .call('blob', 0, askFenced)
+        .call('blob', 0, queryFenced)
         .then(
           (answer) => answers.push(answer),
           (error: unknown) => failures.push({ device: replica.device, error }),

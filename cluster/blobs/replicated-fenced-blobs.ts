@@ -91,10 +91,10 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
   private async longestPrefix(journal: BlobKey, fence: Fence | undefined): Promise<BlobInfo[]> {
     const ask: Lookup<BlobInfo[]>['ask'] = (device) => listAllRecords(device, journal);
     const listings = await this.lookUp({ hash: journal.hash, fence, ask });
-    const found = new Map(listings.flat().map((record) => [record.id, record]));
+    const recordsById = new Map(listings.flat().map((record) => [record.id, record]));
     const prefix: BlobInfo[] = [];
     for (;;) {
-      const next = found.get(recordKey(journal, prefix.length).id);
+      const next = recordsById.get(recordKey(journal, prefix.length).id);
       if (next === undefined) return prefix;
       prefix.push(next);
     }
@@ -105,14 +105,14 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
     const { hash, length } = record;
     const whole = Buffer.alloc(length);
     for (let offset = 0; offset < length; offset += blobReadBytesMax) {
-      const wanted = Math.min(blobReadBytesMax, length - offset);
+      const readBytes = Math.min(blobReadBytesMax, length - offset);
       const { answers, failures } = await askHedged<Buffer>({
         wheel: this.core.wheel,
         kind: 'blob',
         candidates: readOrder(this.core.primariesOf(hash), hash, 'blob'),
         needed: 1,
         send: (replica) =>
-          replica.call('blob', 0, (device) => device.readBlob(record, offset, wanted)),
+          replica.call('blob', 0, (device) => device.readBlob(record, offset, readBytes)),
         late: giveBack,
       });
       const part = answers[0]?.value;

@@ -212,8 +212,8 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     const known = this.lengths.get(key.id);
     if (known !== undefined) return known;
     const failures: ReplicaFailure[] = [];
-    for (const places of this.likelyPlaces(key)) {
-      const { answers, failures: more } = await this.askLength(key, places);
+    for (const locations of this.likelyLocations(key)) {
+      const { answers, failures: more } = await this.readLength(key, locations);
       failures.push(...more);
       const [answer] = answers;
       if (answer === undefined) continue;
@@ -223,14 +223,14 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     throw verdictOf(key, failures);
   }
 
-  private *likelyPlaces(key: CodedKey): Generator<readonly Place[], void, undefined> {
+  private *likelyLocations(key: CodedKey): Generator<readonly Place[], void, undefined> {
     yield this.places.owners(key).map((replica, index) => ({ replica, index }));
     yield* this.places.elsewhere(key);
   }
 
-  private askLength(key: CodedKey, places: readonly Place[]): Promise<HedgedOutcome<number>> {
+  private readLength(key: CodedKey, locations: readonly Place[]): Promise<HedgedOutcome<number>> {
     const candidates = readOrder(
-      [...new Set(places.map(({ replica }) => replica))],
+      [...new Set(locations.map(({ replica }) => replica))],
       key.hash,
       'blob',
     );
@@ -238,7 +238,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
       lengthAt(
         key,
         replica,
-        places.flatMap((place) => (place.replica === replica ? place.index : [])),
+        locations.flatMap((location) => (location.replica === replica ? location.index : [])),
       );
     return askHedged({ wheel: this.core.wheel, kind: 'blob', candidates, needed: 1, send });
   }

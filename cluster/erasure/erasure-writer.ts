@@ -76,11 +76,11 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
       this.sum = crc32c(chunk, this.sum);
       let rest = chunk;
       while (this.pendingBytes + rest.length >= segmentBytes) {
-        const room = segmentBytes - this.pendingBytes;
-        this.gather(rest.subarray(0, room));
+        const freeBytes = segmentBytes - this.pendingBytes;
+        this.gather(rest.subarray(0, freeBytes));
         if (released !== undefined) this.releases.push(released);
         this.send();
-        rest = rest.subarray(room);
+        rest = rest.subarray(freeBytes);
       }
       this.gather(rest);
     }
@@ -102,7 +102,7 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
     const { core, places, targets, replicate } = this.parts;
     const holders = await core.epochs.within(async () => {
       await this.lanes.commit(() => targets.isQuorum(this.lanes.holders));
-      return places.generation === this.generation ? this.lanes.holders : this.bringHome();
+      return places.generation === this.generation ? this.lanes.holders : this.copyToOwners();
     });
     const coded = { id: this.id, length };
     return targets.isQuorum(holders) ? coded : replicate(coded);
@@ -114,7 +114,7 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
   }
 
   /** While the blob arrived the ring changed: what went to devices that are to hold nothing any more, or have left, is brought to its owners. */
-  private async bringHome(): Promise<Replica[]> {
+  private async copyToOwners(): Promise<Replica[]> {
     const { key, length } = this;
     const { places, repair } = this.parts;
     const owners = places.owners(key);

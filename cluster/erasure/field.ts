@@ -1,5 +1,5 @@
 /** Arithmetic in GF(2^8) modulo x^8 + x^4 + x^3 + x^2 + 1 (0x11d), whose generator is 2. Addition is exclusive or. */
-import { strict as assert } from 'node:assert';
+import { assert } from '#common';
 
 const polynomial = 0x11d;
 const powers = new Uint8Array(510);

@@ -57,21 +57,21 @@ export interface CodedKey {
 
 export class FragmentPlaces {
   private readonly core: Core;
-  private place: PlaceFragments;
+  private placementOf: PlaceFragments;
   /** Rises with every ring. */
   generation = 0;
   private rings = new Map<number, FragmentPlacement>();
   // One array for each set of owners, as the placement hands them out.
   private known = new Map<number, WeakMap<readonly number[], readonly Replica[]>>();
 
-  constructor(core: Core, place: PlaceFragments) {
+  constructor(core: Core, placementOf: PlaceFragments) {
     this.core = core;
-    this.place = place;
+    this.placementOf = placementOf;
   }
 
   /** Goes by another ring from now on. */
-  follow(place: PlaceFragments): void {
-    this.place = place;
+  follow(placementOf: PlaceFragments): void {
+    this.placementOf = placementOf;
     this.generation += 1;
     this.rings = new Map();
     this.known = new Map();
@@ -135,7 +135,7 @@ export class FragmentPlaces {
   private ring(width: number): FragmentPlacement {
     let ring = this.rings.get(width);
     if (ring === undefined) {
-      ring = this.place(width);
+      ring = this.placementOf(width);
       this.rings.set(width, ring);
     }
     return ring;

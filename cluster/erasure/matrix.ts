@@ -31,11 +31,11 @@ export function recoveryRows(
   k: number,
   m: number,
   present: readonly number[],
-  wanted: readonly number[],
+  targets: readonly number[],
 ): Uint8Array[] {
   const parity = parityRows(k, m);
   const back = invert(present.map((index) => generatorRow(k, parity, index)));
-  return wanted.map((index) => timesMatrix(generatorRow(k, parity, index), back));
+  return targets.map((index) => timesMatrix(generatorRow(k, parity, index), back));
 }
 
 function timesMatrix(row: Uint8Array, matrix: readonly Uint8Array[]): Uint8Array {

@@ -4,13 +4,13 @@ import { type Pieces, sumFragments } from './kernel.ts';
 import { parityRows, recoveryRows } from './matrix.ts';
 
 /** Patterns of loss whose factors are remembered; one is k × (losses) bytes. */
-const rememberedMax = 512;
+const cachedPatternsMax = 512;
 
 export class ReedSolomon {
   readonly k: number;
   readonly m: number;
   private readonly parity: readonly Uint8Array[];
-  private readonly remembered = new Map<string, readonly Uint8Array[]>();
+  private readonly cache = new Map<string, readonly Uint8Array[]>();
 
   constructor(k: number, m: number) {
     if (!(Number.isInteger(k) && Number.isInteger(m) && k >= 1 && m >= 1 && k + m <= 255)) {
@@ -32,7 +32,7 @@ export class ReedSolomon {
   /** Bytes of the wanted fragments from the same bytes of `k` others. */
   recover(
     present: ReadonlyMap<number, Pieces>,
-    wanted: readonly number[],
+    targets: readonly number[],
     length: number,
   ): Buffer[] {
     const chosen = [...present.keys()].sort((a, b) => a - b).slice(0, this.k);
@@ -42,19 +42,19 @@ export class ReedSolomon {
         facts: { present: chosen.length, k: this.k },
       });
     }
-    const outputs = wanted.map(() => Buffer.allocUnsafeSlow(length));
+    const outputs = targets.map(() => Buffer.allocUnsafeSlow(length));
     const inputs = chosen.map((index) => present.get(index) ?? []);
-    sumFragments(inputs, this.factorsOf(chosen, wanted), outputs);
+    sumFragments(inputs, this.factorsOf(chosen, targets), outputs);
     return outputs;
   }
 
-  private factorsOf(present: readonly number[], wanted: readonly number[]): readonly Uint8Array[] {
-    const pattern = `${present.join()}>${wanted.join()}`;
-    const known = this.remembered.get(pattern);
+  private factorsOf(present: readonly number[], targets: readonly number[]): readonly Uint8Array[] {
+    const pattern = `${present.join()}>${targets.join()}`;
+    const known = this.cache.get(pattern);
     if (known !== undefined) return known;
-    const factors = recoveryRows(this.k, this.m, present, wanted);
-    if (this.remembered.size >= rememberedMax) this.remembered.clear();
-    this.remembered.set(pattern, factors);
+    const factors = recoveryRows(this.k, this.m, present, targets);
+    if (this.cache.size >= cachedPatternsMax) this.cache.clear();
+    this.cache.set(pattern, factors);
     return factors;
   }
 }

@@ -44,7 +44,7 @@ class SegmentRead {
   private readonly from: number;
   private readonly until: number;
   /** Columns that are under way, and not known to be slow. */
-  private readonly hopes = new Set<number>();
+  private readonly expected = new Set<number>();
   /** Fragments whose columns may be asked for next. */
   private candidates: number[] = [];
   private readonly failures: ReplicaFailure[] = [];
@@ -72,7 +72,7 @@ class SegmentRead {
       const owner = owners[run.index];
       // A device that keeps failing is left out while the others are enough.
       if (owner === undefined || isAbsent(owner)) this.isDegraded = true;
-      else this.ask(owner, run, (bytes) => this.whole.set(run.index, bytes));
+      else this.readRun(owner, run, (bytes) => this.whole.set(run.index, bytes));
     }
     if (this.isDegraded) this.degrade();
     else this.armHedge();
@@ -83,26 +83,26 @@ class SegmentRead {
     const farthestMs = Math.max(...owners.map(({ distanceMs }) => distanceMs));
     this.hedge = wheel.add(farthestMs + shortestLimitMs(owners, 'blob'), () => {
       if (this.done) return;
-      for (const index of this.hopes) owners[index]?.overtaken();
-      this.hopes.clear();
+      for (const index of this.expected) owners[index]?.overtaken();
+      this.expected.clear();
       if (!this.isDegraded) this.degrade();
       else this.topUp();
       // A handoff may have what a silent owner would otherwise be awaited for.
-      if (this.hopes.size === 0 && owners.some(({ isSilent }) => isSilent)) this.searchOthers();
+      if (this.expected.size === 0 && owners.some(({ isSilent }) => isSilent)) this.searchOthers();
       this.armHedge();
     });
   }
 
-  private ask(replica: Replica, run: Run, take: (bytes: Buffer) => void): void {
+  private readRun(replica: Replica, run: Run, take: (bytes: Buffer) => void): void {
     const { key } = this.parts;
     const { index, offset, length } = run;
     const covers = offset <= this.from && offset + length >= this.until;
-    if (covers) this.hopes.add(index);
+    if (covers) this.expected.add(index);
     this.waiting += 1;
     replica
       .call('blob', 0, (device) => device.readBlob(fragmentKey(key, index), offset, length))
       .then((bytes) => {
-        if (bytes.length < length) throw cutShort(key, run);
+        if (bytes.length < length) throw truncated(key, run);
         return bytes;
       })
       .then(
@@ -129,7 +129,7 @@ class SegmentRead {
 
   private left(index: number): void {
     this.waiting -= 1;
-    this.hopes.delete(index);
+    this.expected.delete(index);
   }
 
   private missing(): Run[] {
@@ -149,16 +149,18 @@ class SegmentRead {
     if (this.done) return;
     this.isDegraded = true;
     const { owners, runs } = this.parts;
-    const asked = runs.filter(
+    const requested = runs.filter(
       ({ offset, length }) => offset <= this.from && offset + length >= this.until,
     );
-    const others = [...owners.keys()].filter((index) => !asked.some((run) => run.index === index));
-    const isWell = (index: number) => owners[index]?.suspect === false;
+    const others = [...owners.keys()].filter(
+      (index) => !requested.some((run) => run.index === index),
+    );
+    const isHealthy = (index: number) => owners[index]?.suspect === false;
     this.candidates = [
-      ...others.filter(isWell),
-      ...others.filter((index) => !isWell(index)),
+      ...others.filter(isHealthy),
+      ...others.filter((index) => !isHealthy(index)),
       // Runs of devices that were left out.
-      ...asked.map(({ index }) => index).filter((index) => isAbsent(owners[index])),
+      ...requested.map(({ index }) => index).filter((index) => isAbsent(owners[index])),
     ];
     this.topUp();
     if (this.hedge === undefined) this.armHedge();
@@ -167,17 +169,17 @@ class SegmentRead {
   /** As many under way as are still needed. */
   private topUp(): void {
     const { k } = this.parts.key.code;
-    while (!this.done && this.columns.size + this.hopes.size < k) {
+    while (!this.done && this.columns.size + this.expected.size < k) {
       const index = this.candidates.shift();
       const owner = index === undefined ? undefined : this.parts.owners[index];
       if (index === undefined || owner === undefined) return;
-      this.askColumn(owner, index);
+      this.readColumn(owner, index);
     }
   }
 
-  private askColumn(replica: Replica, index: number): void {
+  private readColumn(replica: Replica, index: number): void {
     const run = { index, offset: this.from, length: this.until - this.from };
-    this.ask(replica, run, () => undefined);
+    this.readRun(replica, run, () => undefined);
   }
 
   /** The owners have too few. Others may have stood in for them, or owned them before the ring changed. */
@@ -189,9 +191,9 @@ class SegmentRead {
   private searchOthers(): boolean {
     this.others ??= this.parts.elsewhere();
     for (let next = this.others.next(); next.done !== true; next = this.others.next()) {
-      const places = next.value.filter(({ index }) => !this.columns.has(index));
-      for (const { replica, index } of places) this.askColumn(replica, index);
-      if (places.length > 0) return true;
+      const locations = next.value.filter(({ index }) => !this.columns.has(index));
+      for (const { replica, index } of locations) this.readColumn(replica, index);
+      if (locations.length > 0) return true;
     }
     return false;
   }
@@ -243,7 +245,7 @@ function verdictOf(key: CodedKey, failures: readonly ReplicaFailure[]): Failure 
   return new Failure('corrupt', 'blob-corrupt', message, { facts, cause: bad.error });
 }
 
-function cutShort({ id }: CodedKey, { index }: Run): Failure {
+function truncated({ id }: CodedKey, { index }: Run): Failure {
   const message = 'A fragment of the blob is truncated. Check the devices with `pileus status`';
   return new Failure('corrupt', 'blob-corrupt', message, { facts: { id, index } });
 }

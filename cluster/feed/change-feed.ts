@@ -18,7 +18,7 @@ export interface FeedPass {
 
 export interface FeedReader {
   /** Turns the feed on where it is off. Rows for which `isWanted` is false are skipped. */
-  read(isWanted: (row: RowRef) => boolean): Promise<FeedPass>;
+  read(filter: (row: RowRef) => boolean): Promise<FeedPass>;
   /** Lets the devices delete what comes before these cursors. */
   trim(cursors: FeedCursors): void;
   /** Turns the feed off. False unless all devices answered. */

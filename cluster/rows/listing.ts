@@ -31,8 +31,8 @@ export async function listRows(
   let rowsMax = groupedRowsMin;
   let skippedAtSeek = 0;
   for (;;) {
-    const wanted = walk.missing;
-    const limit = request.delimiter === undefined ? wanted : Math.min(wanted, rowsMax);
+    const needed = walk.missing;
+    const limit = request.delimiter === undefined ? needed : Math.min(needed, rowsMax);
     const page = await scan({
       table: request.table,
       partition: request.partition,
@@ -130,9 +130,9 @@ class ListingWalk {
   private groupOf(sort: string): string | undefined {
     const { delimiter } = this.request;
     if (delimiter === undefined || delimiter === '') return undefined;
-    const found = sort.indexOf(delimiter, this.prefix.length);
-    if (found < 0 || sort.lastIndexOf('\0', found) >= 0) return undefined;
-    return sort.slice(0, found + delimiter.length);
+    const index = sort.indexOf(delimiter, this.prefix.length);
+    if (index < 0 || sort.lastIndexOf('\0', index) >= 0) return undefined;
+    return sort.slice(0, index + delimiter.length);
   }
 
   private past(group: string): Position {

@@ -74,7 +74,7 @@ export class RowReader {
       late: body ? giveBackBody : undefined,
     });
     if (!first.enough) throw quorumFailure('read', first.failures);
-    let seen = lookAt(first.answers, first.failures);
+    let seen = tally(first.answers, first.failures);
     if (seen.holders < majority && first.unasked.length > 0)
       seen = await this.widen(key, seen, first.unasked);
     this.repairLater(key, seen);
@@ -94,7 +94,7 @@ export class RowReader {
       // A replica that hangs must not hold up what the others can settle by a write.
       patienceMs: shortestLimitMs(unasked, 'row'),
     });
-    return lookAt(seen.answers.concat(more.answers), seen.failures.concat(more.failures));
+    return tally(seen.answers.concat(more.answers), seen.failures.concat(more.failures));
   }
 
   /** Adds the body, when it was asked for and came from a replica with an older row. */
@@ -158,10 +158,10 @@ export class RowReader {
     if (verdict !== 'hopeless') return 'again';
     const agreed = agreedOf(seen, quorum.thresholds.majority);
     if (agreed !== undefined) return this.complete(key, body, agreed);
-    const lacksSpace = quorum.failures.some(
+    const isFull = quorum.failures.some(
       ({ error }) => isFailure(error) && error.code === 'device-full',
     );
-    if (lacksSpace && !frees) return this.writeBack(key, body, { seen, primaries, frees: true });
+    if (isFull && !frees) return this.writeBack(key, body, { seen, primaries, frees: true });
     throw quorumFailure('read', quorum.failures.concat(seen.failures));
   }
 
@@ -185,7 +185,7 @@ function giveBackBody(row: Row | undefined): void {
 const withBody = { body: true } as const;
 const withoutBody = { body: false } as const;
 
-function lookAt(
+function tally(
   answers: readonly Answer<Row | undefined>[],
   failures: readonly ReplicaFailure[],
 ): Seen {
@@ -207,7 +207,7 @@ function lookAt(
 function agreedOf(seen: Seen, majority: number): Seen | undefined {
   for (const { value } of seen.answers) {
     const same = seen.answers.filter((other) => sameVersion(other.value?.version, value?.version));
-    if (same.length >= majority) return lookAt(same, seen.failures);
+    if (same.length >= majority) return tally(same, seen.failures);
   }
   return undefined;
 }

@@ -11,7 +11,7 @@ import type { ScanPages } from './listing.ts';
 
 type CountedKey = Pick<ScanRequest, 'table' | 'partition' | 'hash' | 'fence'>;
 
-const asksMax = 6;
+const attemptsMax = 6;
 
 export class Totals {
   private readonly core: Core;
@@ -26,12 +26,12 @@ export class Totals {
     const { totalsScanRowsMax } = this.core.settings;
     let first: readonly Answer<Aggregate>[] = [];
     let last: readonly Answer<Aggregate>[] = [];
-    for (let ask = 0; ask < asksMax; ask++) {
-      if (ask > 0) await this.core.rest(ask);
-      const asked = await this.aggregates(key);
-      last = asked.answers;
-      if (ask === 0) first = last;
-      const agreed = agreedOn(last, asked.majority);
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      if (attempt > 0) await this.core.rest(attempt);
+      const round = await this.aggregates(key);
+      last = round.answers;
+      if (attempt === 0) first = last;
+      const agreed = agreedOn(last, round.majority);
       if (agreed !== undefined) return { rows: agreed.rows, bytes: agreed.bytes };
       if (middleOf(last).rows > totalsScanRowsMax && allMoving(first, last)) break;
     }
@@ -49,7 +49,7 @@ export class Totals {
   }> {
     const primaries = this.core.primariesOf(hash);
     const { majority } = thresholdsOf(primaries.length);
-    const ask = (patienceMs?: number) =>
+    const query = (patienceMs?: number) =>
       askHedged<Aggregate>({
         wheel: this.core.wheel,
         kind: 'row',
@@ -59,9 +59,9 @@ export class Totals {
           replica.call('row', 0, (device) => device.aggregate(table, partition, hash, fence)),
         ...(patienceMs === undefined ? {} : { patienceMs }),
       });
-    const all = await ask(shortestLimitMs(primaries, 'row'));
+    const all = await query(shortestLimitMs(primaries, 'row'));
     if (all.answers.length >= majority) return { answers: all.answers, majority };
-    const enough = await ask();
+    const enough = await query();
     if (!enough.enough) throw quorumFailure('totals', enough.failures);
     return { answers: enough.answers, majority };
   }

@@ -69,12 +69,12 @@ export function joinPages(pages: readonly SettledPage[], reverse: boolean): Sett
     if (end !== undefined && compare(row.sort, end) > 0) break;
     const last = joined.at(-1);
     if (last?.sort !== row.sort) joined.push(row);
-    else joined[joined.length - 1] = standing(last, row);
+    else joined[joined.length - 1] = currentOf(last, row);
   }
   return { rows: joined, more: end !== undefined };
 }
 
-function standing(a: Row, b: Row): Row {
+function currentOf(a: Row, b: Row): Row {
   if (isMoved(a)) return b;
   return isMoved(b) || compareVersions(a.version, b.version) >= 0 ? a : b;
 }

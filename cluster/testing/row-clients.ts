@@ -46,7 +46,12 @@ export class Recorder {
     try {
       const outcome = await run();
       const end = this.world.clock.monotonicMs();
-      this.history.push({ what: `${what} ${told(outcome)}`, start, end, apply: apply(outcome) });
+      this.history.push({
+        what: `${what} ${describeOutcome(outcome)}`,
+        start,
+        end,
+        apply: apply(outcome),
+      });
     } catch (error) {
       // Of a write that full devices refused, one of them may have taken it.
       const isUncertain = (['unreachable', 'conflict', 'busy'] as const).some((kind) =>
@@ -60,7 +65,7 @@ export class Recorder {
 }
 
 /** What an operation saw, for the report of a failure. */
-function told(outcome: unknown): string {
+function describeOutcome(outcome: unknown): string {
   if (typeof outcome !== 'object' || outcome === null) return String(outcome);
   return JSON.stringify(outcome, (_, value: unknown) =>
     isBufferJson(value) ? Buffer.from(value.data).toString() : value,

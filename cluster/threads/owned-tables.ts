@@ -34,7 +34,7 @@ type Written =
   /** Nothing was written: the row is in a later epoch or time has passed, which only the caller's `allow` can judge. */
   | readonly ['ask-again'];
 
-class AskAgain extends Error {}
+class RetryAtCaller extends Error {}
 
 /** A lease that `allow` checks must end so much earlier, because a busy owner takes its version later. */
 export const ownerLagMs = 200;
@@ -137,7 +137,7 @@ function serveRows(
       const allow = (version?: Version) => {
         const isLate =
           allowedUs !== undefined && Math.abs(clock.nowUs() - allowedUs) > allowedForUs;
-        if (isLate || epochOf(version) > (ref.epoch ?? 0)) throw new AskAgain();
+        if (isLate || epochOf(version) > (ref.epoch ?? 0)) throw new RetryAtCaller();
       };
       const row = value && { meta: value[0], bytes: value[1], body: value[2] };
       const done = (outcome: WriteOutcome) => {
@@ -154,7 +154,7 @@ function packOutcome({ version, previous, isFenceUnchecked }: WriteOutcome): Wri
 }
 
 function packFailure(error: unknown): Written {
-  if (error instanceof AskAgain) return ['ask-again'];
+  if (error instanceof RetryAtCaller) return ['ask-again'];
   if (error instanceof InterruptedWrite) return ['interrupted', error.attempts];
   throw error;
 }

@@ -72,10 +72,10 @@ try {
   const all = Array.from({ length: rows }, (_, i) => i);
   await write(all, 1);
   const random = seededRandom(1);
-  const again = all.filter(() => random.below(100) < percent);
+  const overwritten = all.filter(() => random.below(100) < percent);
   await measure('write', async () => {
-    await write(again, 2);
-    return again.length;
+    await write(overwritten, 2);
+    return overwritten.length;
   });
   await measure('check', checkAll);
   await measure('check again', checkAll);

@@ -31,29 +31,29 @@ const noCounts = { usedBytes: 0, deadBytes: 0, rows: 0, blobs: 0, quarantined: 0
 
 export function watchedStore(store: DeviceStore, parts: WatchedStoreParts): DeviceStore {
   const requests = new Requests(parts);
-  const ask = <T>(work: () => Promise<T>) => requests.run(work);
+  const guarded = <T>(work: () => Promise<T>) => requests.run(work);
   const status = new LastStatus(store, parts);
   let closing: Promise<void> | undefined;
   return {
     get identity() {
       return store.identity;
     },
-    readRow: (key, want) => ask(() => store.readRow(key, want)),
-    acceptRow: (write) => ask(() => store.acceptRow(write)),
-    prepareRow: (key, ballot) => ask(() => store.prepareRow(key, ballot)),
-    scanRows: (request) => ask(() => store.scanRows(request)),
-    aggregate: (...values) => ask(() => store.aggregate(...values)),
-    putBlob: (key, chunks, options) => ask(() => store.putBlob(key, chunks, options)),
+    readRow: (key, want) => guarded(() => store.readRow(key, want)),
+    acceptRow: (write) => guarded(() => store.acceptRow(write)),
+    prepareRow: (key, ballot) => guarded(() => store.prepareRow(key, ballot)),
+    scanRows: (request) => guarded(() => store.scanRows(request)),
+    aggregate: (...values) => guarded(() => store.aggregate(...values)),
+    putBlob: (key, chunks, options) => guarded(() => store.putBlob(key, chunks, options)),
     openBlob: async (key, options) =>
-      watchedWriter(await ask(() => store.openBlob(key, options)), requests),
-    readBlob: (key, offset, length) => ask(() => store.readBlob(key, offset, length)),
-    statBlob: (key) => ask(() => store.statBlob(key)),
-    deleteBlob: (key) => ask(() => store.deleteBlob(key)),
-    listBlobs: (request) => ask(() => store.listBlobs(request)),
-    raiseFence: (fence) => ask(() => store.raiseFence(fence)),
-    survey: (request) => ask(() => store.survey(request)),
-    listQuarantined: (limit) => ask(() => store.listQuarantined(limit)),
-    compactNow: () => ask(() => store.compactNow()),
+      watchedWriter(await guarded(() => store.openBlob(key, options)), requests),
+    readBlob: (key, offset, length) => guarded(() => store.readBlob(key, offset, length)),
+    statBlob: (key) => guarded(() => store.statBlob(key)),
+    deleteBlob: (key) => guarded(() => store.deleteBlob(key)),
+    listBlobs: (request) => guarded(() => store.listBlobs(request)),
+    raiseFence: (fence) => guarded(() => store.raiseFence(fence)),
+    survey: (request) => guarded(() => store.survey(request)),
+    listQuarantined: (limit) => guarded(() => store.listQuarantined(limit)),
+    compactNow: () => guarded(() => store.compactNow()),
     status: () => status.get(),
     close: () => {
       closing ??= close(store, parts).finally(() => requests.end());
@@ -167,18 +167,18 @@ class LastStatus {
   private readonly parts: WatchedStoreParts;
   private last: DeviceStatus = { state: 'failed', totalBytes: 0, freeBytes: 0, ...noCounts };
   /** One call at a time, so that none pile up behind a hung disk. */
-  private asking: Promise<unknown> | undefined;
+  private polling: Promise<unknown> | undefined;
 
   constructor(store: DeviceStore, parts: WatchedStoreParts) {
     this.store = store;
     this.parts = parts;
     // The next caller asks again, and is told of a failure.
-    void Promise.allSettled([this.ask()]);
+    void Promise.allSettled([this.poll()]);
   }
 
   async get(): Promise<DeviceStatus> {
     const { shared } = this.parts.calls;
-    if (!shared.isSetAside && shared.health !== 'hung') await this.ask();
+    if (!shared.isSetAside && shared.health !== 'hung') await this.poll();
     return {
       ...this.last,
       ...(shared.isSetAside && { state: 'failed' }),
@@ -186,8 +186,8 @@ class LastStatus {
     };
   }
 
-  private ask(): Promise<unknown> {
-    if (this.asking !== undefined) return this.asking;
+  private poll(): Promise<unknown> {
+    if (this.polling !== undefined) return this.polling;
     const { calls } = this.parts;
     const answered = this.store
       .status()
@@ -195,12 +195,12 @@ class LastStatus {
         this.last = status;
       })
       .finally(() => {
-        this.asking = undefined;
+        this.polling = undefined;
       });
     const isLate = (ticks: number) =>
       ticks * tickMs >= statusMsMax && calls.shared.waitedMs >= statusMsMax;
-    this.asking = endsBefore(answered, calls, isLate);
-    return this.asking;
+    this.polling = endsBefore(answered, calls, isLate);
+    return this.polling;
   }
 }
 

@@ -98,6 +98,6 @@ export function chainNumber(text: string): number {
 /** The change feed's ID and how far it is trimmed. */
 export const feedKey = 't';
 
-export function feedEntryKey(place: { readonly file: number; readonly offset: number }): string {
-  return `u${hex(place.file, 8)}${hex(place.offset, 8)}`;
+export function feedEntryKey(position: { readonly file: number; readonly offset: number }): string {
+  return `u${hex(position.file, 8)}${hex(position.offset, 8)}`;
 }

@@ -103,11 +103,11 @@ export class LocalEngine implements LevelEngine {
         fillCache: range.keysOnly !== true,
         highWaterMarkBytes: 1024 * 1024,
       });
-      const [cut, found] = await Promise.all([
+      const [cut, value] = await Promise.all([
         walk(iterator, range, take).finally(() => iterator.close()),
         beside === undefined ? undefined : database.get(beside, { snapshot }),
       ]);
-      return { cut, beside: found };
+      return { cut, beside: value };
     } finally {
       await snapshot.close();
     }

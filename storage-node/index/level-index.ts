@@ -231,13 +231,13 @@ class LevelIndex implements IndexStore {
   }
 
   reopen(): Promise<void> {
-    this.reopening ??= this.openAgain().finally(() => {
+    this.reopening ??= this.restartEngine().finally(() => {
       this.reopening = undefined;
     });
     return this.reopening;
   }
 
-  private async openAgain(): Promise<void> {
+  private async restartEngine(): Promise<void> {
     if (this.isClosed) return;
     const { engine, options } = this.parts;
     this.outage ??= ioFailure('LevelDB is being opened again', options.path);

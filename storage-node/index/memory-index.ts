@@ -46,10 +46,10 @@ export class MemoryIndex implements IndexPlace, IndexStore {
     const entries = [...this.current].filter(([key]) => isInRange(key, range));
     entries.sort((a, b) => compareUtf8(a[0], b[0]));
     if (range.reverse === true) entries.reverse();
-    const found = entries.slice(0, range.limit);
-    take?.(found);
+    const page = entries.slice(0, range.limit);
+    take?.(page);
     return {
-      entries: take === undefined ? found : [],
+      entries: take === undefined ? page : [],
       cut: false,
       beside: beside === undefined ? undefined : this.get(beside),
     };
@@ -78,9 +78,9 @@ export class MemoryIndex implements IndexPlace, IndexStore {
     const fate = random.below(8);
     if (fate === 0) return after;
     after.durable = new Map(this.durable);
-    const kept = this.sinceFlush.slice(0, random.below(this.sinceFlush.length + 1));
-    if (fate === 1 && kept.length > 1) kept.splice(random.below(kept.length), 1);
-    for (const batch of kept) write(after.durable, batch);
+    const surviving = this.sinceFlush.slice(0, random.below(this.sinceFlush.length + 1));
+    if (fate === 1 && surviving.length > 1) surviving.splice(random.below(surviving.length), 1);
+    for (const batch of surviving) write(after.durable, batch);
     after.current = new Map(after.durable);
     return after;
   }

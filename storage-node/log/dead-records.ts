@@ -22,21 +22,21 @@ export class DeadRecords {
     if (bits === undefined) {
       bits = new Uint8Array(stretchUnits / 8);
       this.stretches.set(name, bits);
-      this.makeRoom();
+      this.evict();
     }
-    const { at, mask } = placeOf(offset);
+    const { at, mask } = bitOf(offset);
     bits[at] = (bits[at] ?? 0) | mask;
   }
 
   /** It is referred to all the same. */
   delete({ file, offset }: LogPosition): void {
     const bits = this.stretches.get(nameOf(file, offset));
-    const { at, mask } = placeOf(offset);
+    const { at, mask } = bitOf(offset);
     if (bits !== undefined) bits[at] = (bits[at] ?? 0) & ~mask;
   }
 
   has(file: number, offset: number): boolean {
-    const { at, mask } = placeOf(offset);
+    const { at, mask } = bitOf(offset);
     return ((this.stretches.get(nameOf(file, offset))?.[at] ?? 0) & mask) !== 0;
   }
 
@@ -45,7 +45,7 @@ export class DeadRecords {
       if (Math.floor(name / stretchesOfFile) === file) this.stretches.delete(name);
   }
 
-  private makeRoom(): void {
+  private evict(): void {
     if (this.stretches.size <= stretchesMax) return;
     for (const oldest of this.stretches.keys()) {
       this.stretches.delete(oldest);
@@ -58,7 +58,7 @@ function nameOf(file: number, offset: number): number {
   return file * stretchesOfFile + (offset >>> stretchBits);
 }
 
-function placeOf(offset: number): { readonly at: number; readonly mask: number } {
+function bitOf(offset: number): { readonly at: number; readonly mask: number } {
   const unit = (offset >>> unitBits) & (stretchUnits - 1);
   return { at: unit >>> 3, mask: 1 << (unit & 7) };
 }

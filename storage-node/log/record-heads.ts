@@ -12,23 +12,23 @@ export class RecordHeads {
   }
 
   /** `bytes`: of head and meta. */
-  async isGood(place: LogPosition, bytes: number): Promise<boolean> {
-    const file = this.log.pin(place.file);
+  async isGood(position: LogPosition, bytes: number): Promise<boolean> {
+    const file = this.log.pin(position.file);
     // Compaction, which checks what it copies, has moved it since.
     if (file === undefined) return true;
     try {
-      const found = Buffer.allocUnsafe(bytes);
-      return (await file.file.read(found, place.offset)) === bytes && this.holds(found);
+      const stored = Buffer.allocUnsafe(bytes);
+      return (await file.file.read(stored, position.offset)) === bytes && this.holds(stored);
     } finally {
       await this.log.unpin(file);
     }
   }
 
   /** The same of bytes that were read. */
-  holds(found: Buffer): boolean {
-    const head = parseHead(found, 0, this.seed);
+  holds(stored: Buffer): boolean {
+    const head = parseHead(stored, 0, this.seed);
     if (head === undefined) return false;
     const end = head.headBytes + head.metaLength;
-    return end <= found.length && matches(found.subarray(head.headBytes, end), head.metaCrc);
+    return end <= stored.length && matches(stored.subarray(head.headBytes, end), head.metaCrc);
   }
 }

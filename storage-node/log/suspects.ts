@@ -15,7 +15,7 @@ interface SuspectFile {
 
 /** Beyond it they are looked through once more, which costs a reading of the index. */
 const harmlessMax = 10_000;
-const placesPerFileMax = 100;
+const regionsPerFileMax = 100;
 
 const keyOf = (file: number): string => `w${file.toString(16).padStart(8, '0')}`;
 
@@ -49,17 +49,17 @@ export class Suspects {
   }
 
   async add({ file, offset }: LogPosition, length: number): Promise<void> {
-    const place = `${file}/${offset}+${length}`;
-    if (this.harmless.has(place)) return;
-    let found = this.files.get(file);
-    if (found === undefined) {
-      found = { from: offset, until: offset, places: new Set(), isBad: false };
-      this.files.set(file, found);
+    const region = `${file}/${offset}+${length}`;
+    if (this.harmless.has(region)) return;
+    let suspect = this.files.get(file);
+    if (suspect === undefined) {
+      suspect = { from: offset, until: offset, places: new Set(), isBad: false };
+      this.files.set(file, suspect);
     }
-    found.from = Math.min(found.from, offset);
-    found.until = Math.max(found.until, offset + length);
-    if (found.places.size < placesPerFileMax) found.places.add(place);
-    await this.note(new Map([[keyOf(file), `${found.from} ${found.until}`]]));
+    suspect.from = Math.min(suspect.from, offset);
+    suspect.until = Math.max(suspect.until, offset + length);
+    if (suspect.places.size < regionsPerFileMax) suspect.places.add(region);
+    await this.note(new Map([[keyOf(file), `${suspect.from} ${suspect.until}`]]));
   }
 
   /** A full disk must not stop the scrub. What a restart then forgets is found again by the next pass. */
@@ -73,21 +73,21 @@ export class Suspects {
 
   /** Whether a record that begins there has to be looked at. */
   has({ file, offset }: LogPosition): boolean {
-    const found = this.files.get(file);
-    return found !== undefined && offset >= found.from && offset < found.until;
+    const suspect = this.files.get(file);
+    return suspect !== undefined && offset >= suspect.from && offset < suspect.until;
   }
 
   /** What lived there was bad; whether that was repaired shows when the file is read again. */
   foundBad(file: number): void {
-    const found = this.files.get(file);
-    if (found !== undefined) found.isBad = true;
+    const suspect = this.files.get(file);
+    if (suspect !== undefined) suspect.isBad = true;
   }
 
   /** Everything that the index has was looked at. Returns the files in which nothing that is bad lives. */
   async settle(): Promise<readonly number[]> {
     await this.note(new Map([...this.files.keys()].map((file) => [keyOf(file), undefined])));
     const harmless = [...this.files].filter(([, { isBad }]) => !isBad);
-    for (const [, { places }] of harmless) for (const place of places) this.harmless.add(place);
+    for (const [, { places }] of harmless) for (const region of places) this.harmless.add(region);
     this.files.clear();
     if (this.harmless.size > harmlessMax) this.harmless.clear();
     return harmless.map(([file]) => file);

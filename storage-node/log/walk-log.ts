@@ -39,16 +39,16 @@ export async function* walkLog(
   let windowAt = from;
   const load = async (at: number, bytes: number): Promise<void> => {
     windowAt = at - (at % directBlockBytes);
-    const wanted = Math.min(Math.max(at - windowAt + bytes, pieceBytes), end - windowAt);
-    if (memory.length < wanted) {
+    const readBytes = Math.min(Math.max(at - windowAt + bytes, pieceBytes), end - windowAt);
+    if (memory.length < readBytes) {
       giveBack(memory);
-      memory = alignedPool.take(wholeBlocks(Math.max(wanted, pieceBytes)));
+      memory = alignedPool.take(wholeBlocks(Math.max(readBytes, pieceBytes)));
     }
-    const blocks = memory.subarray(0, wholeBlocks(wanted));
+    const blocks = memory.subarray(0, wholeBlocks(readBytes));
     const got = await file.read(blocks, windowAt, { isDirect: true });
-    window = memory.subarray(0, Math.min(got, wanted));
+    window = memory.subarray(0, Math.min(got, readBytes));
     // The file is shorter than it should be.
-    if (got < wanted) end = windowAt + got;
+    if (got < readBytes) end = windowAt + got;
   };
   try {
     let gapAt: number | undefined;
@@ -95,10 +95,10 @@ export async function* walkLog(
 function nextMagic(window: Buffer, from: number): number {
   let at = from;
   while (at + 4 <= window.length) {
-    const found = window.indexOf('PLRC', at, 'latin1');
-    if (found < 0) break;
-    if (found % recordAlignment === 0) return found;
-    at = found + 1;
+    const index = window.indexOf('PLRC', at, 'latin1');
+    if (index < 0) break;
+    if (index % recordAlignment === 0) return index;
+    at = index + 1;
   }
   return Math.max(from, window.length & ~(recordAlignment - 1));
 }

@@ -66,7 +66,7 @@ class Device implements MemoryDevice {
   private state: DeviceState = 'ok';
   private refilling: boolean;
   /** While it is full. */
-  private room = { leftBytes: 0, reserveBytes: 0 };
+  private space = { leftBytes: 0, reserveBytes: 0 };
 
   constructor(isRefilling: boolean) {
     this.refilling = isRefilling;
@@ -77,7 +77,7 @@ class Device implements MemoryDevice {
     reserveBytes: number = storageNodeSettings.reserveBytes.default,
   ): void {
     this.state = state;
-    this.room = { leftBytes: reserveBytes, reserveBytes };
+    this.space = { leftBytes: reserveBytes, reserveBytes };
   }
 
   damageRow(key: RowKey): boolean {
@@ -100,17 +100,17 @@ class Device implements MemoryDevice {
   }
 
   /** What it does not have it may have forgotten. */
-  private checkWhole(): void {
+  private checkNotRefilling(): void {
     if (this.refilling) throw refilling();
   }
 
   private admit(bytes: number, writeClass: WriteClass): void {
-    this.room = this.roomAfter(bytes, writeClass);
+    this.space = this.spaceAfter(bytes, writeClass);
   }
 
-  private roomAfter(bytes: number, writeClass: WriteClass) {
-    if (this.state === 'ok') return this.room;
-    const after = { ...this.room, leftBytes: this.room.leftBytes - bytes };
+  private spaceAfter(bytes: number, writeClass: WriteClass) {
+    if (this.state === 'ok') return this.space;
+    const after = { ...this.space, leftBytes: this.space.leftBytes - bytes };
     if (this.state !== 'full' || !isAdmitted(writeClass, after)) throw refusalOf(this.state);
     return after;
   }
@@ -118,7 +118,7 @@ class Device implements MemoryDevice {
   async readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined> {
     checkRowKey(key);
     this.checkReadable();
-    this.checkWhole();
+    this.checkNotRefilling();
     this.checkRowFence(key.fence);
     const register = this.rows.find(key);
     if (register?.row === undefined) return undefined;
@@ -165,7 +165,7 @@ class Device implements MemoryDevice {
     checkRowKey(key);
     checkVersion(ballot);
     this.admit(0, 'deletion');
-    this.checkWhole();
+    this.checkNotRefilling();
     this.checkRowFence(key.fence);
     const register = this.rows.ensure(key);
     if (register.corrupt) throw rowCorrupt(key, 'damaged');
@@ -179,7 +179,7 @@ class Device implements MemoryDevice {
   async scanRows(request: ScanRequest): Promise<ScanPage> {
     checkScan(request);
     this.checkReadable();
-    this.checkWhole();
+    this.checkNotRefilling();
     this.checkRowFence(request.fence);
     return this.rows.scan(request);
   }
@@ -192,7 +192,7 @@ class Device implements MemoryDevice {
   ): Promise<Aggregate> {
     checkPartition(table, partition, hash);
     this.checkReadable();
-    this.checkWhole();
+    this.checkNotRefilling();
     this.checkRowFence(fence);
     return this.rows.aggregate(table, partition);
   }
@@ -201,14 +201,14 @@ class Device implements MemoryDevice {
     checkBlobWrite(key, options);
     checkBlobLength(totalLength(chunks));
     this.admit(totalLength(chunks), classOfBlob(options));
-    if (options.fence !== undefined) this.checkWhole();
+    if (options.fence !== undefined) this.checkNotRefilling();
     this.blobs.put(key, Buffer.concat(chunks), options);
   }
 
   async openBlob(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter> {
     checkBlobWrite(key, options);
-    this.roomAfter(options.lengthHint ?? 0, classOfBlob(options));
-    if (options.fence !== undefined) this.checkWhole();
+    this.spaceAfter(options.lengthHint ?? 0, classOfBlob(options));
+    if (options.fence !== undefined) this.checkNotRefilling();
     this.blobs.checkFence(options);
     return new MemoryBlobWriter((content) => {
       this.admit(content.length, classOfBlob(options));
@@ -220,7 +220,7 @@ class Device implements MemoryDevice {
     checkBlobRead(key, offset, length);
     this.checkReadable();
     if (this.blobs.stat(key) === undefined) {
-      this.checkWhole();
+      this.checkNotRefilling();
       throw blobMissing(key);
     }
     return this.blobs.get(key).subarray(offset, offset + length);
@@ -230,15 +230,15 @@ class Device implements MemoryDevice {
     checkBlobKey(key);
     this.checkReadable();
     const info = this.blobs.stat(key);
-    if (info === undefined) this.checkWhole();
+    if (info === undefined) this.checkNotRefilling();
     return info;
   }
 
   async deleteBlob(key: BlobKey): Promise<void> {
     checkBlobKey(key);
     this.admit(0, 'deletion');
-    const leftBytes = this.room.leftBytes + (this.blobs.stat(key)?.length ?? 0);
-    this.room.leftBytes = Math.min(leftBytes, this.room.reserveBytes);
+    const leftBytes = this.space.leftBytes + (this.blobs.stat(key)?.length ?? 0);
+    this.space.leftBytes = Math.min(leftBytes, this.space.reserveBytes);
     this.blobs.delete(key);
   }
 
@@ -275,7 +275,7 @@ class Device implements MemoryDevice {
     checkSurvey(request);
     this.checkReadable();
     if (request.what === 'refilled') this.refilling = false;
-    if (request.what === 'feed') this.checkWhole();
+    if (request.what === 'feed') this.checkNotRefilling();
     return surveyOf(this.rows, this.blobs, request);
   }
 }

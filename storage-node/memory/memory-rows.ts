@@ -40,17 +40,17 @@ export class MemoryRows {
 
   private partitionOf({ table, partition, hash }: PartitionName): Partition {
     const name = `${table}/${partition}`;
-    let found = this.partitions.get(name);
-    if (found === undefined) {
-      found = {
+    let entry = this.partitions.get(name);
+    if (entry === undefined) {
+      entry = {
         name: { table, partition, hash },
         sorts: new SortedNames(),
         registers: new Map(),
         sums: emptySums(),
       };
-      this.partitions.set(name, found);
+      this.partitions.set(name, entry);
     }
-    return found;
+    return entry;
   }
 
   find(key: RowKey): Register | undefined {
@@ -59,12 +59,12 @@ export class MemoryRows {
 
   ensure(key: RowKey): Register {
     const { registers } = this.partitionOf(key);
-    let found = registers.get(key.sort);
-    if (found === undefined) {
-      found = { row: undefined, promised: undefined, corrupt: false };
-      registers.set(key.sort, found);
+    let register = registers.get(key.sort);
+    if (register === undefined) {
+      register = { row: undefined, promised: undefined, corrupt: false };
+      registers.set(key.sort, register);
     }
-    return found;
+    return register;
   }
 
   replace(key: RowKey, register: Register, write: RowWrite): void {
@@ -122,10 +122,10 @@ export class MemoryRows {
     partition: string,
     after?: string,
   ): Generator<SurveyedVersion, void, undefined> {
-    const found = this.partitions.get(`${table}/${partition}`);
-    if (found === undefined) return;
-    for (const sort of found.sorts.walk(after === undefined ? {} : { from: after })) {
-      const row = found.registers.get(sort)?.row;
+    const entry = this.partitions.get(`${table}/${partition}`);
+    if (entry === undefined) return;
+    for (const sort of entry.sorts.walk(after === undefined ? {} : { from: after })) {
+      const row = entry.registers.get(sort)?.row;
       if (row === undefined) continue;
       const { version, deleted } = row;
       yield deleted ? { sort, version, deleted } : { sort, version };

@@ -13,7 +13,7 @@ import { bucketOf, DigestTable, shareOf } from '../survey.ts';
 import type { MemoryBlobs } from './memory-blobs.ts';
 import type { MemoryRows } from './memory-rows.ts';
 
-type Asked<What extends SurveyRequest['what']> = Extract<SurveyRequest, { what: What }>;
+type RequestOf<What extends SurveyRequest['what']> = Extract<SurveyRequest, { what: What }>;
 
 export function surveyOf(
   rows: MemoryRows,
@@ -46,11 +46,11 @@ export function surveyOf(
       rows.feed.stop();
       return emptySurvey;
     case 'forget':
-      return { ...emptySurvey, records: forget(rows, blobs, request) };
+      return { ...emptySurvey, records: purge(rows, blobs, request) };
   }
 }
 
-function forget(rows: MemoryRows, blobs: MemoryBlobs, request: Asked<'forget'>): number {
+function purge(rows: MemoryRows, blobs: MemoryBlobs, request: RequestOf<'forget'>): number {
   let records = 0;
   for (const { key, version } of request.rows) {
     const register = rows.find(key);
@@ -66,7 +66,7 @@ function forget(rows: MemoryRows, blobs: MemoryBlobs, request: Asked<'forget'>):
   return records;
 }
 
-function digestsOf(rows: MemoryRows, blobs: MemoryBlobs, request: Asked<'digests'>): Buffer {
+function digestsOf(rows: MemoryRows, blobs: MemoryBlobs, request: RequestOf<'digests'>): Buffer {
   const { power, first, count, within } = request;
   const table = new DigestTable(first, count, within === undefined ? 2 : 1);
   if (within !== undefined) {
@@ -79,41 +79,41 @@ function digestsOf(rows: MemoryRows, blobs: MemoryBlobs, request: Asked<'digests
   return table.bytes;
 }
 
-function partitionsOf(rows: MemoryRows, request: Asked<'partitions'>): SurveyReply {
+function partitionsOf(rows: MemoryRows, request: RequestOf<'partitions'>): SurveyReply {
   const { from, until, after, limit } = request;
   const orderOf = (name: { hash: number; table: string; partition: string }) =>
     `${name.hash.toString(16).padStart(8, '0')}${name.table}\0${name.partition.length.toString(16).padStart(4, '0')}${name.partition}`;
-  const found = rows
+  const matching = rows
     .names()
     .filter(({ hash }) => hash >= from && hash < until)
     .map((name) => ({ name, order: orderOf(name) }))
     .filter(({ order }) => after === undefined || compareUtf8(order, orderOf(after)) > 0)
     .sort((a, b) => compareUtf8(a.order, b.order));
-  const partitions = found.slice(0, limit).map(({ name: { table, partition, hash } }) => ({
+  const partitions = matching.slice(0, limit).map(({ name: { table, partition, hash } }) => ({
     table,
     partition,
     hash,
     aggregate: rows.aggregate(table, partition),
   }));
-  return found.length > limit
-    ? { ...emptySurvey, partitions, next: found[limit - 1]?.order ?? '' }
+  return matching.length > limit
+    ? { ...emptySurvey, partitions, next: matching[limit - 1]?.order ?? '' }
     : { ...emptySurvey, partitions };
 }
 
-function versionsOf(rows: MemoryRows, request: Asked<'versions'>): SurveyReply {
+function versionsOf(rows: MemoryRows, request: RequestOf<'versions'>): SurveyReply {
   const { of, after, limit, power = 0, buckets, contentBytesMax } = request;
-  const wanted = buckets === undefined ? undefined : new Set(buckets);
+  const selected = buckets === undefined ? undefined : new Set(buckets);
   const bytesMax = contentBytesMax ?? Number.POSITIVE_INFINITY;
   const versions: SurveyedVersion[] = [];
   let bytes = 0;
-  for (const found of rows.versions(of.table, of.partition, after)) {
-    if (wanted !== undefined && !wanted.has(bucketOf(found.sort, power))) continue;
+  for (const entry of rows.versions(of.table, of.partition, after)) {
+    if (selected !== undefined && !selected.has(bucketOf(entry.sort, power))) continue;
     if (versions.length === limit || bytes >= bytesMax)
       return { ...emptySurvey, versions, bytes, next: versions.at(-1)?.sort ?? '' };
-    const register = rows.find({ ...of, sort: found.sort });
+    const register = rows.find({ ...of, sort: entry.sort });
     const row = contentBytesMax !== undefined && register?.corrupt === false && register.row;
-    versions.push(row ? { ...found, row } : found);
-    bytes += rows.lengthOf(of.table, of.partition, found.sort);
+    versions.push(row ? { ...entry, row } : entry);
+    bytes += rows.lengthOf(of.table, of.partition, entry.sort);
   }
   return { ...emptySurvey, versions, bytes };
 }

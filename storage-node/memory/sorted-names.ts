@@ -28,22 +28,22 @@ export class SortedNames {
       this.blocks.push([name]);
       return;
     }
-    const place = firstAtOrAfter(block, name);
-    if (block[place] === name) return;
-    block.splice(place, 0, name);
+    const index = firstAtOrAfter(block, name);
+    if (block[index] === name) return;
+    block.splice(index, 0, name);
     // Names that come in order leave full blocks behind, not halves.
-    const isLast = place === block.length - 1 && at === this.blocks.length - 1;
+    const isLast = index === block.length - 1 && at === this.blocks.length - 1;
     if (block.length > blockMax)
-      this.blocks.splice(at + 1, 0, block.splice(isLast ? place : blockMax >>> 1));
+      this.blocks.splice(at + 1, 0, block.splice(isLast ? index : blockMax >>> 1));
   }
 
   delete(name: string): void {
     const at = this.blockAfter(name) - 1;
     const block = this.blocks[at];
     if (block === undefined) return;
-    const place = firstAtOrAfter(block, name);
-    if (block[place] !== name) return;
-    block.splice(place, 1);
+    const index = firstAtOrAfter(block, name);
+    if (block[index] !== name) return;
+    block.splice(index, 1);
     if (block.length === 0) this.blocks.splice(at, 1);
   }
 
@@ -53,13 +53,13 @@ export class SortedNames {
     const step = reverse ? -1 : 1;
     let at = this.startOf(from, reverse);
     for (let block = this.blocks[at]; block !== undefined; block = this.blocks[at]) {
-      let place = from === undefined ? 0 : firstAtOrAfter(block, from);
-      if (reverse && from === undefined) place = block.length - 1;
-      else if (reverse && block[place] !== from) place -= 1;
-      for (let name = block[place]; name !== undefined; name = block[place]) {
+      let index = from === undefined ? 0 : firstAtOrAfter(block, from);
+      if (reverse && from === undefined) index = block.length - 1;
+      else if (reverse && block[index] !== from) index -= 1;
+      for (let name = block[index]; name !== undefined; name = block[index]) {
         if (until !== undefined && compareUtf8(name, until) * step >= 0) return;
         if (inclusive || name !== from) yield name;
-        place += step;
+        index += step;
       }
       at += step;
     }

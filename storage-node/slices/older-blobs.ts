@@ -12,9 +12,9 @@ export function withOlderBlobs(store: DeviceService, first: DeviceService): Devi
     statBlob: async (key) => (await store.statBlob(key)) ?? (await first.statBlob(key)),
     deleteBlob: async (key) => {
       // A store that is being refilled cannot say what it lacks, but accepts deletions.
-      const [found] = await Promise.allSettled([store.statBlob(key)]);
+      const [stat] = await Promise.allSettled([store.statBlob(key)]);
       await store.deleteBlob(key);
-      if (found.status === 'rejected' || found.value === undefined) await first.deleteBlob(key);
+      if (stat.status === 'rejected' || stat.value === undefined) await first.deleteBlob(key);
     },
   };
   return {

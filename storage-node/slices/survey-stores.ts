@@ -14,7 +14,7 @@ import { addLanes } from '../digest.ts';
 import { partitionPrefix } from '../index/keys.ts';
 import { checkSurvey } from '../survey.ts';
 
-type Asked<What extends SurveyRequest['what']> = Extract<SurveyRequest, { what: What }>;
+type RequestOf<What extends SurveyRequest['what']> = Extract<SurveyRequest, { what: What }>;
 
 /** By ascending number. */
 type Stores = ReadonlyMap<number, DeviceService>;
@@ -115,7 +115,7 @@ function remaining(stores: Stores, cursor: string | undefined) {
 
 async function listQuarantined(
   stores: Stores,
-  { what, after, limit }: Asked<'quarantined'>,
+  { what, after, limit }: RequestOf<'quarantined'>,
 ): Promise<SurveyReply> {
   const quarantined: Quarantined[] = [];
   for (const { number, store, from } of remaining(stores, after)) {
@@ -129,7 +129,7 @@ async function listQuarantined(
 
 async function scrub(
   stores: Stores,
-  { what, after, bytesMax }: Asked<'scrub'>,
+  { what, after, bytesMax }: RequestOf<'scrub'>,
 ): Promise<SurveyReply> {
   const [current, following] = remaining(stores, after);
   if (current === undefined) return emptySurvey;
@@ -142,7 +142,7 @@ async function scrub(
  * A row's changes are all in one store's feed, so they stay in order. Each store gets an equal share of the page, and those with more
  * changes get what the others leave.
  */
-async function readFeeds(stores: Stores, request: Asked<'feed'>): Promise<SurveyReply> {
+async function readFeeds(stores: Stores, request: RequestOf<'feed'>): Promise<SurveyReply> {
   const partsOf = (cursor: string) =>
     new Map(cursor.split('|').map((part) => [parseCursor(part).store, parseCursor(part).after]));
   const [afters, trims] = [partsOf(request.after), partsOf(request.trim)];

@@ -18,10 +18,10 @@ export interface StoreName {
   readonly store: number;
 }
 
-type FolderPlace = StoreName &
+type StoreFolder = StoreName &
   Pick<OpenDeviceOptions, 'folder' | 'deviceId' | 'clusterId' | 'mark' | 'newMark' | 'replaced'>;
 
-export type StorePlace = FolderPlace & OpeningWatch;
+export type StorePlace = StoreFolder & OpeningWatch;
 
 /** The main thread's hold on one device in all workers, from `announce` to `retire`. A device that is opened again gets a new one. */
 export interface DeviceStores {
@@ -31,7 +31,7 @@ export interface DeviceStores {
   /** For store 0, which the main thread opens itself and then hands to `adopt`. */
   readonly watch: OpeningWatch;
   adopt(first: DeviceStore): void;
-  open(place: FolderPlace): Promise<DeviceService>;
+  open(spec: StoreFolder): Promise<DeviceService>;
   close(store: number): Promise<void>;
   /** The stores are open: every view begins to serve. */
   share(map: SliceMap, record: (slice: number) => Promise<void>): Promise<void>;
@@ -73,19 +73,19 @@ export class WorkerStores {
   private readonly offered = new Map<number, Offered>();
   private lastGeneration = 0;
 
-  constructor(threads: ThreadCalls, openStore: (place: StorePlace) => Promise<DeviceStore>) {
+  constructor(threads: ThreadCalls, openStore: (spec: StorePlace) => Promise<DeviceStore>) {
     this.threads = threads;
     serveStores(threads, (handle) => this.local(handle));
-    threads.offer('open store', async (generation: number, place: FolderPlace) => {
+    threads.offer('open store', async (generation: number, spec: StoreFolder) => {
       const first = this.store(generation, 0);
-      const store = await openStore({ ...place, ...this.watch(generation, place.store) });
+      const store = await openStore({ ...spec, ...this.watch(generation, spec.store) });
       const service = withOlderBlobs(store, first);
-      this.opened.set(handleOf(generation, place.store), { service, store });
+      this.opened.set(handleOf(generation, spec.store), { service, store });
     });
     threads.offer('close store', (generation: number, store: number) => {
-      const found = this.opened.get(handleOf(generation, store));
+      const entry = this.opened.get(handleOf(generation, store));
       if (!this.announced.has(generation)) this.opened.delete(handleOf(generation, store));
-      return found?.store.close();
+      return entry?.store.close();
     });
     threads.offer('record slice', (generation: number, slice: number) =>
       (this.offered.get(generation)?.record ?? closed)(slice),
@@ -111,19 +111,19 @@ export class WorkerStores {
       replays.clear();
     });
     threads.offer('refuse device', (generation: number, code: string, message: string) => {
-      const found = this.announced.get(generation);
-      found?.view.refuse(new Failure('unreachable', code, message));
-      found?.replays.clear();
+      const entry = this.announced.get(generation);
+      entry?.view.refuse(new Failure('unreachable', code, message));
+      entry?.replays.clear();
     });
     threads.offer('replays of device', (generation: number) => [
       ...(this.announced.get(generation)?.replays.values() ?? []),
     ]);
     threads.offer('retire device', (generation: number) => {
-      const found = this.announced.get(generation);
+      const entry = this.announced.get(generation);
       this.announced.delete(generation);
       this.offered.delete(generation);
-      found?.view.refuse(refusalOf('closed'));
-      found?.stop.abort();
+      entry?.view.refuse(refusalOf('closed'));
+      entry?.stop.abort();
     });
   }
 
@@ -133,35 +133,35 @@ export class WorkerStores {
     const generation = ++this.lastGeneration;
     const offered: Offered = { explain };
     this.offered.set(generation, offered);
-    const tellAll = async (name: string, ...values: unknown[]) => {
+    const broadcast = async (name: string, ...values: unknown[]) => {
       await threads.callAll(name, [generation, ...values]);
     };
-    await tellAll('announce device', device);
+    await broadcast('announce device', device);
     return {
       workers: threads.count,
       view: this.partOf(generation).view.service,
       watch: this.watch(generation, 0),
       adopt: (store) => void this.opened.set(handleOf(generation, 0), { service: store, store }),
-      open: async (place) => {
-        await threads.call(place.store % threads.count, 'open store', [generation, place]);
-        return this.store(generation, place.store);
+      open: async (spec) => {
+        await threads.call(spec.store % threads.count, 'open store', [generation, spec]);
+        return this.store(generation, spec.store);
       },
       close: (store) => threads.call(store % threads.count, 'close store', [generation, store]),
       share: (map, record) => {
         offered.record = record;
-        return tellAll('share device', map);
+        return broadcast('share device', map);
       },
-      refuse: ({ code, message }) => tellAll('refuse device', code, message),
+      refuse: ({ code, message }) => broadcast('refuse device', code, message),
       progress: async () =>
         sumOf((await threads.callAll<ReplayProgress[]>('replays of device', [generation])).flat()),
-      retire: () => tellAll('retire device'),
+      retire: () => broadcast('retire device'),
     };
   }
 
   private partOf(generation: number): Announced {
-    const found = this.announced.get(generation);
-    if (found === undefined) throw refusalOf('closed');
-    return found;
+    const entry = this.announced.get(generation);
+    if (entry === undefined) throw refusalOf('closed');
+    return entry;
   }
 
   private watch(generation: number, store: number): OpeningWatch {
@@ -178,9 +178,9 @@ export class WorkerStores {
   }
 
   private local(handle: number): DeviceService {
-    const found = this.opened.get(handle);
-    if (found === undefined) throw refusalOf('closed');
-    return found.service;
+    const entry = this.opened.get(handle);
+    if (entry === undefined) throw refusalOf('closed');
+    return entry.service;
   }
 }
 

@@ -218,24 +218,24 @@ export class Compaction {
 
   private copyIfLive(
     walk: Walk,
-    found: Extract<Found, { kind: 'record' }>,
+    record: Extract<Found, { kind: 'record' }>,
   ): Promise<void> | undefined {
     const { rows, blobs, fences, forgetting, committer } = this.options;
-    const { head, offset } = found;
-    const place = { file: walk.file.number, offset };
+    const { head, offset } = record;
+    const position = { file: walk.file.number, offset };
     switch (head.type) {
       case recordTypes.accept:
-        return rows.copy(namedOf(head).key, place, partsOf(found));
+        return rows.copy(namedOf(head).key, position, partsOf(record));
       case recordTypes.promise:
-        return rows.copyPromise(namedOf(head).key, place);
+        return rows.copyPromise(namedOf(head).key, position);
       case recordTypes.blobInline:
       case recordTypes.blobFile:
-        return blobs.copy(blobKeyOf(head), place, partsOf(found).body);
+        return blobs.copy(blobKeyOf(head), position, partsOf(record).body);
       case recordTypes.blobDelete:
         walk.tombstones += head.length;
         return walk.isOldest ? undefined : blobs.copyTombstone(blobKeyOf(head));
       case recordTypes.fence:
-        return fences.copy(head.partition, place, committer);
+        return fences.copy(head.partition, position, committer);
       case recordTypes.rowForget:
         walk.tombstones += head.length;
         return walk.isOldest ? undefined : forgetting.carry(namedOf(head), head);
@@ -253,8 +253,8 @@ export class Compaction {
     // Invariant: a file is removed only when nothing refers to it. A change that was refused after all, or a record
     // that cannot be read, shows here.
     // A tombstone that cannot be read is missed by the next index that is rebuilt, unless the file is there to show the gap.
-    const lacksTombstones = !walk.isOldest && (stats?.tombstones ?? 0) > walk.tombstones;
-    if (stats !== undefined && (stats.live > stats.tombstones || lacksTombstones)) {
+    const missesTombstones = !walk.isOldest && (stats?.tombstones ?? 0) > walk.tombstones;
+    if (stats !== undefined && (stats.live > stats.tombstones || missesTombstones)) {
       this.stuck.set(number, this.whyStuck(number));
       logger.error({ file: number, live: stats.live }, 'a log file cannot be compacted');
       return;

@@ -69,7 +69,7 @@ export interface DeviceStore extends DeviceService {
 }
 
 /** So long a write waits on a full device that has something to compact. */
-const roomWaitMsMax = 2000;
+const spaceWaitMsMax = 2000;
 
 /** While clients are served, upkeep rests so much longer, as long as what is dead takes at most this share of the free space. */
 const servingPatience = 3;
@@ -88,7 +88,7 @@ export class DiskDevice implements DeviceStore {
   private readonly parts: DeviceParts;
   private readonly settings: StorageNodeSettings;
   private readonly clock: Clock;
-  private makingRoom: Promise<StepOutcome> | undefined;
+  private reclaiming: Promise<StepOutcome> | undefined;
   private readonly workers: RunningWorker[];
   private readonly metrics: Metrics;
   private readonly turns: Turns;
@@ -179,7 +179,7 @@ export class DiskDevice implements DeviceStore {
   private async admit(bytes: number, writeClass: WriteClass, holdBytes = 0): Promise<void> {
     const { space } = this.parts;
     const { clock } = this;
-    for (const untilMs = clock.monotonicMs() + roomWaitMsMax; ; ) {
+    for (const untilMs = clock.monotonicMs() + spaceWaitMsMax; ; ) {
       try {
         await space.ensureOpen(bytes, writeClass, holdBytes);
         return;
@@ -188,17 +188,17 @@ export class DiskDevice implements DeviceStore {
         if (!isFull || clock.monotonicMs() >= untilMs) throw error;
         // What is dead makes room yet: a write that waits for it is better than one refused.
         // That it failed is told by the worker, which does the same; this write met a full disk.
-        if ((await this.makeRoom().catch(() => 'idle')) !== 'busy') throw error;
+        if ((await this.reclaim().catch(() => 'idle')) !== 'busy') throw error;
       }
     }
   }
 
   /** One step of compaction for all who wait. */
-  private makeRoom(): Promise<StepOutcome> {
-    this.makingRoom ??= this.parts.compaction.step().finally(() => {
-      this.makingRoom = undefined;
+  private reclaim(): Promise<StepOutcome> {
+    this.reclaiming ??= this.parts.compaction.step().finally(() => {
+      this.reclaiming = undefined;
     });
-    return this.makingRoom;
+    return this.reclaiming;
   }
 
   /** Throws when files of the device are lost. */
@@ -231,9 +231,9 @@ export class DiskDevice implements DeviceStore {
     space.charge(bytes);
     pacer.beginWrite();
     try {
-      const hasForgotten = refill.active;
+      const isRefilling = refill.active;
       const outcome = await rows.accept(write);
-      return hasForgotten && outcome.outcome === 'ok' ? { ...outcome, refilling: true } : outcome;
+      return isRefilling && outcome.outcome === 'ok' ? { ...outcome, refilling: true } : outcome;
     } catch (error) {
       throw asDeviceFailure(error);
     } finally {

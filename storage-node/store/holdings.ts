@@ -114,18 +114,18 @@ export class BlobChange implements Effect {
     return this.step.after;
   }
 
-  stage(batch: Map<string, string | undefined>, place: LogPosition): void {
+  stage(batch: Map<string, string | undefined>, position: LogPosition): void {
     const { before, after, recordLength } = this.step;
     const { ledger } = this.holdings.parts;
     if (after !== undefined && recordLength > 0) {
-      after.file = place.file;
-      after.offset = place.offset;
+      after.file = position.file;
+      after.offset = position.offset;
     }
     if (before !== undefined) ledger.dropLive(before, before.recordLength);
     if (after !== undefined) ledger.addLive(after, after.recordLength);
     else {
-      ledger.addLive(place, recordLength);
-      ledger.statsOf(place.file).tombstones += recordLength;
+      ledger.addLive(position, recordLength);
+      ledger.statsOf(position.file).tombstones += recordLength;
     }
     const { counters } = ledger;
     counters.blobs += Number(after !== undefined) - Number(before !== undefined);

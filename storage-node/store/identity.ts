@@ -118,9 +118,9 @@ export function raiseFormat(disk: Disk, folder: string, raised: DeviceIdentity):
   raising.set(disk, locks);
   return locks.within(folder, async () => {
     // An unmounted disk leaves an empty folder, which must not get this identity.
-    const found = await findOwn(disk, folder, raised);
-    if (found === undefined) throw refusalOf('failed');
-    if (found.format < raised.format) await writeIdentity(disk, folder, raised);
+    const stored = await findOwn(disk, folder, raised);
+    if (stored === undefined) throw refusalOf('failed');
+    if (stored.format < raised.format) await writeIdentity(disk, folder, raised);
     // An earlier attempt may have failed after its rename.
     else await disk.syncDirectory(folder);
   });
@@ -142,8 +142,8 @@ async function findOwn(
 ): Promise<DeviceIdentity | undefined> {
   const path = joinPath(folder, 'device.json');
   if (!(await disk.exists(path))) return undefined;
-  const found = parseIdentity(path, await readWhole(disk, path, 64 * 1024));
-  return found.device === own.device && found.mark === own.mark ? found : undefined;
+  const stored = parseIdentity(path, await readWhole(disk, path, 64 * 1024));
+  return stored.device === own.device && stored.mark === own.mark ? stored : undefined;
 }
 
 function refuseOther(path: string, what: string, found: string, expected?: string): void {

@@ -74,16 +74,16 @@ export class Ledger {
   }
 
   /** The record there is referred to. */
-  addLive(place: LogPosition, bytes: number): void {
-    this.statsOf(place.file).live += bytes;
-    this.dead.delete(place);
+  addLive(position: LogPosition, bytes: number): void {
+    this.statsOf(position.file).live += bytes;
+    this.dead.delete(position);
   }
 
   /** Files that are gone already have nothing to be taken off. */
-  dropLive(place: LogPosition, bytes: number): void {
-    if (this.find(place.file) === undefined) return;
-    this.statsOf(place.file).live -= bytes;
-    this.dead.add(place);
+  dropLive(position: LogPosition, bytes: number): void {
+    if (this.find(position.file) === undefined) return;
+    this.statsOf(position.file).live -= bytes;
+    this.dead.add(position);
   }
 
   /** All of it was recounted, but for the tombstones. */

@@ -44,8 +44,8 @@ function readClean(text: string, batch: number): Clean | undefined {
 /** Undefined for an index of an earlier release. */
 export async function findNextSlot(index: IndexStore): Promise<number | undefined> {
   const range = { from: nextSlotKey, until: nextSlotKey, throughUntil: true, limit: 1 };
-  const found = Number((await index.scan(range)).entries[0]?.[1]);
-  return Number.isSafeInteger(found) && found > 0 ? found : undefined;
+  const stored = Number((await index.scan(range)).entries[0]?.[1]);
+  return Number.isSafeInteger(stored) && stored > 0 ? stored : undefined;
 }
 
 export async function openSlots(

@@ -168,9 +168,9 @@ class Aggregates {
   async compare(prefix: string, sums: Sums): Promise<void> {
     if (prefix === '') return;
     const name = aggregateKey(prefix);
-    const found = await this.skipTo(name);
+    const stored = await this.skipTo(name);
     const text = encodeAggregate(sums);
-    if (found !== text) await this.change(name, text);
+    if (stored !== text) await this.change(name, text);
   }
 
   /** What is left has no rows any more. */
@@ -182,12 +182,12 @@ class Aggregates {
     for (;;) {
       this.next ??= await this.entries.next();
       if (this.next.done === true) return undefined;
-      const [found, text] = this.next.value;
-      const order = name === undefined ? -1 : compareUtf8(found, name);
+      const [key, text] = this.next.value;
+      const order = name === undefined ? -1 : compareUtf8(key, name);
       if (order > 0) return undefined;
       this.next = undefined;
       if (order === 0) return text;
-      await this.change(found, undefined);
+      await this.change(key, undefined);
     }
   }
 }

@@ -57,11 +57,14 @@ export interface Recovered {
   readonly records: number;
 }
 
-type FoundEntry = Extract<Found, { kind: 'record' }>;
+type WalkedRecord = Extract<Found, { kind: 'record' }>;
 
 /** Meta and body of a found record, as far as their checksums hold. */
-export function partsOf(found: FoundEntry): { meta: Buffer | undefined; body: Buffer | undefined } {
-  const { head, bytes } = found;
+export function partsOf(record: WalkedRecord): {
+  meta: Buffer | undefined;
+  body: Buffer | undefined;
+} {
+  const { head, bytes } = record;
   const bodyAt = head.headBytes + head.metaLength;
   const meta = bytes.subarray(head.headBytes, bodyAt);
   const body = bytes.subarray(bodyAt, bodyAt + head.bodyLength);
@@ -107,7 +110,7 @@ export async function recover(options: RecoveryOptions, from: LogPosition): Prom
   return { end, records };
 }
 
-function checkWanted({ signal }: RecoveryOptions): void {
+function checkNotAborted({ signal }: RecoveryOptions): void {
   if (signal?.aborted === true) throw refusalOf('closed');
 }
 
@@ -130,13 +133,13 @@ async function endOfLast(
   let gapAt: number | undefined;
   /** First failure in the newest group seen so far. */
   let failedAt: number | undefined;
-  for await (const found of walkLog(file.file, range, options.seed)) {
-    checkWanted(options);
-    if (found.kind === 'gap') {
-      gapAt = found.offset;
+  for await (const entry of walkLog(file.file, range, options.seed)) {
+    checkNotAborted(options);
+    if (entry.kind === 'gap') {
+      gapAt = entry.offset;
       continue;
     }
-    const { head, offset } = found;
+    const { head, offset } = entry;
     if (head.group > group) {
       failedAt = undefined;
       // What the gap swallowed is of this group only when this is not its first record.
@@ -144,7 +147,7 @@ async function endOfLast(
       group = head.group;
     } else if (gapAt !== undefined) failedAt ??= gapAt;
     gapAt = undefined;
-    const { meta, body } = partsOf(found);
+    const { meta, body } = partsOf(entry);
     end = offset + head.length;
     // Also when only its padding is missing: the next record would begin where no walk looks for one.
     if (meta === undefined || body === undefined || end > range.end) failedAt ??= offset;
@@ -188,9 +191,9 @@ async function replayFile(
   let [records, lastGroup, applied] = [0, range.group, range.from];
   const batch: (FoundRecord & { readonly offset: number })[] = [];
   const apply = async (offset: number) => {
-    const found = batch.splice(0);
-    const effects = await effectsOf(options.parts, found);
-    const replayed = found.flatMap(({ offset }, at) => {
+    const pending = batch.splice(0);
+    const effects = await effectsOf(options.parts, pending);
+    const replayed = pending.flatMap(({ offset }, at) => {
       const effect = effects[at];
       return effect === undefined ? [] : [{ effect, place: { file: file.number, offset } }];
     });
@@ -198,17 +201,17 @@ async function replayFile(
     applied = offset;
     range.onOffset(offset);
   };
-  for await (const found of walkLog(file.file, range, options.seed)) {
-    checkWanted(options);
-    if (found.kind === 'gap') {
-      if (found.offset + found.length === range.end && (await isZero(file, found))) continue;
-      const facts = { file: file.number, offset: found.offset, bytes: found.length };
+  for await (const entry of walkLog(file.file, range, options.seed)) {
+    checkNotAborted(options);
+    if (entry.kind === 'gap') {
+      if (entry.offset + entry.length === range.end && (await isZero(file, entry))) continue;
+      const facts = { file: file.number, offset: entry.offset, bytes: entry.length };
       options.logger.error(facts, 'part of the device log is unreadable');
       await options.onGap();
       continue;
     }
-    const { head, offset } = found;
-    const { meta, body } = partsOf(found);
+    const { head, offset } = entry;
+    const { meta, body } = partsOf(entry);
     if (head.type === recordTypes.blobFile && meta !== undefined)
       options.onSlot(decodeDescriptor(meta)?.slot ?? 0);
     // The walk reuses its memory.

@@ -53,27 +53,27 @@ export async function effectsOf(
   return await registers.parts.index.decide(
     'upkeep',
     () => [...registers.keysOfAll(rows), ...others],
-    () => records.map((found) => effectOf(parts, found)),
+    () => records.map((record) => effectOf(parts, record)),
   );
 }
 
-function effectOf(parts: ReplayParts, found: FoundRecord): Effect | undefined {
-  const { head } = found;
+function effectOf(parts: ReplayParts, record: FoundRecord): Effect | undefined {
+  const { head } = record;
   switch (head.type) {
     case recordTypes.accept:
-      return acceptOf(parts.registers, found);
+      return acceptOf(parts.registers, record);
     case recordTypes.promise:
       return promiseOf(parts.registers, head);
     case recordTypes.blobInline:
     case recordTypes.blobFile:
-      return blobOf(parts.holdings, found);
+      return blobOf(parts.holdings, record);
     case recordTypes.blobDelete:
       return parts.holdings.change(blobKeyOf(head), undefined, head.length);
     case recordTypes.fence:
       if (parts.fences.epochOf(head.partition) > head.bytes) return undefined;
       return parts.fences.change(head.partition, head.bytes);
     case recordTypes.rowForget:
-      return forgetOf(parts.registers, head);
+      return purgeOf(parts.registers, head);
     default:
       return undefined;
   }
@@ -88,10 +88,10 @@ export function blobKeyOf(head: RecordHead): { id: string; hash: number } {
   return { id: head.partition, hash: head.hash };
 }
 
-function acceptOf(registers: Registers, found: FoundRecord): Effect | undefined {
-  const named = namedOf(found.head);
+function acceptOf(registers: Registers, record: FoundRecord): Effect | undefined {
+  const named = namedOf(record.head);
   const { row: current, promise } = registers.current(named);
-  const row = rowStateOf(found);
+  const row = rowStateOf(record);
   if (current !== undefined) {
     const order = compareVersions(row.version, current.version);
     // Of two copies of one version the later is the one that compaction or a repair left, unless it went bad.
@@ -101,8 +101,8 @@ function acceptOf(registers: Registers, found: FoundRecord): Effect | undefined 
   return registers.change(named, { row, promise: overtaken ? undefined : promise }, 'row');
 }
 
-function rowStateOf(found: FoundRecord): RowState {
-  const { head, meta, bodyIsGood } = found;
+function rowStateOf(record: FoundRecord): RowState {
+  const { head, meta, bodyIsGood } = record;
   const metaIsLost = meta === undefined || (head.flags & flagMetaLost) !== 0;
   return {
     version: head.version,
@@ -121,13 +121,14 @@ function rowStateOf(found: FoundRecord): RowState {
   };
 }
 
-function forgetOf(registers: Registers, head: RecordHead): Effect {
+function purgeOf(registers: Registers, head: RecordHead): Effect {
   const named = namedOf(head);
   const { row, promise } = registers.current(named);
   const isOver = row !== undefined && compareVersions(row.version, head.version) <= 0;
   if (!isOver) return new ForgottenRecord(registers.parts.ledger, named.key);
-  const kept = promise !== undefined && promise.ballot.timeUs > head.bytes ? promise : undefined;
-  return registers.change(named, { row: undefined, promise: kept }, 'forget');
+  const remaining =
+    promise !== undefined && promise.ballot.timeUs > head.bytes ? promise : undefined;
+  return registers.change(named, { row: undefined, promise: remaining }, 'forget');
 }
 
 function promiseOf(registers: Registers, head: RecordHead): Effect | undefined {
@@ -142,8 +143,8 @@ function promiseOf(registers: Registers, head: RecordHead): Effect | undefined {
   return registers.change(named, { row: current.row, promise }, 'promise');
 }
 
-function blobOf(holdings: Holdings, found: FoundRecord): Effect | undefined {
-  const { head, meta, bodyIsGood } = found;
+function blobOf(holdings: Holdings, record: FoundRecord): Effect | undefined {
+  const { head, meta, bodyIsGood } = record;
   const key = blobKeyOf(head);
   const described = meta === undefined ? undefined : decodeDescriptor(meta);
   const lost = described === undefined || !bodyIsGood || (head.flags & flagLost) !== 0;

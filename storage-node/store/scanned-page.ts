@@ -56,8 +56,8 @@ export class ScannedPage {
     const row = this.rowBehind(sort, state);
     this.bytes += state?.metaLength ?? 0;
     const at = this.rows.length++;
-    const read = row.then((found) => {
-      this.rows[at] = found;
+    const read = row.then((loaded) => {
+      this.rows[at] = loaded;
     });
     // Its failure is met in `complete`, unless the scan has failed by then.
     read.catch(() => {});

@@ -83,7 +83,7 @@ export class Scrub {
     const at = Math.max(0, sections.indexOf(after?.charAt(0) ?? ''));
     const section = sections.charAt(at);
     if (after === undefined || section !== 'l') this.lastFile = undefined;
-    if (section === 'l') return this.readLog(placeOf(after), bytesMax);
+    if (section === 'l') return this.readLog(positionOf(after), bytesMax);
     if (section !== 'b' && !this.suspects.areThere) return emptySurvey;
     const { entries } = await this.parts.index.scan({
       from: after ?? section,
@@ -133,13 +133,13 @@ export class Scrub {
     let records = 0;
     let end = start;
     try {
-      for await (const found of walkLog(file.file, range, seed)) {
-        const length = found.kind === 'gap' ? found.length : found.head.length;
+      for await (const entry of walkLog(file.file, range, seed)) {
+        const length = entry.kind === 'gap' ? entry.length : entry.head.length;
         // The header of a dead record matters too: an index rebuild must be able to identify it.
-        if (found.kind === 'gap' || (!isDead(found.offset) && !isGood(found)))
-          await this.suspects.add({ file: number, offset: found.offset }, length);
+        if (entry.kind === 'gap' || (!isDead(entry.offset) && !isGood(entry)))
+          await this.suspects.add({ file: number, offset: entry.offset }, length);
         records += 1;
-        end = found.offset + length;
+        end = entry.offset + length;
         if (end - start < bytesMax) continue;
         return { ...emptySurvey, next: `l${number}/${end}`, records, bytes: end - start };
       }
@@ -175,7 +175,7 @@ export class Scrub {
   }
 
   /** For content that could not be read a moment ago, or by the pass over the log. */
-  private async readAgain(
+  private async recheck(
     verify: () => Promise<boolean>,
     quarantine: (() => Promise<void>) | undefined,
   ): Promise<boolean> {
@@ -207,14 +207,14 @@ export class Scrub {
   }
 
   private async ifSuspect(
-    place: LogPosition,
+    position: LogPosition,
     bytes: number,
     verify: () => Promise<boolean>,
     quarantine?: () => Promise<void>,
   ): Promise<Checked> {
-    if (!this.suspects.has(place)) return unread;
-    const good = await this.readAgain(verify, quarantine);
-    if (!good) this.suspects.foundBad(place.file);
+    if (!this.suspects.has(position)) return unread;
+    const good = await this.recheck(verify, quarantine);
+    if (!good) this.suspects.foundBad(position.file);
     return { bytes, good };
   }
 
@@ -241,12 +241,16 @@ export class Scrub {
     const quarantine = () => this.parts.blobs.quarantine(blobKeyOf(name), blob);
     if (blob.slot === 0 || this.suspects.has(blob))
       return this.ifSuspect(blob, blob.length, verify, quarantine);
-    const good = (await this.looksIntact(name, blob)) || (await this.readAgain(verify, quarantine));
+    const good =
+      (await this.passesQuickCheck(name, blob)) || (await this.recheck(verify, quarantine));
     return { bytes: blob.length, good };
   }
 
   /** One read of the file. What is wrong, and whether the blob still exists, is left to `isWhole`. */
-  private async looksIntact(name: string, { slot, length, table }: BlobState): Promise<boolean> {
+  private async passesQuickCheck(
+    name: string,
+    { slot, length, table }: BlobState,
+  ): Promise<boolean> {
     const header = encodeBlobHeader({ ...blobKeyOf(name), length, table });
     try {
       return await this.parts.slots.peek(slot, (file) => isIntact(file, { header, length, table }));
@@ -273,12 +277,12 @@ export class Scrub {
 }
 
 /** `l`, the file's number, and a slash with the place where the last record ended, if it was not the file's last. */
-function placeOf(cursor: string | undefined): LogPosition {
+function positionOf(cursor: string | undefined): LogPosition {
   const [, file = '0', offset = '0'] = /^l(\d+)(?:\/(\d+))?$/.exec(cursor ?? '') ?? [];
   return { file: Number(file), offset: Number(offset) };
 }
 
-function isGood(found: Extract<Found, { kind: 'record' }>): boolean {
-  const { meta, body } = partsOf(found);
+function isGood(entry: Extract<Found, { kind: 'record' }>): boolean {
+  const { meta, body } = partsOf(entry);
   return meta !== undefined && body !== undefined;
 }

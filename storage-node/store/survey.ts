@@ -31,7 +31,7 @@ import type { ListedRow, RowContents } from './rows/row-contents.ts';
 import { RowEntries, sumOfKey } from './rows/row-entry.ts';
 import type { Scrub } from './scrub.ts';
 
-type Asked<What extends SurveyRequest['what']> = Extract<SurveyRequest, { what: What }>;
+type RequestOf<What extends SurveyRequest['what']> = Extract<SurveyRequest, { what: What }>;
 
 export interface SurveyParts {
   readonly index: IndexStore;
@@ -100,7 +100,7 @@ export class Surveys {
     }
   }
 
-  private async digests(request: Asked<'digests'>): Promise<Buffer> {
+  private async digests(request: RequestOf<'digests'>): Promise<Buffer> {
     const { power, first, count, within } = request;
     const table = new DigestTable(first, count, within === undefined ? 2 : 1);
     if (within !== undefined) {
@@ -127,7 +127,7 @@ export class Surveys {
     return table.bytes;
   }
 
-  private async partitions(request: Asked<'partitions'>): Promise<SurveyReply> {
+  private async partitions(request: RequestOf<'partitions'>): Promise<SurveyReply> {
     const { after, limit } = request;
     const partitions: SurveyedPartition[] = [];
     const last = after && aggregateKey(partitionPrefix(after.table, after.partition, after.hash));
@@ -149,20 +149,20 @@ export class Surveys {
     return { ...emptySurvey, partitions, next: partitions.length === limit ? next : undefined };
   }
 
-  private async versions(request: Asked<'versions'>): Promise<SurveyReply> {
+  private async versions(request: RequestOf<'versions'>): Promise<SurveyReply> {
     const { of, after, limit, power = 0, buckets, contentBytesMax } = request;
-    const wanted = buckets === undefined ? undefined : new Set(buckets);
+    const selected = buckets === undefined ? undefined : new Set(buckets);
     const listed: ListedRow[] = [];
     let bytes = 0;
     const isFull = () =>
       listed.length >= limit || bytes >= (contentBytesMax ?? Number.POSITIVE_INFINITY);
     const entriesMax = contentBytesMax === undefined ? pageEntries : contentEntries;
-    const entries = wanted === undefined ? Math.min(entriesMax, pageFor(limit)) : entriesMax;
+    const entries = selected === undefined ? Math.min(entriesMax, pageFor(limit)) : entriesMax;
     const range = { of, after, entries };
-    await this.eachRow(range, (found) => {
-      if (wanted === undefined || wanted.has(bucketOf(found.sort, power))) {
-        listed.push(found);
-        bytes += found.state.metaLength + found.state.bodyLength;
+    await this.eachRow(range, (row) => {
+      if (selected === undefined || selected.has(bucketOf(row.sort, power))) {
+        listed.push(row);
+        bytes += row.state.metaLength + row.state.bodyLength;
       }
       return !isFull();
     });
@@ -177,7 +177,7 @@ export class Surveys {
     return { ...emptySurvey, versions: filled, bytes, next };
   }
 
-  private async quarantined({ after, limit }: Asked<'quarantined'>): Promise<SurveyReply> {
+  private async quarantined({ after, limit }: RequestOf<'quarantined'>): Promise<SurveyReply> {
     const from = quarantineKey(after ?? '');
     const range = { from, afterFrom: after !== undefined, until: 'r', limit };
     const { entries } = await this.parts.index.scan(range);
@@ -189,7 +189,7 @@ export class Surveys {
     return { ...emptySurvey, quarantined, next };
   }
 
-  private async fences({ after, limit }: Asked<'fences'>): Promise<SurveyReply> {
+  private async fences({ after, limit }: RequestOf<'fences'>): Promise<SurveyReply> {
     const from = fenceKey(after ?? '');
     const range = { from, afterFrom: after !== undefined, until: 'f', limit };
     const { entries } = await this.parts.index.scan(range);
@@ -207,7 +207,7 @@ export class Surveys {
   /** `take` ends it with false. */
   private async eachRow(
     { of: { table, partition, hash }, after, entries: limit }: RowsRange,
-    take: (found: ListedRow) => boolean,
+    take: (row: ListedRow) => boolean,
   ): Promise<void> {
     const prefix = partitionPrefix(table, partition, hash);
     const prefixSum = sumOfKey(prefix);

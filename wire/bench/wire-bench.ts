@@ -19,8 +19,8 @@ interface Way {
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'pileus-wire-bench-'));
-const wanted = process.argv[2] ?? '';
-const variants = (await variantsIn(folder)).filter(({ name }) => name.includes(wanted));
+const nameFilter = process.argv[2] ?? '';
+const variants = (await variantsIn(folder)).filter(({ name }) => name.includes(nameFilter));
 const ways = await Promise.all(variants.map(open));
 
 const body = systemRandom.bytes(4096);
@@ -82,7 +82,7 @@ rmSync(folder, { recursive: true });
 
 async function open(variant: Variant): Promise<Way> {
   const child = fork(join(import.meta.dirname, 'wire-node.ts'), [JSON.stringify(variant)]);
-  const address = (await told(child)) as Address;
+  const address = (await nextMessage(child)) as Address;
   const client = connectNode({ ...shared(variant), address, client: 'bench', log: silentLogger });
   return { name: variant.name, child, client };
 }
@@ -121,12 +121,12 @@ async function measure(
 }
 
 async function cpuOf(child: ChildProcess | undefined): Promise<number> {
-  return child === undefined ? 0 : Number(await told(child, true));
+  return child === undefined ? 0 : Number(await nextMessage(child, true));
 }
 
-function told(from: ChildProcess, ask = false): Promise<unknown> {
+function nextMessage(from: ChildProcess, sendsRequest = false): Promise<unknown> {
   return new Promise((resolve) => {
     from.once('message', resolve);
-    if (ask) from.send('cpu');
+    if (sendsRequest) from.send('cpu');
   });
 }

@@ -45,7 +45,7 @@ export class Asking {
           throw new Failure('bug', 'unexpected-frame', message);
         }
       }
-      throw gone();
+      throw unreachable();
     } catch (error) {
       throw this.failure(error, options.signal);
     } finally {
@@ -59,7 +59,7 @@ export class Asking {
     const frames = readFrames(stream);
     try {
       const { value: first } = await frames.next();
-      if (first === undefined) throw gone();
+      if (first === undefined) throw unreachable();
       if (first.kind === kinds.failure) throw failureOf(first.payload);
       if (first.kind !== kinds.answer) {
         const message = `Unexpected RPC frame from ${name}. Report this as a bug`;
@@ -81,7 +81,7 @@ export class Asking {
   }
 
   private begin(name: string, args: unknown, signal: AbortSignal | undefined) {
-    if (this.session.destroyed || this.session.closed) throw gone();
+    if (this.session.destroyed || this.session.closed) throw unreachable();
     const stream = this.session.request(
       { ':method': 'POST', ':path': `/${name}` },
       { endStream: false, ...(signal === undefined ? {} : { signal }) },
@@ -95,7 +95,7 @@ export class Asking {
   private failure(error: unknown, signal: AbortSignal | undefined): unknown {
     if (signal?.aborted === true && signal.reason !== undefined) return signal.reason;
     if (error instanceof Failure) return error;
-    return gone(error);
+    return unreachable(error);
   }
 
   close(): void {
@@ -103,7 +103,7 @@ export class Asking {
   }
 }
 
-function gone(cause?: unknown): Failure {
+function unreachable(cause?: unknown): Failure {
   const why = cause === undefined ? '' : `: ${messageOf(cause)}`;
   return new Failure('unreachable', 'host-unreachable', `The host cannot be reached${why}`, {
     cause,

@@ -56,7 +56,7 @@ async function answer(
   // Who lets go of a stream is told by its closing.
   stream.on('error', () => leave.abort());
   stream.respond({ ':status': 200 });
-  const say = (frame: Buffer) => {
+  const send = (frame: Buffer) => {
     if (!stream.destroyed && !stream.writableEnded) stream.write(frame);
   };
   let accepted = false;
@@ -89,17 +89,17 @@ async function answer(
     body.on('error', () => leave.abort());
     const result = await handler(parsed(first.payload), {
       signal: leave.signal,
-      tell: (news) => say(jsonFrame(kinds.news, news)),
+      tell: (news) => send(jsonFrame(kinds.news, news)),
       body,
       accept: (result) => {
         accepted = true;
-        say(jsonFrame(kinds.answer, result));
+        send(jsonFrame(kinds.answer, result));
       },
     });
-    if (!accepted) say(jsonFrame(kinds.answer, result));
+    if (!accepted) send(jsonFrame(kinds.answer, result));
     stream.end();
   } catch (error) {
-    say(failureFrame(error));
+    send(failureFrame(error));
     stream.end();
   }
 }

@@ -56,13 +56,13 @@ export class RemoteBlobWriter implements BlobWriter {
       if (unanswered === 0) onReleased?.();
     };
     for (const part of partsOf(chunks, this.settings.batchBytesMax)) {
-      await this.room();
+      await this.waitForWindow();
       await this.uploads.enter(part.length);
       unanswered += 1;
       this.sendPart(part, answered);
     }
     answered();
-    await this.room();
+    await this.waitForWindow();
   }
 
   async commit(): Promise<void> {
@@ -107,7 +107,7 @@ export class RemoteBlobWriter implements BlobWriter {
   }
 
   /** Waits until another part may go out. */
-  private async room(): Promise<void> {
+  private async waitForWindow(): Promise<void> {
     while (this.failure === undefined && this.unansweredBytes > this.unansweredBytesMax())
       await new Promise<void>((resolve) => {
         this.wake = resolve;

@@ -107,7 +107,7 @@ export class RemoteDevice implements DeviceService {
   }
 
   readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined> {
-    return this.ask(
+    return this.call(
       frameKind.row,
       (content, memory) => withLentBody(readRowReply(content).row, memory),
       (to) => {
@@ -121,7 +121,7 @@ export class RemoteDevice implements DeviceService {
   }
 
   acceptRow(write: RowWrite): Promise<AcceptOutcome> {
-    return this.ask(
+    return this.call(
       frameKind.accepted,
       (content) => acceptOutcome(readRowReply(content)),
       (to) => writeRowWrite(to, frameKind.acceptRow, write),
@@ -130,7 +130,7 @@ export class RemoteDevice implements DeviceService {
   }
 
   prepareRow(key: RowKey, ballot: Version): Promise<PrepareOutcome> {
-    return this.ask(
+    return this.call(
       frameKind.prepared,
       (content) => prepareOutcome(readRowReply(content)),
       (to) => {
@@ -144,13 +144,13 @@ export class RemoteDevice implements DeviceService {
   }
 
   scanRows(request: ScanRequest): Promise<ScanPage> {
-    return this.ask(frameKind.scanned, readScanPage, (to) =>
+    return this.call(frameKind.scanned, readScanPage, (to) =>
       writeScan(to, frameKind.scanRows, request),
     );
   }
 
   aggregate(table: string, partition: string, hash: number, fence?: Fence): Promise<Aggregate> {
-    return this.ask(frameKind.aggregated, readAggregate, (to) => {
+    return this.call(frameKind.aggregated, readAggregate, (to) => {
       const start = to.begin(frameKind.aggregate);
       to.string(1, table);
       to.string(2, partition);
@@ -198,7 +198,7 @@ export class RemoteDevice implements DeviceService {
   }
 
   statBlob(key: BlobKey): Promise<BlobInfo | undefined> {
-    return this.ask(
+    return this.call(
       frameKind.blobStat,
       (content) => readInfos(content, 1)[0],
       (to) => writeBlobKey(to, frameKind.statBlob, key),
@@ -210,7 +210,7 @@ export class RemoteDevice implements DeviceService {
   }
 
   listBlobs(request: BlobListRequest): Promise<readonly BlobInfo[]> {
-    return this.ask(
+    return this.call(
       frameKind.blobList,
       (content) => readInfos(content, Math.max(request.limit, scanRowsMax)),
       (to) => {
@@ -224,7 +224,7 @@ export class RemoteDevice implements DeviceService {
   }
 
   raiseFence(fence: Fence): Promise<number> {
-    return this.ask(
+    return this.call(
       frameKind.fenceRaised,
       (content) => {
         let epoch = 0;
@@ -239,11 +239,11 @@ export class RemoteDevice implements DeviceService {
   }
 
   status(): Promise<DeviceStatus> {
-    return this.ask(frameKind.status, readStatus, (to) => writeEmpty(to, frameKind.statusRequest));
+    return this.call(frameKind.status, readStatus, (to) => writeEmpty(to, frameKind.statusRequest));
   }
 
   survey(request: SurveyRequest): Promise<SurveyReply> {
-    return this.ask(frameKind.surveyed, readSurveyReply, (to) =>
+    return this.call(frameKind.surveyed, readSurveyReply, (to) =>
       writeSurvey(to, frameKind.survey, request),
     );
   }
@@ -277,10 +277,10 @@ export class RemoteDevice implements DeviceService {
   }
 
   private changeBlob(write: (to: Encoder) => void, route = asSmallBlob): Promise<void> {
-    return this.ask(frameKind.done, nothing, write, route);
+    return this.call(frameKind.done, nothing, write, route);
   }
 
-  private ask<T>(
+  private call<T>(
     expected: number,
     read: (content: Decoder, memory: ReplyMemory) => T,
     write: (to: Encoder) => void,

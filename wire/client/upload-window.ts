@@ -42,9 +42,9 @@ export class UploadWindow {
 
   private count(): void {
     const nowMs = this.clock.monotonicMs();
-    const kept = this.gate.inUse > 0 ? Math.exp((this.countedMs - nowMs) / averageMs) : 1;
-    this.bytes *= kept;
-    this.busyMs = this.busyMs * kept + averageMs * (1 - kept);
+    const decay = this.gate.inUse > 0 ? Math.exp((this.countedMs - nowMs) / averageMs) : 1;
+    this.bytes *= decay;
+    this.busyMs = this.busyMs * decay + averageMs * (1 - decay);
     this.countedMs = nowMs;
   }
 }

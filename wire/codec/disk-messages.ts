@@ -74,7 +74,7 @@ export function readDisk(from: Decoder): DiskStatus {
 }
 
 /** A later release may know more ways of being unhealthy. */
-const healthOf = (word: string): DiskHealth => healths.find((one) => one === word) ?? 'failing';
+const healthOf = (text: string): DiskHealth => healths.find((one) => one === text) ?? 'failing';
 
 function readDrive(from: Decoder): Drive {
   const drive: Draft<Drive> = { path: '' };

@@ -366,8 +366,8 @@ export function readStatus(from: Decoder): DeviceStatus {
   let disk: DeviceStatus['disk'];
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) {
-      const word = from.string();
-      state = states.find((known) => known === word);
+      const text = from.string();
+      state = states.find((known) => known === text);
     } else if (field === 9) refilling = from.bool();
     else if (field === 10) notice = from.string();
     else if (field === 11) healed = from.uint();

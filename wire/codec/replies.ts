@@ -97,8 +97,8 @@ export function readFailed(from: Decoder): Failure {
   let message = '';
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) {
-      const word = from.string();
-      kind = kinds.find((known) => known === word) ?? 'bug';
+      const text = from.string();
+      kind = kinds.find((known) => known === text) ?? 'bug';
     } else if (field === 2) code = from.string();
     else if (field === 3) message = from.string();
     else from.skip();

@@ -283,6 +283,6 @@ function readVersion(from: Decoder): SurveyedVersion {
     else if (field === 4) row = readRow(from.message());
     else from.skip();
   }
-  const found = deleted ? { sort, version, deleted } : { sort, version };
-  return row === undefined ? found : { ...found, row };
+  const entry = deleted ? { sort, version, deleted } : { sort, version };
+  return row === undefined ? entry : { ...entry, row };
 }

@@ -24,16 +24,16 @@ export function dialSocket(target: SocketTarget): Link {
     secret: secretOf(tls),
   });
   const { onread } = link;
-  const place =
+  const endpoint =
     'path' in address ? address : { host: address.host, port: address.port, noDelay: true };
   const material = tlsMaterial(tls);
   if (material === undefined) {
-    link.attach(nodeNet.connect({ ...place, onread }));
+    link.attach(nodeNet.connect({ ...endpoint, onread }));
     return link;
   }
   // Node's types do not list `onread` for TLS; its documentation does.
   const options: nodeTls.ConnectionOptions & { onread: typeof onread } = {
-    ...place,
+    ...endpoint,
     ...material,
     onread,
     servername: nodeServerName,

@@ -21,10 +21,10 @@ function framed(message: Buffer): Buffer {
 /** Gives the bytes as a socket would: into what the reader offers, so many at a time. */
 function feed(reader: MessageReader, bytes: Buffer, steps: readonly number[]): void {
   for (let at = 0, turn = 0; at < bytes.length; turn++) {
-    const room = reader.room();
-    const count = Math.min(steps[turn % steps.length] ?? 1, room.length, bytes.length - at);
-    bytes.copy(room, 0, at, at + count);
-    reader.arrived(room, count);
+    const target = reader.room();
+    const count = Math.min(steps[turn % steps.length] ?? 1, target.length, bytes.length - at);
+    bytes.copy(target, 0, at, at + count);
+    reader.arrived(target, count);
     at += count;
   }
 }

@@ -52,8 +52,8 @@ export class MessageReader {
   }
 
   /** So many bytes were put at the beginning of `room`, which is what `room()` gave. */
-  arrived(room: Buffer, count: number): void {
-    if (room.buffer === this.received.buffer) this.push(this.received.subarray(0, count));
+  arrived(target: Buffer, count: number): void {
+    if (target.buffer === this.received.buffer) this.push(this.received.subarray(0, count));
     else this.grow(count);
   }
 

@@ -40,15 +40,15 @@ export class Proof {
   push(bytes: Buffer): Buffer | undefined {
     this.collected = Buffer.concat([this.collected, bytes]);
     if (this.parts.side === 'client' && this.peerNonce === undefined) this.answerServer();
-    const wanted = this.wantedBytes();
-    if (this.collected.length < wanted) return undefined;
+    const neededBytes = this.expectedBytes();
+    if (this.collected.length < neededBytes) return undefined;
     if (this.parts.side === 'server') this.readHello();
-    this.check(this.collected.subarray(wanted - proofBytes, wanted));
+    this.check(this.collected.subarray(neededBytes - proofBytes, neededBytes));
     if (this.parts.side === 'server') this.parts.send(this.prove('server'));
-    return this.collected.subarray(wanted);
+    return this.collected.subarray(neededBytes);
   }
 
-  private wantedBytes(): number {
+  private expectedBytes(): number {
     const { side } = this.parts;
     if (side === 'server') return helloBytes + proofBytes;
     return this.peerNonce === undefined ? Number.POSITIVE_INFINITY : proofBytes;

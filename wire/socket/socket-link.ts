@@ -76,9 +76,9 @@ export class SocketLink implements Link {
   /** For a socket that reads into buffers of its receiver's. */
   readonly onread = {
     buffer: (): Buffer => this.reader.room(),
-    callback: (count: number, room: Uint8Array): boolean => {
+    callback: (count: number, target: Uint8Array): boolean => {
       // Node hands back what `buffer` gave.
-      this.guarded(() => this.arrived(room as Buffer, count));
+      this.guarded(() => this.arrived(target as Buffer, count));
       return !this.paused;
     },
   };
@@ -106,7 +106,7 @@ export class SocketLink implements Link {
   }
 
   write(pieces: readonly Buffer[], sent: Sent): void {
-    if (this.waiting.length === 0 && this.hasRoom) this.writeNow(pieces, sent);
+    if (this.waiting.length === 0 && this.canWrite) this.writeNow(pieces, sent);
     else this.waiting.push({ pieces, sent });
   }
 
@@ -143,10 +143,10 @@ export class SocketLink implements Link {
     this.socket?.destroy();
   }
 
-  private arrived(room: Buffer, count: number): void {
+  private arrived(target: Buffer, count: number): void {
     this.quietRounds = 0;
-    if (this.proof === undefined) this.reader.arrived(room, count);
-    else this.takeBytes(room.subarray(0, count));
+    if (this.proof === undefined) this.reader.arrived(target, count);
+    else this.takeBytes(target.subarray(0, count));
   }
 
   private takeBytes(bytes: Buffer): void {
@@ -174,14 +174,14 @@ export class SocketLink implements Link {
   }
 
   /** Also true of a closed socket, where a write fails at once. */
-  private get hasRoom(): boolean {
+  private get canWrite(): boolean {
     const { proof, socket } = this;
     if (proof !== undefined) return false;
     return socket?.writable !== true || socket.writableLength < this.backlogBytesMax;
   }
 
   private writeWaiting(): void {
-    while (this.hasRoom) {
+    while (this.canWrite) {
       const next = this.waiting.shift();
       if (next === undefined) return;
       this.writeNow(next.pieces, next.sent);

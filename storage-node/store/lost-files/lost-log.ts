@@ -5,13 +5,13 @@ import { type DeviceIdentity, hasIdentity } from '../identity.ts';
 import type { OpenedIndex } from '../open-index.ts';
 import { RefillMark } from '../refill-mark.ts';
 
-interface Found {
+interface OpenedParts {
   readonly opened: OpenedIndex;
   readonly log: Log;
   readonly refill: RefillMark;
 }
 
-interface Place {
+interface LogContext {
   readonly folder: string;
   readonly hasPeers: boolean;
   readonly log: Logger;
@@ -22,8 +22,8 @@ interface Place {
  * the device does not open: a rebuild would delete the blob files, which are still of use when the log is put back.
  */
 export async function checkLog(
-  { opened: { link, ledger }, log, refill }: Found,
-  { folder, hasPeers, log: logger }: Place,
+  { opened: { link, ledger }, log, refill }: OpenedParts,
+  { folder, hasPeers, log: logger }: LogContext,
 ): Promise<'matches' | 'index-is-stale'> {
   const isShort = link.file > log.lastNumber;
   // Compaction may have removed a file whose entry is still there, but not one with live records.

@@ -35,19 +35,19 @@ export class RowContents {
 
   /** By sort key. Left out is what cannot be had like this: bad copies, and records that compaction has moved since. */
   async read(listed: readonly ListedRow[]): Promise<ReadonlyMap<string, Row>> {
-    const found = new Map<string, Row>();
+    const contents = new Map<string, Row>();
     const inLog: ListedRow[] = [];
     for (const row of listed) {
       const { sort, state } = row;
       if (state.lost) continue;
       if (state.bodyLength > 0 || state.meta === undefined) inLog.push(row);
-      else found.set(sort, rowWithBody(sort, state, { meta: state.meta, body: nothing }));
+      else contents.set(sort, rowWithBody(sort, state, { meta: state.meta, body: nothing }));
     }
-    await Promise.all(stretchesOf(inLog).map((stretch) => this.readStretch(stretch, found)));
-    return found;
+    await Promise.all(stretchesOf(inLog).map((stretch) => this.readStretch(stretch, contents)));
+    return contents;
   }
 
-  private async readStretch({ file, from, until, rows }: Stretch, found: Map<string, Row>) {
+  private async readStretch({ file, from, until, rows }: Stretch, contents: Map<string, Row>) {
     const pinned = this.log.pin(file);
     if (pinned === undefined) return;
     try {
@@ -62,7 +62,7 @@ export class RowContents {
         const body = bytes.subarray(bodyAt, end);
         const meta = state.meta ?? bytes.subarray(bodyAt - state.metaLength, bodyAt);
         const isGood = matches(body, state.bodyCrc) && matches(meta, state.metaCrc);
-        if (end <= got && isGood) found.set(sort, rowWithBody(sort, state, { meta, body }));
+        if (end <= got && isGood) contents.set(sort, rowWithBody(sort, state, { meta, body }));
       }
     } finally {
       await this.log.unpin(pinned);

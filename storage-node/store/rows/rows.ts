@@ -154,7 +154,8 @@ export class Rows {
     const { version, deleted, bytes, body } = write;
     const { meta } = fields;
     // Only who was read lately is worth the memory; and the caller's buffer may be a slice of something large.
-    const isKept = before.row?.body !== undefined && body.length <= this.options.cachedBodyBytesMax;
+    const isCached =
+      before.row?.body !== undefined && body.length <= this.options.cachedBodyBytesMax;
     return this.appendChange(at, fields, ({ headBytes, metaCrc, bodyCrc }) => {
       const row: RowState = {
         version,
@@ -167,7 +168,7 @@ export class Rows {
         headBytes,
         lost: false,
         meta,
-        body: isKept ? Buffer.from(body) : undefined,
+        body: isCached ? Buffer.from(body) : undefined,
         file: 0,
         offset: 0,
       };
@@ -285,7 +286,7 @@ export class Rows {
     const page = new ScannedPage(request.limit, prefix, (sort, row) => {
       return this.rowBehind({ table, partition, hash, sort }, row);
     });
-    const found = await this.registers.parts.index.scan(range, aggregateKey(prefix), (entries) =>
+    const scanned = await this.registers.parts.index.scan(range, aggregateKey(prefix), (entries) =>
       page.take(entries),
     );
     // After the scan, whose snapshot may be later than the request.
@@ -297,8 +298,8 @@ export class Rows {
       check,
     );
     await page.complete();
-    const sums = decodeAggregate(found.beside);
-    return { rows: page.rows, more: found.cut || page.full, aggregate: aggregateOf(sums) };
+    const sums = decodeAggregate(scanned.beside);
+    return { rows: page.rows, more: scanned.cut || page.full, aggregate: aggregateOf(sums) };
   }
 
   /** A scanned row whose meta is stored in the log, or whose entry is bad. */
@@ -328,18 +329,18 @@ export class Rows {
   }
 
   /** Copies a row's record to the log's end, if it is live. The caller may reuse the buffers at once. */
-  copy(key: RowKey, place: LogPosition, { meta, body }: RowContent): Promise<void> | undefined {
+  copy(key: RowKey, position: LogPosition, { meta, body }: RowContent): Promise<void> | undefined {
     const at = named(key);
     const content = { meta: meta && Buffer.from(meta), body: body && Buffer.from(body) };
-    return this.registers.decide('upkeep', at, () => this.copyNow(at, place, content));
+    return this.registers.decide('upkeep', at, () => this.copyNow(at, position, content));
   }
 
   /** The same within a decision on the row. */
-  copyNow(at: NamedKey, place: LogPosition, content: RowContent): Promise<void> | undefined {
+  copyNow(at: NamedKey, position: LogPosition, content: RowContent): Promise<void> | undefined {
     const { key } = at;
     const current = this.registers.currentPastCache(at);
     const { row, promise } = current;
-    if (row === undefined || row.file !== place.file || row.offset !== place.offset)
+    if (row === undefined || row.file !== position.file || row.offset !== position.offset)
       return undefined;
     const lost = row.lost || content.meta === undefined || content.body === undefined;
     const meta = content.meta ?? row.meta;
@@ -366,11 +367,15 @@ export class Rows {
   }
 
   /** Copies a promise's record to the log's end, if it is live. */
-  copyPromise(key: RowKey, place: LogPosition): Promise<void> | undefined {
+  copyPromise(key: RowKey, position: LogPosition): Promise<void> | undefined {
     const at = named(key);
     return this.registers.decide('upkeep', at, () => {
       const { row, promise } = this.registers.currentPastCache(at);
-      if (promise === undefined || promise.file !== place.file || promise.offset !== place.offset)
+      if (
+        promise === undefined ||
+        promise.file !== position.file ||
+        promise.offset !== position.offset
+      )
         return undefined;
       return this.writePromise(at, promise.ballot, row);
     });
