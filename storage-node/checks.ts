@@ -1,4 +1,4 @@
-/** The bounds of everything that reaches a device from outside, checked before anything is touched. */
+/** Validation of device requests, which precedes any change. */
 import type {
   BlobKey,
   BlobListRequest,
@@ -23,7 +23,7 @@ export const partitionBytesMax = 1024;
 export const sortBytesMax = 2048;
 export const fenceScopeBytesMax = 64;
 export const blobListMax = 10_000;
-/** A scan's page ends early once its metas exceed this, whatever the limit of rows. */
+/** A scan page ends early once its metadata exceeds this size, whatever its row limit. */
 export const scanBytesMax = 8 * 1024 * 1024;
 
 const tablePattern = /^[a-z][a-z0-9-]{0,15}$/;

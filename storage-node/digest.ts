@@ -1,7 +1,7 @@
 /**
- * The aggregate of a partition key: how many rows, how many bytes, and an order-independent digest of
- * (sort, version). The digest is two sums modulo 2^32 of a mixing hash, so a row can be added and taken out again.
- * `docs/formats/device-index.md` defines the hash; changing it makes every replica look different.
+ * The aggregate of a partition key: its row count, its bytes, and an order-independent digest of
+ * (sort, version). The digest is two sums of hashes modulo 2^32, so a row can be added and
+ * subtracted. Changing the hash (docs/formats/device-index.md) would make all replicas differ.
  */
 import type { Aggregate, Version } from '#wire';
 import { finishMix, mix, murmur1, murmur2 } from './mixing.ts';
@@ -23,7 +23,7 @@ export interface Counted {
   readonly version: Version;
 }
 
-/** Adds (`sign` 1) or takes out (`sign` -1) one row or tombstone. */
+/** Adds (`sign` 1) or subtracts (`sign` -1) one row or tombstone. */
 export function count(sums: Sums, sort: string, row: Counted, sign: 1 | -1): void {
   if (!row.deleted) {
     sums.rows += sign;
@@ -48,18 +48,18 @@ export function lanesOfRow(sort: string, version: Version): Lanes {
 
 const blobVersion: Version = { timeUs: 0, coordinator: 0 };
 
-/** A blob's content never changes, so its id says all. */
+/** Blobs are immutable, so the ID identifies the content. */
 export function lanesOfBlob(id: string): Lanes {
   return lanesOfRow(id, blobVersion);
 }
 
-/** Adds to an encoded sum: low lane, then high, little-endian. */
+/** Adds to an encoded digest: low lane, then high lane, little-endian. */
 export function addLanes(to: Buffer, at: number, { low, high }: Lanes): void {
   to.writeUInt32LE((to.readUInt32LE(at) + low) >>> 0, at);
   to.writeUInt32LE((to.readUInt32LE(at + 4) + high) >>> 0, at + 4);
 }
 
-/** MurmurHash3's 32-bit body and finalizer over the UTF-16 units of the sort key, then the version. */
+/** MurmurHash3 (32 bits) over the UTF-16 units of the sort key, then the version. */
 function laneOf(sort: string, version: Version, seed: number, c1: number, c2: number): number {
   let hash = seed;
   for (let at = 0; at < sort.length; at++) hash = mix(hash, sort.charCodeAt(at), c1, c2);

@@ -46,12 +46,12 @@ export function rowFenced({ scope, epoch }: Fence, epochInForce: number): Failur
   return new Failure('denied', 'row-fenced', message, { facts: { scope, epoch, epochInForce } });
 }
 
-/** A device that was put in place empty does not vouch for what it lacks. */
+/** A replaced device cannot tell whether data that it lacks ever existed. */
 export function refilling(): Failure {
   return new Failure('busy', 'device-refilling', 'The device is being refilled. Retry later');
 }
 
-/** What a device in this state answers to a write. */
+/** The failure that a write gets from a device in this state. */
 export function refusalOf(state: Exclude<DeviceState, 'ok'>): Failure {
   switch (state) {
     case 'full':

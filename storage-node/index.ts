@@ -1,4 +1,4 @@
-/** One machine's disks: table rows and blobs. */
+/** The storage engine: rows and blobs on one machine's disks. */
 export { ReadCache } from './blobs/read-cache.ts';
 export { DiskCalls } from './health/disk-calls.ts';
 export { type DiskFacts, DiskMonitor, type Quorums } from './health/disk-monitor.ts';

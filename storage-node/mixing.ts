@@ -1,4 +1,4 @@
-/** MurmurHash3's 32-bit body and finalizer, a unit at a time: for digests and checksums over text and numbers in JavaScript. */
+/** Incremental 32-bit MurmurHash3, for digests and checksums over strings and numbers. */
 
 export const murmur1 = 0xcc9e2d51;
 export const murmur2 = 0x1b873593;
@@ -10,7 +10,7 @@ export function mix(hash: number, unit: number, c1: number, c2: number): number 
   return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe6546b64) | 0;
 }
 
-/** The finalizer; `length` in units. */
+/** The finalizer. `length` counts the mixed units. */
 export function finishMix(mixed: number, length: number): number {
   let hash = mixed ^ length;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
@@ -18,7 +18,7 @@ export function finishMix(mixed: number, length: number): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/** Takes in the UTF-16 units of a text. */
+/** Mixes in the UTF-16 units of a string. */
 export function mixText(hash: number, text: string): number {
   let mixed = hash;
   for (let at = 0; at < text.length; at++)

@@ -1,20 +1,18 @@
 /**
- * What a row's acceptor decides (CASPaxos): pure, so that the disk store and its memory twin cannot differ.
- * Invariant: what was accepted never gets older, and nothing older than a promise is accepted after it.
+ * The CASPaxos acceptor of a row. It is pure, and shared by the disk and in-memory devices. The
+ * accepted version never decreases, and nothing older than a promise is accepted after it.
  */
 import { compareVersions, type Version } from '#wire';
 
 export interface RegisterState {
-  /** The version accepted here, undefined when none was. */
   readonly accepted: Version | undefined;
-  /** The newest ballot promised and not overtaken by an accept since; undefined for none. */
+  /** The highest promised ballot that no accept has reached yet. */
   readonly promised: Version | undefined;
 }
 
 export type AcceptDecision =
-  /** Write it. */
   | { readonly decision: 'write' }
-  /** This very version was accepted before. */
+  /** The same version was accepted before. */
   | { readonly decision: 'repeated' }
   | { readonly decision: 'superseded'; readonly by: Version };
 
@@ -25,7 +23,7 @@ export function decideAccept(state: RegisterState, version: Version): AcceptDeci
   const { accepted, promised } = state;
   if (accepted !== undefined) {
     const order = compareVersions(version, accepted);
-    // Saying again that it was accepted is true whatever was promised since.
+    // Repeating the acknowledgement is safe, whatever was promised since.
     if (order === 0) return repeated;
     if (order < 0) return { decision: 'superseded', by: newer(accepted, promised) };
   }
@@ -34,10 +32,10 @@ export function decideAccept(state: RegisterState, version: Version): AcceptDeci
   return write;
 }
 
-/** Undefined when the ballot is to be promised, otherwise what is in its way. A repeated prepare is promised again. */
+/** Returns the conflicting version, or undefined to promise. A repeated prepare succeeds. */
 export function decidePrepare(state: RegisterState, ballot: Version): Version | undefined {
   const { accepted, promised } = state;
-  // A ballot that carried a value already cannot be prepared for a second one.
+  // A ballot that already carried a value must not be prepared for a second one.
   if (accepted !== undefined && compareVersions(ballot, accepted) <= 0)
     return newer(accepted, promised);
   if (promised !== undefined && compareVersions(ballot, promised) < 0) return promised;
@@ -45,8 +43,8 @@ export function decidePrepare(state: RegisterState, ballot: Version): Version | 
 }
 
 /**
- * Of a row that the device does not know it may have forgotten a tombstone, none newer than `forgottenUs`. So it stands as a promise to
- * take nothing older: what is in the way of `version`, or undefined. Copies of what other devices hold are let through.
+ * An unknown row may have had a tombstone that was purged, no newer than `forgottenUs`. That time
+ * acts as a promise. Returns the conflicting version, if any. Callers exempt replicated copies.
  */
 export function forgottenInTheWay(
   state: RegisterState,
@@ -59,10 +57,11 @@ export function forgottenInTheWay(
 }
 
 /**
- * Whether the row may be forgotten, which is when it has that very version. Returns the time that it leaves behind, which stands for a tombstone and for
- * what was promised (0: none, for a live row of which nothing was), or undefined when it must stay.
+ * A row may be purged only if it has exactly `version`. Returns undefined if it must stay, or else
+ * the timestamp that the purge fence must reach to replace its tombstone and its promise (0 for
+ * neither).
  *
- * A live row that an owner gives back after the ring has changed may have been promised to somebody whose change never came.
+ * A live row that is purged after a ring change may have a promise whose accept never arrived.
  */
 export function decideForget(
   state: RegisterState,

@@ -1,14 +1,13 @@
-/** Which writes a full device still accepts: pure, so that the disk store and its memory twin cannot differ. */
+/** Which writes a full device still accepts. Shared by the disk and in-memory devices. */
 import type { BlobWriteOptions, RowWrite } from '#wire';
 
 /**
- * The share of the reserve that each class of write must leave free. The floors are ordered so that no class can starve one that frees
- * space more directly.
+ * The fraction of the reserve that each class of write must leave free. The order ensures that no
+ * class can starve one that frees space more directly.
  */
 const floors = {
-  /** New data. */
   data: 1,
-  /** A row that replaces one of about its size. The old record is dead, so compaction returns the space. */
+  /** A row that replaces one of similar size. Compaction reclaims the old record. */
   replacement: 1 / 2,
   /** A blob marked `frees`, such as the checkpoint after a trim. */
   'freeing-blob': 3 / 8,
@@ -16,13 +15,13 @@ const floors = {
   'freeing-row': 1 / 4,
 } as const;
 
-/** `deletion`: tombstones, blob deletions, promises and fences, which are tried even when the disk reports no free space. */
+/** `deletion` (tombstones, blob deletions, promises, fences) is tried even without free space. */
 export type WriteClass = keyof typeof floors | 'deletion';
 
-/** Room for a changed state and a timestamp. */
+/** Enough for a changed state and a timestamp. */
 const growthBytesMax = 64;
 
-/** `presentBytes`: meta and body of the row that the write replaces, if any. */
+/** `presentBytes` is the size of the metadata and body that the write replaces, if any. */
 export function classOfRow(write: RowWrite, presentBytes: number | undefined): WriteClass {
   if (write.deleted) return 'deletion';
   if (write.frees === true) return 'freeing-row';
@@ -35,7 +34,7 @@ export function classOfBlob(options: BlobWriteOptions): WriteClass {
   return options.frees === true ? 'freeing-blob' : 'data';
 }
 
-/** `leftBytes`: what would be free on the disk after the write, the reserve included. */
+/** `leftBytes` is the disk's free space after the write, including the reserve. */
 export function isAdmitted(
   writeClass: WriteClass,
   { leftBytes, reserveBytes }: { readonly leftBytes: number; readonly reserveBytes: number },

@@ -1,4 +1,4 @@
-/** What surveys have in common on disk and in memory: digests per ring partition and per bucket, and their bounds. */
+/** Digests and validation of the replicator's queries, shared by disk and in-memory devices. */
 import {
   type BlobKey,
   digestBytes,
@@ -16,11 +16,11 @@ import { finishMix, mixText } from './mixing.ts';
 
 const powerMax = 24;
 const scrubBytesMax = 64 * 1024 * 1024;
-/** Of the id of a blob that is no fragment. */
+/** The ID length of a replicated blob. Fragment IDs are longer. */
 const wholeIdDigits = 32;
 const bucketSeed = 0x1b56c4e9;
 
-/** Which of 2^power buckets a sort key falls into. `docs/formats/device-index.md` defines it. */
+/** Maps a sort key to one of 2^power buckets (docs/formats/device-index.md). */
 export function bucketOf(sort: string, power: number): number {
   return shareOf(finishMix(mixText(bucketSeed, sort), sort.length), power);
 }
@@ -34,7 +34,7 @@ export function firstHashOf(share: number, power: number): number {
   return share * 2 ** (32 - power);
 }
 
-/** Sums of lanes, one for each share, as they are sent. */
+/** One digest for each partition or bucket, in wire format. */
 export class DigestTable {
   readonly bytes: Buffer;
   private readonly first: number;
@@ -54,7 +54,7 @@ export class DigestTable {
     this.add(share, 0, sums);
   }
 
-  /** Fragments are left out: no two devices hold the same ones. */
+  /** Fragments are excluded, since no two devices hold the same ones. */
   addBlob(share: number, key: BlobKey): void {
     if (key.id.length > wholeIdDigits) return;
     this.add(share, digestBytes, lanesOfBlob(key.id));

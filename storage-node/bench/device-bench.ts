@@ -1,4 +1,4 @@
-/** What one device costs: CPU microseconds per operation. `node storage-node/bench/device-bench.ts [FOLDER]`. */
+/** CPU microseconds per device operation: `node storage-node/bench/device-bench.ts [FOLDER]`. */
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -77,7 +77,7 @@ function open(rowCacheBytes: number): Promise<DeviceStore> {
 const blobOf = (i: number): BlobKey => ({ id: i.toString(16).padStart(32, '0'), hash: i });
 const chunks = Array.from({ length: 16 }, () => systemRandom.bytes(65_536));
 
-/** How fast this machine is just now: on a quiet one about 1.6 ms; a shared one makes every figure here dearer. */
+/** Calibrates the machine: about 1.6 ms when idle. Load inflates every figure here. */
 await measure('MD5 of 1 MiB, for comparison', 64, async () => {
   for (let i = 0; i < 64; i++) for (const chunk of chunks) createHash('md5').update(chunk).digest();
 });

@@ -1,6 +1,6 @@
 /**
- * What compaction costs a device that is nearly full and overwritten at random: `node storage-node/bench/overwrite-bench.ts [MiB] [percent full] [folder]`. The
- * disk is made to look as small as that. Says how many bytes went to the log for each that was written, and how many writes found no space.
+ * Write amplification and rejected writes on a nearly full device under random overwrites: `node
+ * storage-node/bench/overwrite-bench.ts [MiB] [percent full] [folder]`.
  */
 import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ const fullness = Number(process.argv[3] ?? 80) / 100;
 const folder = process.argv[4] ?? '/tmp/pileus-overwrite-bench';
 const bodyBytes = 65_536;
 const reserveBytes = totalBytes / 32;
-/** Times that everything is overwritten. */
+/** How often all data is overwritten. */
 const rounds = 3;
 
 let loggedBytes = 0;
@@ -31,7 +31,7 @@ const open: Disk['open'] = async (path, mode) => {
   const file = await systemDisk.open(path, mode);
   if (!path.endsWith('.log')) return file;
   const write: typeof file.write = (chunks, position) => {
-    // Zeroes written ahead are written over.
+    // Zero-filling ahead of the tail is not counted.
     const isZeroes = chunks.every((chunk) => chunk[0] === 0);
     if (!isZeroes) for (const chunk of chunks) loggedBytes += chunk.length;
     return file.write(chunks, position);

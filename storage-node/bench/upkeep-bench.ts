@@ -1,6 +1,6 @@
 /**
- * What looking after a device costs: CPU microseconds per record for checking everything that is stored, and for compaction after some of the rows were overwritten.
- * `node storage-node/bench/upkeep-bench.ts [ROWS] [BODY BYTES] [PERCENT OVERWRITTEN] [FOLDER]`.
+ * CPU microseconds per record for the scrub, and for compaction after overwrites: `node
+ * storage-node/bench/upkeep-bench.ts [ROWS] [BODY BYTES] [PERCENT OVERWRITTEN] [FOLDER]`.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,7 +31,7 @@ async function measure(name: string, work: () => Promise<number>): Promise<void>
 
 const device = await openDevice({
   folder,
-  // Nothing is compacted before it is asked for.
+  // Background compaction is disabled.
   settings: {
     ...defaultsOf(storageNodeSettings),
     logFileBytes: (rows * (bodyBytes + 300)) / 6,

@@ -5,7 +5,7 @@ import { blockBytes } from './block-sums.ts';
 export const blobHeaderBytes = 8192;
 const blobMagic = 'PILEUSBF';
 const tableAt = 48;
-/** Version 1 has ids of 16 bytes. Version 2 has four more, of a fragment, at the end of the header. */
+/** Version 1 has 16-byte IDs. Version 2 adds a fragment's 4 bytes at the header's end. */
 const idBytes = 16;
 const fragmentAt = blobHeaderBytes - 8;
 const fragmentBytes = 4;
@@ -41,7 +41,7 @@ function sumOf(bytes: Buffer, tableEnd: number): number {
   return crc32c(bytes.subarray(fragmentAt, fragmentAt + fragmentBytes), sum);
 }
 
-/** Undefined when it is none, or damaged. */
+/** Undefined if the header is absent or corrupt. */
 export function decodeBlobHeader(bytes: Buffer): BlobHeader | undefined {
   if (bytes.length < blobHeaderBytes || bytes.toString('latin1', 0, 8) !== blobMagic)
     return undefined;

@@ -1,4 +1,7 @@
-/** Chunks as whole blocks of aligned memory, for direct I/O. Aligned chunks are used in place, the others are copied, and the last block is zero-padded. */
+/**
+ * Chunks as whole blocks of aligned memory, for direct I/O. Aligned chunks are used in place, the
+ * others are copied, and the last block is zero-padded.
+ */
 import { alignedPool, directBlockBytes, giveBack, isAligned } from '#common';
 import { totalLength } from '../checks.ts';
 
@@ -10,7 +13,7 @@ export class BlockImage {
   isInPlace = false;
   private readonly copies: Buffer[] = [];
 
-  /** Undefined when the pool has no memory for the copies. */
+  /** Undefined if the pool has no memory for the copies. */
   static of(chunks: readonly Buffer[]): BlockImage | undefined {
     const image = new BlockImage();
     if (image.add(chunks)) return image;

@@ -19,7 +19,7 @@ async function fileOf(bytes: Buffer, cachedBytes: number): Promise<DiskFile> {
 }
 
 test.each([0, 300_000, Number.POSITIVE_INFINITY])(
-  'with %d bytes cached it reads all, and notices a flipped bit or a short file',
+  'with %d bytes cached, reads all data and detects a flipped bit or a truncated file',
   async (cachedBytes) => {
     const reader = new BlockReader(gate);
     const target = Buffer.alloc(content.length);
@@ -36,7 +36,7 @@ test.each([0, 300_000, Number.POSITIVE_INFINITY])(
   },
 );
 
-test('a reader that never waits for the disk lets others have their turn', async () => {
+test('a reader that hits only the page cache yields to the event loop', async () => {
   const reader = new BlockReader(gate);
   const file = await fileOf(content, Number.POSITIVE_INFINITY);
   let hadTurn = false;

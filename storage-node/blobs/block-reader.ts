@@ -1,32 +1,35 @@
-/** Reads and verifies blob blocks. Data in the page cache is read synchronously and checksummed while it is in the CPU cache, which halves the cost. The rest goes to a thread. */
+/**
+ * Reads and verifies blob blocks. Data in the page cache is read synchronously and checksummed
+ * while it is in the CPU cache, which halves the cost. The rest goes to a thread.
+ */
 import type { DiskFile, Gate } from '#common';
 import { blockBytes, blocksMatch } from './block-sums.ts';
 
 export interface Blocks {
   /** The blob's checksums. */
   readonly table: Buffer;
-  /** The first block, and where it is stored in the file. */
+  /** The first block's number, and its offset in the file. */
   readonly first: number;
   readonly position: number;
-  /** Read what the disk holds, past the page cache. */
+  /** Bypasses the page cache. */
   readonly isDirect?: boolean;
 }
 
 const pieceBytes = 4 * blockBytes;
 
-/** Reads from the cache never wait, so a long download to a quick client would keep the thread to itself. */
+/** Cached reads never wait, so a fast download would otherwise monopolize the thread. */
 const turnBytesMax = 2 * 1024 * 1024;
 
 export class BlockReader {
   private readonly gate: Gate;
   private sinceTurnBytes = 0;
 
-  /** `gate` bounds what is asked of the disk at once. */
+  /** `gate` limits concurrent disk reads. */
   constructor(gate: Gate) {
     this.gate = gate;
   }
 
-  /** Counts bytes that are about to be verified; returns what to wait for when it is the turn of others. */
+  /** Counts bytes that are about to be verified. Returns a promise when it is time to yield. */
   pace(bytes: number): Promise<unknown> | undefined {
     this.sinceTurnBytes += bytes;
     if (this.sinceTurnBytes <= turnBytesMax) return undefined;
@@ -34,7 +37,7 @@ export class BlockReader {
     return new Promise(setImmediate);
   }
 
-  /** False when the file is too short, or the bytes are not what the table says. */
+  /** False if the file is too short or a checksum does not match. */
   async read(file: DiskFile, blocks: Blocks, target: Buffer): Promise<boolean> {
     const { table, first, position, isDirect = false } = blocks;
     const turn = this.pace(target.length);

@@ -4,7 +4,7 @@ import { BlockSums, blockBytes, blocksMatch, sumOfWhole, sumsOf } from './block-
 
 const id = 'a'.repeat(32);
 
-/** The table of whole bytes, without any sharing. */
+/** The reference: checksums computed without sharing. */
 function plainTable(chunks: readonly Buffer[]): Buffer {
   const whole = Buffer.concat(chunks);
   const sums: Buffer[] = [];
@@ -21,7 +21,7 @@ const lists = [[100], [blockBytes - 1, 2, blockBytes], [3 * blockBytes + 5], [bl
     lengths.map((length, at) => Buffer.alloc(length, `${list}:${at}:${'x'.repeat(list)}`)),
 );
 
-test('replicas that are given the same lists get the same table, whoever comes first', () => {
+test('replicas that receive the same chunk lists compute the same checksums, in any order', () => {
   const replicas = [new BlockSums(id), new BlockSums(id), new BlockSums(id)];
   for (const list of lists) for (const sums of replicas) sums.addAll(list);
   const expected = plainTable(lists.flat());
@@ -33,7 +33,7 @@ test('replicas that are given the same lists get the same table, whoever comes f
   }
 });
 
-test('a list that comes again at another place, filled again, or for another blob, is summed again', () => {
+test('checksums are recomputed if a chunk list is refilled, or reused at another offset or blob', () => {
   const list = [Buffer.alloc(1000, 'one')];
   const twice = new BlockSums(id);
   twice.addAll(list);
@@ -45,7 +45,7 @@ test('a list that comes again at another place, filled again, or for another blo
   expect(sumsOf('b'.repeat(32), list)).toEqual(plainTable(list));
 });
 
-test('the sum of the whole follows from those of its blocks', () => {
+test("a blob's CRC is derived from the CRCs of its blocks", () => {
   const bytes = Buffer.from(Array.from({ length: 3 * blockBytes + 7 }, (_, at) => (at * at) >> 3));
   const lengths = [1, 4, blockBytes - 1, blockBytes, blockBytes + 1, 2 * blockBytes, bytes.length];
   for (const length of lengths) {

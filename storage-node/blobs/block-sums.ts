@@ -1,12 +1,12 @@
-/** Checksums of a blob: one CRC32C for each 64 KiB, made while its chunks pass by. */
+/** Blob checksums: one CRC32C for each 64 KiB block, computed as the chunks arrive. */
 import { crc32c } from '#common';
 
 export const blockBytes = 64 * 1024;
 
-/** Below this, computing a sum again costs less than sharing it between replicas. */
+/** Below this size, recomputing a checksum is cheaper than sharing it between replicas. */
 const sharedBytesMin = 16 * 1024;
 
-/** What adding one list of chunks to the sums of one blob came to. */
+/** The result of checksumming one list of chunks. */
 interface Added {
   readonly id: string;
   readonly chunks: readonly Buffer[];
@@ -16,13 +16,13 @@ interface Added {
 }
 
 /**
- * Replicas of one process are given the very same list of chunks, one after the other: the first one's sums serve the
- * others. Only for the same blob at the same place, because a list may be filled again for another blob. The bytes of a
- * blob never change, so bytes that did are a mistake, and stand out when the copy is read.
+ * Replicas in one process receive the same chunk list in succession, and share the first one's
+ * checksums. A list may be refilled, so the blob and offset must match too. If a bug changes the
+ * bytes in between, the copy fails its checksum when it is read.
  */
 const known = new WeakMap<readonly Buffer[], Added>();
 
-/** Gathers the table; chunks may be cut anywhere. */
+/** Builds the checksum table. Chunks need not be aligned to blocks. */
 export class BlockSums {
   private readonly id: string;
   private readonly sums: number[] = [];
@@ -73,12 +73,12 @@ export class BlockSums {
     this.filled = 0;
   }
 
-  /** The length so far and the sums from this place on, as text: other bytes there give another. */
+  /** A fingerprint of the length so far and of the content from `offset` on. */
   since(offset: number): string {
     return `${this.length} ${this.sums.slice(Math.floor(offset / blockBytes))} ${this.open}`;
   }
 
-  /** The table so far, four bytes a block, little-endian. */
+  /** Returns the table: four bytes per block, little-endian. */
   finish(): Buffer {
     if (this.filled > 0) this.endBlock();
     const table = Buffer.alloc(this.sums.length * 4);
@@ -100,7 +100,7 @@ export function sumsOf(id: string, chunks: readonly Buffer[]): Buffer {
   return sums.finish();
 }
 
-/** True when `bytes`, which begin with block `first`, are what the table says. */
+/** Verifies `bytes`, which start at block `first`. */
 export function blocksMatch(table: Buffer, first: number, bytes: Buffer): boolean {
   for (let at = 0, block = first; at < bytes.length; at += blockBytes, block++) {
     if (block * 4 + 4 > table.length) return false;
@@ -109,7 +109,7 @@ export function blocksMatch(table: Buffer, first: number, bytes: Buffer): boolea
   return true;
 }
 
-/** The sum of a whole blob from those of its blocks, without its bytes; 0 of an empty one. */
+/** Derives a blob's CRC from its block CRCs, without reading the data. 0 for an empty blob. */
 export function sumOfWhole(table: Buffer, length: number): number {
   let sum = 0;
   for (let at = 0, left = length; left > 0; at += 4, left -= blockBytes) {
@@ -121,8 +121,9 @@ export function sumOfWhole(table: Buffer, length: number): number {
 }
 
 /**
- * CRCs are remainders of polynomials over GF(2): the sum of two pieces is that of the first, times x to the power of the second's bits, plus that of the second
- * (Mark Adler, zlib's `crc32_combine`). Bits are reflected: the highest one is x^0.
+ * CRCs are remainders of polynomials over GF(2): the sum of two pieces is that of the first, times
+ * x to the power of the second's bits, plus that of the second (Mark Adler, zlib's
+ * `crc32_combine`). Bits are reflected: the highest one is x^0.
  */
 const polynomial = 0x82f63b78;
 

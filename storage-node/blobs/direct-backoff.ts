@@ -1,11 +1,11 @@
-/** Spaces out attempts at direct I/O after one was refused. The cause may pass, such as a lack of descriptors or aligned memory. */
+/** Backs off from direct I/O after a refusal, whose cause may be a transient lack of resources. */
 
 const skippedWrites = 100;
 
 export class DirectBackoff {
   private skipsLeft = 0;
 
-  /** Ask once for each write. */
+  /** Call once for each write. */
   shouldTry(): boolean {
     if (this.skipsLeft === 0) return true;
     this.skipsLeft -= 1;

@@ -10,7 +10,7 @@ afterAll(() => fs.rmSync(scratch, { recursive: true }));
 
 const pieceBytes = 256 * 1024;
 const header = Buffer.alloc(8192, 'header');
-/** Lengths as a segment's, with its checksums between its lines. */
+/** Chunk lengths as in a volume segment, where checksums alternate with data. */
 const chunksOf = (word: string, bytes: number): Buffer[] => {
   const chunks: Buffer[] = [];
   for (let left = bytes; left > 0; left -= 65_552)
@@ -40,7 +40,7 @@ async function expectWhole(file: DiskFile, chunks: readonly Buffer[]): Promise<v
   await file.close();
 }
 
-/** The same file, which takes so much at most past the page cache. */
+/** Wraps a file so that a direct write accepts at most `bytesMax`. */
 const limited = (file: DiskFile, bytesMax: number, asked: number[] = []): DiskFile => ({
   path: file.path,
   write: (chunks, position) => file.write(chunks, position),
@@ -60,7 +60,7 @@ const limited = (file: DiskFile, bytesMax: number, asked: number[] = []): DiskFi
   close: () => file.close(),
 });
 
-test('what was written past the page cache is read as it was, whatever was there before', async () => {
+test('a direct write is read back unchanged, whatever the file held before', async () => {
   const writes = new DirectWrites(pieceBytes);
   for (const bytes of [pieceBytes - 1, pieceBytes, 2 * pieceBytes - header.length, 3_333_333]) {
     const file = await create();
@@ -73,7 +73,7 @@ test('what was written past the page cache is read as it was, whatever was there
   }
 });
 
-test('replicas of one stretch write the same memory; another stretch does not', async () => {
+test('replicas of one extent share an aligned copy, and another extent gets its own', async () => {
   const writes = new DirectWrites(pieceBytes);
   const chunks = chunksOf('one', 2 * pieceBytes);
   const files = await Promise.all([create(), create(), create()]);
@@ -93,7 +93,7 @@ test('replicas of one stretch write the same memory; another stretch does not', 
     write(writes, second, chunks),
     write(writes, third, others, 'two'),
   ]);
-  // Compared like this, because a matcher would look into them.
+  // A matcher would compare the contents instead of the identity.
   expect(lists[0] === lists[1]).toBe(true);
   expect(lists[2] === lists[0]).toBe(false);
   await expectWhole(first, chunks);
@@ -113,7 +113,7 @@ test('aligned chunks are written in place, and their last block is padded with z
   const sources = pieces.map(({ buffer, byteOffset }) =>
     chunks.findIndex((chunk) => chunk.buffer === buffer && chunk.byteOffset === byteOffset),
   );
-  // The header and what follows the odd end are copies.
+  // The header and everything after the unaligned end are copies.
   expect(sources).toEqual([-1, 0, 1, -1]);
   const padding = Buffer.alloc(4096 - 100);
   await file.read(padding, header.length + Buffer.concat(chunks).length);
@@ -121,7 +121,7 @@ test('aligned chunks are written in place, and their last block is padded with z
   await expectWhole(file, chunks);
 });
 
-test('a write does not use the memory of another caller who has the same bytes', async () => {
+test('a write does not use the memory of another caller with the same bytes', async () => {
   const writes = new DirectWrites(pieceBytes);
   const prepare = (chunk: Buffer) =>
     writes.prepare({
@@ -141,7 +141,7 @@ test('a write does not use the memory of another caller who has the same bytes',
   await expectWhole(file, [late]);
 });
 
-test('the rest goes the ordinary way when a part is refused, and all of it for a while when everything is', async () => {
+test('a refused direct write falls back to buffered I/O, and a total refusal starts a backoff', async () => {
   const writes = new DirectWrites(pieceBytes);
   const chunks = chunksOf('short', pieceBytes);
   const asked: number[] = [];
@@ -154,7 +154,7 @@ test('the rest goes the ordinary way when a part is refused, and all of it for a
   expect(asked.every((bytes) => bytes % directBlockBytes === 0)).toBe(true);
 });
 
-test('without aligned memory it goes the ordinary way, and memory comes back from writes that fail', async () => {
+test('writes are buffered when aligned memory is exhausted, and failed writes release their memory', async () => {
   const writes = new DirectWrites(pieceBytes);
   const chunks = chunksOf('full', pieceBytes);
   const failing = {

@@ -1,29 +1,29 @@
 /**
- * Direct I/O for blob files (decision 21). What has to be copied to aligned memory is copied once for all replicas of this thread.
- * Anything that the file system does not accept that way falls back to buffered I/O.
+ * Direct I/O for blob files (decision 21). Unaligned data is copied once for all replicas in this
+ * thread. Writes that the file system refuses fall back to buffered I/O.
  */
 import { assert, type DiskFile } from '#common';
 import { totalLength } from '../checks.ts';
 import { BlockImage } from './block-image.ts';
 import { DirectBackoff } from './direct-backoff.ts';
 
-/** Bytes of a blob's file. It begins with a block, and ends with one unless the file ends there. */
+/** An extent of a blob file. It is block-aligned, except at the end of the file. */
 export interface Stretch {
-  /** Makes what precedes the chunks; called only when no other replica has. */
+  /** Builds the bytes before the chunks. Skipped if another replica has built them. */
   readonly header?: () => Buffer;
   /** They must not change until `release`. */
   readonly chunks: readonly Buffer[];
   readonly position: number;
-  /** How long the blob is, or is going to be. */
+  /** The blob's final or expected length. */
   readonly blobBytes: number;
-  /** Stretches of the same name have the same bytes: it holds the blob's id and checksums. */
+  /** Contains the blob's ID and checksums, so equal names imply equal bytes. */
   readonly name: string;
 }
 
 export interface Ready {
-  /** With `isSynced` the bytes are safe afterwards. */
+  /** With `isSynced`, the bytes are durable on return. */
   write(file: DiskFile, how: { readonly isSynced: boolean }): Promise<void>;
-  /** To be called once, when nothing is being written any more. */
+  /** Call once, after the last write has ended. */
   release(): void;
 }
 
@@ -31,12 +31,12 @@ export class DirectWrites {
   private readonly bytesMin: number;
   private readonly backoff = new DirectBackoff();
 
-  /** Blobs that are shorter are written through the page cache. */
+  /** Blobs shorter than `bytesMin` are written through the page cache. */
   constructor(bytesMin: number) {
     this.bytesMin = bytesMin;
   }
 
-  /** To be called before any wait: replicas share the memory only while they hold it at the same time. */
+  /** Call before any await: replicas share the memory only while they hold it concurrently. */
   prepare(stretch: Stretch): Ready {
     const { position, blobBytes } = stretch;
     const isDirect = blobBytes >= this.bytesMin && this.backoff.shouldTry();
@@ -73,14 +73,14 @@ interface SharedImage {
   users: number;
 }
 
-/** Those that somebody holds, by the names of their stretches. */
+/** The images in use, by extent name. */
 const images = new Map<string, SharedImage>();
 
-/** Undefined when there is no memory for it now. */
+/** Undefined if aligned memory is exhausted. */
 function shareImage(stretch: Stretch): SharedImage | undefined {
   const { name, chunks } = stretch;
   const known = images.get(name);
-  // Invariant: no write uses another caller's memory, which that caller reuses when its own write has ended.
+  // Never write from another caller's memory, which it reuses once its own write has ended.
   if (known !== undefined && (!known.image.isInPlace || areSame(known.chunks, chunks))) {
     known.users += 1;
     return known;

@@ -1,4 +1,4 @@
-/** Checks a whole blob file, header included, in one sequential read past all caches. */
+/** Verifies a whole blob file, header included, in one sequential read that bypasses caches. */
 import { alignedPool, type DiskFile, giveBack } from '#common';
 import { wholeBlocks } from '../log/group-buffer.ts';
 import { blockBytes, blocksMatch } from './block-sums.ts';

@@ -5,7 +5,7 @@ import { ReadCache } from './read-cache.ts';
 
 const mebibyte = 1024 * 1024;
 
-/** As a store would; returns whether it was a hit, and the loan. */
+/** Reads as a store does. */
 function read(cache: ReadCache, name: string): { isHit: boolean; view: Buffer | undefined } {
   const cached = cache.borrow(name);
   if (cached !== undefined) return { isHit: true, view: cached };

@@ -1,11 +1,12 @@
 /**
- * Large blob reads that repeat, kept in memory so that they are sent without a copy from the page cache (decision 86). One cache serves all stores of a thread.
+ * Caches large, repeated blob reads, which saves the copy from the page cache (decision 86). One
+ * cache serves all stores of a thread.
  *
- * 1. The first read of a range leaves only its name, so data that is read once displaces nothing.
- * 2. The second read fills memory of the cache.
+ * 1. The first read of a range records only its name, so data that is read once evicts nothing.
+ * 2. The second read fills a cache entry.
  * 3. Later reads borrow that memory, and verify it like bytes from disk.
  *
- * Invariant: the cache and each borrower hold a share of one loan, so memory is reused only after all of them have returned it.
+ * The cache and each borrower share one loan, so memory is reused only after all have returned it.
  */
 import { AlignedPool, type Clock, giveBack, shareLoan, type Timer } from '#common';
 
@@ -21,12 +22,12 @@ interface Entry {
   isUsed: boolean;
 }
 
-/** Below this, the copy is a small part of a request. */
+/** Below this size, the copy is a small part of a request's cost. */
 const defaultReadBytesMin = 256 * 1024;
 const usualReadBytes = 1024 * 1024;
-/** An entry that is unused for between one and two of these is dropped. */
+/** An entry is dropped after one to two intervals without use. */
 const sweepMs = 20_000;
-/** An eviction may not help at once: the memory may be lent, or of another size. */
+/** An eviction may free nothing usable: the memory may be lent, or of another size. */
 const evictionsMax = 8;
 
 export class ReadCache {
@@ -34,7 +35,7 @@ export class ReadCache {
   private readonly clock: Clock;
   private readonly pool: AlignedPool;
   private readonly namesMax: number;
-  /** The least recently used first. */
+  /** In LRU order. */
   private readonly entries = new Map<string, Entry>();
   private readonly readOnce = new Set<string>();
   private timer: Timer | undefined;
@@ -59,7 +60,7 @@ export class ReadCache {
     return shareLoan(entry.view);
   }
 
-  /** Lends memory to fill and `keep`. Undefined when the range is not worth caching yet, or there is no room. */
+  /** Lends memory to fill and `keep`. Undefined at the first read, or if the cache is full. */
   admit(name: string, bytes: number): Buffer | undefined {
     if (this.readOnce.delete(name)) return this.takeMemory(bytes);
     this.readOnce.add(name);

@@ -1,18 +1,18 @@
-/** Memory that reads of rows and blobs fill and lend to their caller. */
+/** Buffers that reads of rows and blobs fill and lend to their caller. */
 import { alignedPool, directBlockBytes, giveBack, LentBuffers, shareLoan } from '#common';
 
-/** Up to this, a loan costs more than an allocation. */
+/** Up to this size, a loan costs more than an allocation. */
 const unpooledBytesMax = 16 * 1024;
 
 export class ReadMemory {
   private readonly spare: LentBuffers;
 
-  /** `spareBytesMax`: of the ordinary buffers that are reused while the aligned pool is exhausted. */
+  /** `spareBytesMax` limits the ordinary buffers used while the aligned pool is exhausted. */
   constructor(spareBytesMax: number) {
     this.spare = new LentBuffers(spareBytesMax);
   }
 
-  /** For `bytes` at `position` of a file. They get the same offset within a page, since the kernel's copy is much slower at some other offsets. */
+  /** Matches the page offset of `position`: the kernel copies much slower at some others. */
   take(bytes: number, position: number): Buffer {
     if (bytes <= unpooledBytesMax) return Buffer.allocUnsafe(bytes);
     const lead = position % directBlockBytes;

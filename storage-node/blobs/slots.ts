@@ -1,7 +1,7 @@
 /**
- * Files for large blobs. A slot is a file whose name was made durable before it is used, several at a time, and that
- * is used again after its blob was deleted: then neither a directory nor block allocation is part of a write's sync.
- * The log says which slot holds which blob; a slot that no blob names is free, whatever is stored in it.
+ * Slots: reusable files for large blobs. They are created in batches with one directory sync, and
+ * reused after deletion, so a write's sync involves neither a directory nor block allocation. Only
+ * the log records which blob a slot holds. An unreferenced slot is free, whatever it contains.
  */
 import { assert, type Disk, type DiskFile, isFailure } from '#common';
 import { refusalOf } from '../failures.ts';
@@ -9,14 +9,13 @@ import { refusalOf } from '../failures.ts';
 export interface SlotsOptions {
   readonly disk: Disk;
   readonly folder: string;
-  /** Freed slots kept for use again, and their bytes. */
+  /** Limits on the number and total size of free slots that are kept for reuse. */
   readonly freeMax: number;
   readonly freeBytesMax: number;
-  /** Slots made ready at once. */
+  /** The number of slots that are created together. */
   readonly batch: number;
-  /** Files kept open. */
   readonly openMax: () => number;
-  /** Told before a slot of a lower number can be taken. */
+  /** Called before any slot below `nextSlot` can be taken. */
   readonly onNextSlot?: (nextSlot: number) => void;
 }
 
@@ -29,7 +28,7 @@ interface OpenSlot {
   readonly slot: number;
   readonly opening: Promise<DiskFile>;
   pins: number;
-  /** Release it once the last reader is done. */
+  /** Runs when the last reader has finished. */
   onIdle: (() => Promise<void>) | undefined;
 }
 
@@ -40,25 +39,25 @@ export interface SlotsStart {
 }
 
 export const slotsPerFolder = 1024;
-/** Beyond it, a folder that was emptied may stay. */
+/** Beyond this limit, an emptied folder may not be removed. */
 const thinnedMax = 32_768;
 
 export class Slots {
   private readonly options: SlotsOptions;
   private readonly free: FreeSlot[] = [];
   private readonly opened = new Map<number, OpenSlot>();
-  /** Folders from which files were removed since they were last listed, the oldest first. */
+  /** Folders that lost files since they were last listed, oldest first. */
   private readonly thinned = new Set<number>();
   private lastFolder: string | undefined;
   private nextSlot: number;
   private creating: Promise<void> | undefined;
-  /** Of files beyond `openMax`. No request waits for them; `close` does, and reports their failure. */
+  /** Closes of files beyond `openMax`. Only `close` awaits them and reports their failure. */
   private closing: Promise<unknown> = Promise.resolve();
   private closed = false;
   freeBytes = 0;
-  /** Below this number there may be files that no blob names. Invariant: no such slot is handed out. 0 once they are removed. */
+  /** Slots below this number may be unreferenced files. 0 once those are removed. */
   strayBelow: number;
-  /** Told when a blob in such a slot is deleted. */
+  /** Called when a blob in a slot below `strayBelow` is deleted. */
   onRetired: ((slot: FreeSlot) => void) | undefined;
 
   constructor(options: SlotsOptions, start: SlotsStart) {
@@ -69,7 +68,7 @@ export class Slots {
     options.onNextSlot?.(this.nextSlot);
   }
 
-  /** For a clean close. */
+  /** The state that a clean close records. */
   get rest(): { nextSlot: number; free: readonly FreeSlot[]; hasStrays?: true } {
     const { nextSlot, free, strayBelow } = this;
     return { nextSlot, free, ...(strayBelow > 0 && { hasStrays: true }) };
@@ -82,7 +81,7 @@ export class Slots {
     this.freeBytes += slot.bytes;
   }
 
-  /** A slot of one's own for `bytes`; give it back or have a log record name it. */
+  /** Reserves a slot. The caller must release it or reference it from a log record. */
   async take(bytes: number): Promise<FreeSlot> {
     for (;;) {
       this.checkOpen();
@@ -96,11 +95,11 @@ export class Slots {
     }
   }
 
-  /** While the device grows, no write should wait for files to be created. */
+  /** Keeps writes from waiting for file creation while the device grows. */
   private createAhead(): void {
     if (this.creating !== undefined) return;
     const unused = this.free.filter(({ bytes }) => bytes === 0).length;
-    // The write that finds no slot tries again, and is told of the failure.
+    // A write that finds no slot retries the creation and receives its failure.
     if (unused < this.options.batch / 2) this.startCreating().catch(() => {});
   }
 
@@ -111,7 +110,7 @@ export class Slots {
     return this.creating;
   }
 
-  /** Somebody may have removed the file of a free slot. It is written to next, and so opened already. */
+  /** A free slot's file may have been deleted externally. This also opens it for the write. */
   private async exists(slot: number): Promise<boolean> {
     if (this.opened.has(slot) && this.options.disk.identify(this.pathOf(slot)) === undefined) {
       await this.unlink(slot);
@@ -127,10 +126,10 @@ export class Slots {
 
   private pick(bytes: number): FreeSlot | undefined {
     let [best, bestBytes] = [-1, -1];
-    // Of equal ones the last, which is the most likely to be open still.
+    // Among equal slots prefer the last, which is the most likely to be open.
     for (let at = this.free.length - 1; at >= 0 && bestBytes !== bytes; at--) {
       const size = this.free[at]?.bytes ?? 0;
-      // Used before and about as large, or never used. A little that is missing is allocated far sooner than a whole file.
+      // Accept an unused slot or one of similar size: a small extension is cheap to allocate.
       if (size > 0 && (size < bytes * 0.9 || size > bytes * 1.25)) continue;
       if (size > bestBytes || size === bytes || bestBytes === 0) [best, bestBytes] = [at, size];
     }
@@ -156,11 +155,11 @@ export class Slots {
     for (const slot of created) this.addFree({ slot, bytes: 0 });
   }
 
-  /** False when the file exists: it is not known to be free. */
+  /** False if the file exists, since it is then not known to be free. */
   private async createEmpty(slot: number): Promise<boolean> {
     try {
       const file = await this.options.disk.open(this.pathOf(slot), 'create');
-      // It is written to next, so it stays open, as far as there may be open ones.
+      // It will be written soon, so it stays open, within `openMax`.
       const opening = Promise.resolve(file);
       this.opened.set(slot, { slot, opening, pins: 0, onIdle: undefined });
       this.trim();
@@ -171,7 +170,7 @@ export class Slots {
     }
   }
 
-  /** The slot's blob is gone: keep the file for another, or remove it. */
+  /** Frees a deleted blob's slot, keeping the file for reuse or removing it. */
   async release(slot: FreeSlot, keep: boolean): Promise<void> {
     const isRetired = slot.slot < this.strayBelow;
     if (isRetired) this.onRetired?.(slot);
@@ -191,7 +190,7 @@ export class Slots {
     else await this.unlink(slot.slot);
   }
 
-  /** Removes the files of free slots: room is short. */
+  /** Removes the files of all free slots, when space is low. */
   async shed(): Promise<void> {
     const shed = this.free.splice(0);
     this.freeBytes = 0;
@@ -204,12 +203,12 @@ export class Slots {
     await this.options.disk.remove(this.pathOf(slot));
     if (open !== undefined) await (await open.opening).close();
     const folder = folderNumberOf(slot);
-    // Invariant: no file is created in such a folder again, not even by the batch in progress.
+    // No file is ever created in such a folder again, not even by the batch in progress.
     const isComplete = folder < folderNumberOf(this.nextSlot) - 1;
     if (isComplete && this.thinned.size < thinnedMax) this.thinned.add(folder);
   }
 
-  /** Looks at one folder, and removes it if it is empty. Slot numbers only rise, so folders would pile up. */
+  /** Removes one folder if it is empty. Slot numbers only rise, so folders would pile up. */
   async prune(): Promise<void> {
     const [folder] = this.thinned;
     if (folder === undefined) return;
@@ -218,7 +217,6 @@ export class Slots {
       await this.options.disk.removeTree(folderOf(this.options, folder));
   }
 
-  /** Runs `work` with the slot's file open. */
   async use<T>(slot: number, work: (file: DiskFile) => Promise<T>): Promise<T> {
     const open = this.pinned(slot);
     try {
@@ -228,14 +226,14 @@ export class Slots {
     }
   }
 
-  /** For reading once, without displacing the files that are kept open. The slot may meanwhile be given to another blob. */
+  /** Reads once without evicting open files. The slot may be reused by another blob meanwhile. */
   async peek<T>(slot: number, work: (file: DiskFile) => Promise<T>): Promise<T> {
     this.checkOpen();
     const file = await this.options.disk.open(this.pathOf(slot), 'read');
     return await work(file).finally(() => file.close());
   }
 
-  /** Once closed, a slot may be somebody else's. */
+  /** After close, another process may own the slots. */
   private checkOpen(): void {
     if (this.closed) throw refusalOf('closed');
   }
@@ -245,7 +243,7 @@ export class Slots {
     let open = this.opened.get(slot);
     if (open === undefined) {
       const opening = this.options.disk.open(this.pathOf(slot), 'write');
-      // One that could not be had is asked for again next time.
+      // A failed open is retried at the next use.
       opening.catch(() => this.opened.delete(slot));
       open = { slot, opening, pins: 0, onIdle: undefined };
     } else this.opened.delete(slot);
@@ -266,7 +264,7 @@ export class Slots {
   private trim(): void {
     const openMax = this.options.openMax();
     if (this.opened.size <= openMax) return;
-    // Several at a time: finding the oldest walks over the places of all that were used lately.
+    // Evict in bulk: finding a Map's oldest entry walks over all recently deleted ones.
     const target = Math.ceil((openMax * 31) / 32);
     for (const [slot, open] of this.opened) {
       if (this.opened.size <= target) return;
@@ -283,7 +281,6 @@ export class Slots {
     return `${folder}/${String(slot).padStart(10, '0')}.blob`;
   }
 
-  /** The slots that have a file in this folder. */
   async list(folder: number): Promise<readonly number[]> {
     return (await listFolder(this.options, folder)) ?? [];
   }
@@ -303,7 +300,7 @@ function folderOf({ folder }: SlotsOptions, number: number): string {
   return `${folder}/${String(number).padStart(6, '0')}`;
 }
 
-/** Undefined when there is no such folder. */
+/** Undefined if the folder does not exist. */
 export async function listFolder(
   options: SlotsOptions,
   number: number,

@@ -1,4 +1,4 @@
-/** What the golden device holds. Never changed: a new version of a format adds a folder, not content. */
+/** The golden device's content. It never changes: a new format version adds a folder. */
 import { defaultsOf, seededRandom } from '#common';
 import type { BlobKey, DeviceService, RowKey, RowWrite } from '#wire';
 import { storageNodeSettings } from '../settings.ts';
@@ -72,7 +72,7 @@ export async function fillGolden(device: DeviceService): Promise<void> {
   await device.deleteBlob(goldenDeleted);
 }
 
-/** From device-5 on, which two workers wrote: slices 1 and 3 are in store 1, and slice 2 is in store 0. */
+/** From device-5 on, written by two workers: slices 1 and 3 in store 1, slice 2 in store 0. */
 export const goldenSliceRows: readonly RowWrite[] = ['c@1', 'c@2', 'c@3'].map((partition) =>
   rowOf(partition, 7, { key: { table: 'object', partition, sort: 'sliced', hash: 4 } }),
 );

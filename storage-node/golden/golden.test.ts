@@ -83,7 +83,7 @@ async function expectGolden(device: DeviceService, name: string): Promise<void> 
     expect((await device.readBlob(key, 0, 1_000_000)).equals(content)).toBe(true);
   expect(await device.statBlob(goldenDeleted)).toBeUndefined();
   const aggregate = await device.aggregate('objects', 'päth', 0xfedcba98);
-  // The digest is compared between replicas of different ages, so it belongs to the format.
+  // Replicas of different releases compare digests, so the digest is part of the format.
   expect(aggregate).toEqual({ rows: 4, bytes: 4 * (2 ** 40 + 5), digest: '08371c8ee868f024' });
   const stale = { ...goldenPromise.key, fence: { ...goldenFence, epoch: goldenFence.epoch - 1 } };
   await expect(device.readRow(stale, { body: false })).rejects.toMatchObject({
@@ -178,7 +178,7 @@ test('a blob file of version 2 has the whole ID of its fragment', async () => {
   expect(decodeBlobHeader(bytes)).toMatchObject({ ...goldenFragment.key, length: 20_000 });
 });
 
-test('a blob file explains itself', async () => {
+test("a blob file's header describes its content", async () => {
   const path = join(import.meta.dirname, 'device-1/blobs/000000/0000000001.blob');
   const header = decodeBlobHeader(await readFile(path));
   expect(header).toMatchObject({ id: goldenBlobs[1]?.key.id, hash: 2, length: 70_000 });

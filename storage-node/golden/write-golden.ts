@@ -1,7 +1,6 @@
 /**
- * Writes the golden device of the current format version into a new folder beside this file:
- * `node storage-node/golden/write-golden.ts device-6 WORKERS`. Done once per version; the files
- * are never changed after. Only the index of store 0 is kept.
+ * Writes a golden device of the current format, once per version. Only store 0's index is kept.
+ * Usage: `node storage-node/golden/write-golden.ts device-6 WORKERS`.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -21,14 +21,14 @@ test.each([0, 2 ** 31 - 5])('threads share one limit, from ticket %i on', async 
   expect(threads.map(({ threadsInUse }) => threadsInUse)).toEqual([2, 1]);
   expect([shared.waitedMs, shared.stalledMs]).toEqual([1000, 1000]);
   for (const calls of threads) calls.resume();
-  // The clock stands still, so it is the end of a call that wakes the other thread.
+  // The clock is stopped, so only the end of a call can wake the other thread.
   expect(await Promise.all(done)).toEqual([...done.keys()]);
   await clock.advance(200);
   expect(shared.waitedMs).toBe(0);
   expect(clock.step()).toBe(false);
 });
 
-test('a long call is no stall while the disk completes synced writes', async () => {
+test('a long call is not a stall while the disk completes synced writes', async () => {
   const { shared, clock, threads } = twoThreads();
   void threads[0]?.run('sync', 0, () => new Promise(() => {}));
   for (let round = 0; round < 10; round++) {

@@ -1,15 +1,14 @@
 /**
- * One thread's calls to one disk. It limits the calls of all threads together, measures them, and
- * reports at every tick how long the oldest has waited.
+ * Limits and measures one thread's calls to one disk, and reports the oldest wait at every tick.
  *
  * A call takes a ticket from shared memory, and starts when fewer than `callsMax` earlier tickets
- * are unfinished. Calls therefore start in order, and no thread starves another. A call is never
- * cancelled or failed here: to its store, a hung disk is only a very slow one.
+ * of any thread are unfinished. Calls therefore start in order, and no thread starves another.
+ * Calls are never cancelled or failed here: to its store, a hung disk is only a very slow one.
  */
 import { type Clock, isFailure, type Timer } from '#common';
 import { type SharedDisk, tickMs, word } from './shared-disk.ts';
 
-/** What a call says about the disk. The kernel may answer `other` calls from its caches. */
+/** `other` calls are not timed, since the kernel may serve them from its caches. */
 export type CallKind = 'sync' | 'transfer' | 'other';
 
 interface Queued {
@@ -30,7 +29,7 @@ export class DiskCalls {
   private readonly clock: Clock;
   private readonly calls = new Ages();
   private readonly indexWaits = new Ages();
-  /** The gates of the stores bound it. */
+  /** Bounded by the stores' gates. */
   private readonly queue: Queued[] = [];
   /** Each returns whether it needs another tick. */
   private readonly listeners = new Set<() => boolean>();
@@ -54,7 +53,7 @@ export class DiskCalls {
     });
   }
 
-  /** Counts a wait that needs none of this process's threads, such as a lookup in an index. */
+  /** Measures a wait that needs none of this process's threads, such as an index lookup. */
   readonly watch = <T>(work: Promise<T>): Promise<T> => {
     const cohort = this.indexWaits.begin();
     this.keepTicking();
@@ -68,7 +67,7 @@ export class DiskCalls {
     return work;
   };
 
-  /** Returns what ends the listening. Ticks stop when nothing waits; `keepTicking` resumes them. */
+  /** Returns an unsubscribe function. Ticks stop when idle, and `keepTicking` resumes them. */
   onTick(listener: () => boolean): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
@@ -101,7 +100,7 @@ export class DiskCalls {
     }
   }
 
-  /** The service time is the latency shared among the calls in flight, so load does not raise it. */
+  /** Service time is latency divided by queue depth, so load does not raise it. */
   private measure(latencyMs: number, bytes: number): void {
     const { shared } = this;
     const latencyUs = Math.min(sampleUsMax, (latencyMs * 1000) / (1 + bytes / doublingBytes));
@@ -127,7 +126,7 @@ export class DiskCalls {
 
   private startQueued(): void {
     for (let next = this.queue[0]; next !== undefined; next = this.queue[0]) {
-      // Read before the check, so that a call that ends in between is not slept through.
+      // Read before the check, so that the wake-up of a call that ends in between is not lost.
       const ended = this.shared.get(word.ended);
       if (this.mayStart(next.ticket)) this.queue.shift()?.start();
       else if (this.awaitTurn(ended)) return;
@@ -174,18 +173,18 @@ interface Cohort {
   ticks: number;
 }
 
-/** Finds the age of the oldest wait without a timer or an allocation for each. */
+/** Tracks the age of the oldest wait without a timer or an allocation for each. */
 class Ages {
   private current: Cohort = { count: 0, ticks: 0 };
   private older: Cohort[] = [];
 
-  /** The caller lowers `count` when its wait ends. */
+  /** The caller decrements `count` when its wait ends. */
   begin(): Cohort {
     this.current.count++;
     return this.current;
   }
 
-  /** Returns the ticks that the oldest wait has seen. */
+  /** Returns the age of the oldest wait, in ticks. */
   tick(): number {
     this.older = [...this.older, this.current].filter(({ count }) => count > 0);
     this.current = { count: 0, ticks: 0 };

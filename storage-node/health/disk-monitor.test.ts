@@ -31,7 +31,7 @@ describe('a hung disk', () => {
     expect(await bay.write(other)).toBe('ok');
   });
 
-  test('answers `status` before and after it is found, and is named with a remedy', async () => {
+  test('answers `status` before and after detection, with a notice that gives a remedy', async () => {
     await bad.store.status();
     bad.calls.pause();
     const early = bad.store.status();
@@ -46,7 +46,7 @@ describe('a hung disk', () => {
     });
   });
 
-  test('is found when only its index waits', async () => {
+  test('is detected when only its index waits', async () => {
     bad.calls.watch(new Promise(() => {}));
     await bay.serve(29);
     expect(bad.health()).toEqual(healthy);
@@ -62,7 +62,7 @@ describe('a hung disk', () => {
     expect(bad.calls.threadsInUse).toBe(threadsInUse);
   });
 
-  test('returns by itself, and later at each relapse', async () => {
+  test('returns to service automatically, with a longer probation after each relapse', async () => {
     const secondsAway: number[] = [];
     for (let round = 0; round < 3; round++) {
       bad.calls.pause();
@@ -98,7 +98,7 @@ describe('a hung disk', () => {
     expect(await bad.store.statBlob(blob)).toBeUndefined();
   });
 
-  test('does not hold up `close`, and is not written to when it wakes', async () => {
+  test('does not block `close`, and is not written to when it recovers', async () => {
     bad.calls.pause();
     await bay.serve(3);
     const closed = bad.store.close();
@@ -157,11 +157,14 @@ describe('a slow disk', () => {
     expect([bad.health(), other.health()]).toEqual([inService('slow'), aside('hung')]);
   });
 
-  test.each([[[7]], [undefined]])('stays while the unusable devices are %j', async (unusable) => {
-    bay.unusable = unusable;
-    await bay.serve(8);
-    expect(bad.health()).toEqual(inService('slow'));
-  });
+  test.each([[[7]], [undefined]])(
+    'stays in service while the unusable devices are %j',
+    async (unusable) => {
+      bay.unusable = unusable;
+      await bay.serve(8);
+      expect(bad.health()).toEqual(inService('slow'));
+    },
+  );
 });
 
 describe('no disk is set aside', () => {
@@ -182,7 +185,7 @@ describe('no disk is set aside', () => {
     for (const { store } of all) expect((await store.status()).disk?.timeouts).toBe(0);
   });
 
-  test('when all hang, though they are named', async () => {
+  test('when all hang, although they are reported', async () => {
     for (const { calls } of all) calls.pause();
     await bay.serve(31);
     expect(all.map((one) => one.health())).toEqual(all.map(() => inService('hung')));

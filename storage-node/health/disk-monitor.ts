@@ -1,10 +1,10 @@
 /**
- * Watches the disks of a process from its main thread. At each step it
+ * Monitors the disks of a process from its main thread. Each step:
  *
- * 1. samples the counters that all threads keep, once a second;
- * 2. probes the unhealthy disks, and all disks while one is suspect;
+ * 1. samples the counters of all threads, once a second;
+ * 2. probes the unhealthy disks, or all disks while one is suspect;
  * 3. updates each disk's health (`disk-verdict.ts`);
- * 4. sets unhealthy disks aside as far as quorums allow, those that cannot serve first.
+ * 4. takes unhealthy disks out of service as far as quorums allow, unresponsive ones first.
  */
 import { type Clock, type Disk, joinPath, type Logger, type Timer } from '#common';
 import type { DeviceStatus, DiskStatus } from '#wire';
@@ -17,13 +17,13 @@ export type DiskFacts = Pick<DiskStatus, 'mountPoint' | 'fileSystem' | 'blockDev
 /** One file system. */
 export interface MonitoredDisk {
   readonly shared: SharedDisk;
-  /** For probes. Its calls are watched like those of the stores. */
+  /** Used for probes, which are measured like the stores' calls. */
   readonly disk: Disk;
   facts(): DiskFacts;
 }
 
 export interface MonitoredDevice {
-  /** The ring's number. */
+  /** The device's ID in the ring. */
   readonly id: number;
   readonly name: string;
   readonly folder: string;
@@ -32,13 +32,13 @@ export interface MonitoredDevice {
 export interface Quorums {
   /** Whether every partition of `devices` keeps a quorum without them and without `lost`. */
   survive(devices: readonly number[], lost: readonly number[]): boolean;
-  /** The devices of the cluster that cannot serve now; undefined while that is not known. */
+  /** The cluster's devices that cannot serve now. Undefined while unknown. */
   findUnusable(): readonly number[] | undefined;
 }
 
 export interface DiskMonitorParts {
   readonly settings: HealthSettings;
-  /** Threads of the process for disk calls. */
+  /** The size of the process's thread pool. */
   readonly poolSize: number;
   readonly quorums: Quorums;
   readonly clock: Clock;
@@ -54,7 +54,7 @@ interface Entry extends MonitoredDisk {
 
 const calmStepMs = 500;
 const sampleMs = 1000;
-/** However many disks there are, this many can hang and leave a share of the pool to the others. */
+/** This many disks can hang and still leave a share of the thread pool to the others. */
 const hungDisksMax = 5;
 const soleShare = 3 / 4;
 const callsMin = 2;
@@ -70,7 +70,7 @@ export class DiskMonitor {
     this.parts = parts;
   }
 
-  /** Returns what ends the monitoring of the device. */
+  /** Returns a function that stops monitoring the device. */
   add(disk: MonitoredDisk, device: MonitoredDevice): () => void {
     const { clock, settings } = this.parts;
     const { shared } = disk;
@@ -103,7 +103,7 @@ export class DiskMonitor {
     return isSetAside ? { disk, notice: noticeOf(disk) } : { disk };
   }
 
-  /** Even a sole disk leaves threads to the data folder, name lookups and cryptography. */
+  /** Even a single disk leaves threads for the data folder, DNS lookups and cryptography. */
   private sharePool(): void {
     const { size } = this.entries;
     const share = size === 1 ? soleShare : 1 / (Math.min(size, hungDisksMax) + 1);
@@ -147,12 +147,12 @@ export class DiskMonitor {
     if (unhealthy.length === all.length) return aside;
     const dead = unhealthy.filter(({ verdict }) => !verdict.isResponsive);
     const responsive = unhealthy.filter(({ verdict }) => verdict.isResponsive);
-    // Those that are set aside already keep their place.
+    // Disks that are already set aside come first, so that the choice is stable.
     const inOrder = (entries: Entry[]) =>
       entries.sort((a, b) => Number(b.shared.isSetAside) - Number(a.shared.isSetAside));
     for (const entry of inOrder(dead))
       if (quorums.survive(idsOf([entry]), idsOf(aside))) aside.add(entry);
-    // A disk that still answers may be the replica that a quorum needs.
+    // A disk that still responds may hold the replica that a quorum needs.
     const unusable = responsive.length === 0 ? [] : quorums.findUnusable();
     const own = idsOf(responsive);
     const others = (unusable ?? []).filter((id) => !own.includes(id));

@@ -1,4 +1,4 @@
-/** The evidence about one disk: what its calls did lately, and what probes found. */
+/** Recent measurements of one disk: samples of its calls, and probe results. */
 import { alignedPool, type Clock, type Disk, directBlockBytes, giveBack } from '#common';
 import { isDiskError } from './disk-calls.ts';
 import { type SharedDisk, word } from './shared-disk.ts';
@@ -22,11 +22,11 @@ const samplesMax = 10;
 const probesMax = 3;
 
 export class DiskSigns {
-  /** The newest comes last. */
+  /** Oldest first. */
   samples: readonly Sample[] = [];
   probes: readonly Probe[] = [];
   ioErrors = 0;
-  /** Of the last samples that had calls. */
+  /** A moving average over the samples that had calls. */
   latencyMs = 0;
   private readonly shared: SharedDisk;
   private readonly clock: Clock;
@@ -49,25 +49,25 @@ export class DiskSigns {
     if (calls > 0) this.latencyMs = (this.latencyMs + latencyMs) / 2;
   }
 
-  /** Forgets what a verdict was based on, so that the next one needs new evidence. */
+  /** Discards the measurements, so that the next change of health needs new ones. */
   reset(): void {
     this.samples = [];
     this.probes = [];
   }
 
-  /** Reads a block past the page cache, unless the last probe is still waiting. */
+  /** Reads a block with direct I/O, unless the last probe is still pending. */
   async probe(disk: Disk, path: string): Promise<void> {
     if (this.isProbing) return;
     this.isProbing = true;
     const startedMs = this.clock.monotonicMs();
-    // Other failures, such as a missing file, are answers of a disk that works.
+    // Other failures, such as a missing file, show that the disk responds.
     const hasFailed = await readBlock(disk, path).then(() => false, isDiskError);
     const probe = { startedMs, latencyMs: this.clock.monotonicMs() - startedMs, hasFailed };
     this.probes = [...this.probes, probe].slice(-probesMax);
     this.isProbing = false;
   }
 
-  /** Whether the last three probes all were like this. */
+  /** Whether the last three probes all satisfy the predicate. */
   probesWere(is: (probe: Probe) => boolean): boolean {
     return this.probes.length === probesMax && this.probes.every(is);
   }

@@ -1,6 +1,7 @@
 /**
- * Judges one disk from its own signs and those of the other disks of its machine. An overloaded or
- * paused machine delays all its disks, so lateness counts only while the others answer promptly.
+ * Classifies a disk's health from its measurements and those of its machine's other disks. An
+ * overloaded or paused machine delays all disks, so a delay counts only while the others are
+ * prompt.
  */
 import type { DiskHealth } from '#wire';
 import type { StorageNodeSettings } from '../settings.ts';
@@ -9,16 +10,16 @@ import type { SharedDisk } from './shared-disk.ts';
 
 export type HealthSettings = Pick<StorageNodeSettings, 'diskHungMs' | 'diskSlowMs'>;
 
-/** A call that waits for this many `diskHungMs` makes its disk hung, whatever else completes. */
+/** One call that waits for this many `diskHungMs` marks the disk hung, even if others end. */
 const stuckFactor = 15;
-/** A slow disk takes this many times as long as the median of the others. */
+/** A slow disk's latency is this multiple of the other disks' median. */
 const slowFactor = 8;
 const slowSamplesMin = 5;
-/** Within ten seconds. A few bad sectors leave a disk in service, so that repair can rewrite them. */
+/** Per ten seconds. A few bad sectors leave a disk in service, so repair can rewrite them. */
 const errorsMin = 10;
 const errorShareMin = 0.1;
 
-/** How long a disk stays unhealthy at least. It doubles at each relapse within `forgottenMs`. */
+/** The minimum time that a disk stays unhealthy. A relapse within `forgottenMs` doubles it. */
 const probationMsMin = 5_000;
 const probationMsMax = 600_000;
 const forgottenMs = 3_600_000;
@@ -38,12 +39,12 @@ export class DiskVerdict {
     this.settings = settings;
   }
 
-  /** A call has waited long enough to be worth a probe. */
+  /** A call has waited long enough to justify a probe. */
   get isLate(): boolean {
     return this.shared.waitedMs >= this.settings.diskHungMs / 5;
   }
 
-  /** It may be unhealthy, so all disks are to be probed. */
+  /** The disk may be unhealthy, so all disks need a probe. */
   get isSuspect(): boolean {
     if (this.health !== 'healthy') return false;
     const recent = this.signs.samples.slice(-3);
@@ -54,7 +55,7 @@ export class DiskVerdict {
     return this.signs.latencyMs;
   }
 
-  /** It could serve requests, though perhaps slowly. */
+  /** The disk could serve requests, though perhaps slowly. */
   get isResponsive(): boolean {
     if (this.health === 'healthy' || this.health === 'slow') return true;
     return !this.isLate && this.signs.probes.at(-1)?.hasFailed === false;
@@ -95,7 +96,7 @@ export class DiskVerdict {
   private withoutFault(peers: readonly DiskVerdict[], nowMs: number): DiskHealth {
     if (this.health === 'healthy' || this.isLate) return this.health;
     if (nowMs - this.changedMs < this.probationMs) return this.health;
-    // On an overloaded machine all probes are late. With no other disk, any answer will do.
+    // On an overloaded machine all probes are late. Without peers, any response suffices.
     const ofPeers = medianLatencyMs(peers) ?? Number.POSITIVE_INFINITY;
     const limitMs = Math.max(this.settings.diskSlowMs, slowFactor * ofPeers) / 2;
     if (this.signs.probesWere((one) => !one.hasFailed && one.latencyMs < limitMs)) return 'healthy';
@@ -125,7 +126,7 @@ export class DiskVerdict {
     return latencyMs >= diskSlowMs && serviceMs >= diskSlowMs / slowFactor;
   }
 
-  /** A probe that began within `spanMs` was answered in a quarter of it. */
+  /** A probe that started within `spanMs` completed in a quarter of it. */
   isPrompt(nowMs: number, spanMs: number): boolean {
     const probe = this.signs.probes.at(-1);
     if (probe === undefined || probe.hasFailed || this.isLate) return false;

@@ -1,22 +1,22 @@
-/** What all worker threads know of one disk, in shared memory. */
+/** The counters and health of one disk, in memory that all worker threads share. */
 import { type DiskHealth, slicesMax } from '#wire';
 
 /** Waits are counted in ticks of the waiting thread, so a pause of the process counts as one. */
 export const tickMs = 100;
 
-/** Indexes of the words. Counters wrap around, so only their differences have a meaning. */
+/** Indexes into the shared array. Counters wrap, so only their differences are meaningful. */
 export const word = {
-  /** Calls that have asked for a thread, and calls that have ended. */
+  /** Calls that were issued, and calls that have ended. */
   issued: 0,
   ended: 1,
-  /** Synced writes that succeeded: proof that the disk moves. */
+  /** Successful synced writes, which prove that the disk makes progress. */
   syncs: 2,
   errors: 3,
   /** Transfers and syncs, and the sums of their latencies and service times. */
   measured: 4,
   latencyUs: 5,
   serviceUs: 6,
-  // The monitor writes these.
+  // Written by the monitor.
   callsMax: 7,
   health: 8,
   isSetAside: 9,
@@ -39,7 +39,7 @@ export class SharedDisk {
     return Atomics.load(this.words, index);
   }
 
-  /** Returns the value before. */
+  /** Returns the previous value. */
   add(index: number, amount: number): number {
     return Atomics.add(this.words, index, amount);
   }

@@ -5,8 +5,8 @@ import type { CallKind, DiskCalls } from './disk-calls.ts';
 
 export interface WatchedDisk extends Disk {
   /**
-   * Fails every call that has not started, except for closing files. A store that was given up on a
-   * hung disk resumes when the disk does, and its paths may lead to another disk by then.
+   * Fails every call that has not started, except closes. A store that was abandoned on a hung disk
+   * resumes when the disk does, and its paths may lead to another disk by then.
    */
   fence(): void;
 }
@@ -41,7 +41,7 @@ class WatchedFile implements DiskFile {
   private readonly file: DiskFile;
   private readonly calls: DiskCalls;
   private readonly run: Run;
-  /** Written since the last sync, which has to move them. */
+  /** Bytes written since the last sync, which count as the next sync's transfer size. */
   private unsyncedBytes = 0;
 
   constructor(file: DiskFile, calls: DiskCalls, run: Run) {
@@ -65,7 +65,7 @@ class WatchedFile implements DiskFile {
     position: number,
     how?: { readonly isSynced: boolean },
   ): Promise<number> {
-    // Synced or not, it has reached the disk when it returns.
+    // A direct write has reached the disk when it returns, synced or not.
     return this.run('sync', totalLength(chunks), () =>
       this.file.writeDirect(chunks, position, how),
     );

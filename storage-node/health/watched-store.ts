@@ -1,10 +1,10 @@
 /**
- * A store whose callers never wait for a bad disk.
+ * Wraps a store so that its callers never wait for a bad disk.
  *
  * - While the disk is set aside, requests fail as `unreachable`. Those in flight fail at the next
  *   tick; like any request past its deadline, they may still take effect.
- * - `status` falls back to the last answer.
- * - `close` gives up on a hung disk, which leaves the store as a crash would.
+ * - `status` falls back to the last result.
+ * - `close` abandons a hung disk, which leaves the store as a crash would.
  */
 import { Failure, type Logger } from '#common';
 import type { BlobWriter, DeviceStatus } from '#wire';
@@ -17,14 +17,14 @@ export interface WatchedStoreParts {
   readonly name: string;
   readonly calls: DiskCalls;
   readonly log: Logger;
-  /** What the monitor adds to a status. */
+  /** The fields that the monitor adds to a status. */
   describe(): Pick<DeviceStatus, 'disk' | 'notice'>;
   /** Called once. `isAbandoned`: the store is still waiting for its disk. */
   onClosed(isAbandoned: boolean): void;
 }
 
 const statusMsMax = 800;
-/** `close` gives up when one call has waited this long, even if the disk was not found hung. */
+/** `close` gives up when one call has waited this long, even if the disk is not marked hung. */
 const closeCallMsMax = 10_000;
 
 const noCounts = { usedBytes: 0, deadBytes: 0, rows: 0, blobs: 0, quarantined: 0 };
@@ -63,11 +63,11 @@ export function watchedStore(store: DeviceStore, parts: WatchedStoreParts): Devi
 }
 
 function watchedWriter(writer: BlobWriter, requests: Requests): BlobWriter {
-  /** The last step that the store was given, until it has ended there. */
+  /** The last step that was sent to the store. */
   let step: Promise<unknown> = Promise.resolve();
   let failure: unknown;
   const run = async (work: () => Promise<void>) => {
-    // Invariant: a blob that lacks a part is never committed, even if the disk has returned.
+    // A blob that lacks a part must never be committed, even if the disk has recovered.
     if (failure !== undefined) throw failure;
     try {
       await requests.run(() => {
@@ -84,7 +84,7 @@ function watchedWriter(writer: BlobWriter, requests: Requests): BlobWriter {
     append: (chunks, onReleased) => run(() => writer.append(chunks, onReleased)),
     commit: () => run(() => writer.commit()),
     abort: async () => {
-      // The store frees the writer's file when the disk lets it, whether or not the caller waits.
+      // The store frees the writer's file once the disk recovers, even if the caller has left.
       const aborted = Promise.allSettled([step]).then(() => writer.abort());
       await Promise.allSettled([requests.run(() => aborted)]);
     },
@@ -97,7 +97,7 @@ interface Request {
   newer: Request | undefined;
 }
 
-/** The requests in flight, in a linked list, which costs no hashing. */
+/** The requests in flight, in a linked list to avoid hashing. */
 class Requests {
   readonly end: () => void;
   private readonly parts: WatchedStoreParts;
@@ -117,7 +117,7 @@ class Requests {
 
   run<T>(work: () => Promise<T>): Promise<T> {
     const { calls } = this.parts;
-    // Quorums know this code as a request that had no effect.
+    // Quorums count this code as a request that had no effect.
     if (calls.shared.isSetAside) return Promise.reject(this.failure('device-aside'));
     calls.keepTicking();
     return new Promise((resolve, reject) => {
@@ -172,7 +172,7 @@ class LastStatus {
   constructor(store: DeviceStore, parts: WatchedStoreParts) {
     this.store = store;
     this.parts = parts;
-    // The next caller asks again, and is told of a failure.
+    // The next caller polls again and receives any failure.
     void Promise.allSettled([this.poll()]);
   }
 
@@ -222,7 +222,7 @@ async function close(store: DeviceStore, { calls, log, onClosed }: WatchedStoreP
   }
 }
 
-/** False when `isLate` holds at a tick before `work` has ended. */
+/** False if `isLate` holds at a tick before `work` has ended. */
 function endsBefore(
   work: Promise<void>,
   calls: DiskCalls,

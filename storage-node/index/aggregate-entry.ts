@@ -1,8 +1,8 @@
-/** A partition key's aggregate as a value of the index. */
+/** Encodes a partition key's aggregate as an index value. */
 import { emptySums, type Sums } from '../digest.ts';
 import { append, begin, finish, numberAt } from './text-numbers.ts';
 
-/** Undefined for one that is empty, which has no entry. */
+/** Undefined for an empty aggregate, which has no entry. */
 export function encodeAggregate({ rows, bytes, low, high }: Sums): string | undefined {
   if (rows === 0 && bytes === 0 && low === 0 && high === 0) return undefined;
   begin();

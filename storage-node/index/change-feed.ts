@@ -1,8 +1,9 @@
 /**
- * The device's change feed: the keys and versions of recently written object and container rows, in log order.
+ * The device's change feed: keys and versions of recent object and container rows, in log order.
  *
- * An entry is written in the index batch of its row and is keyed by the row's log position. It therefore needs no sync, and log replay
- * restores it under the same key. A rebuilt index has no feed, so its reader gets a new feed ID and knows that it may have missed entries.
+ * An entry shares its row's index batch and is keyed by the row's log position. It therefore needs
+ * no sync, and log replay restores it under the same key. A rebuilt index has no feed, so the
+ * reader gets a new feed ID, which signals a gap.
  */
 import {
   emptySurvey,
@@ -16,7 +17,7 @@ import type { LogPosition } from '../log/log.ts';
 import type { IndexEntry, IndexStore } from './index-store.ts';
 import { feedEntryKey, feedKey, rowKeyOf } from './keys.ts';
 
-/** A feed whose reader is gone stops at this length. */
+/** A feed that is no longer trimmed stops at this length. */
 const untrimmedMax = 5_000_000;
 const sweepEntries = 5_000;
 const pageBytesMax = 2 * 1024 * 1024;
@@ -31,7 +32,7 @@ export class DeviceFeed {
   /** Entries up to and including this key are no longer needed. */
   private trimmed: string;
   private swept = firstKey;
-  /** No entry has a greater key. Undefined until that is known. */
+  /** An upper bound on the entries' keys. Undefined until it is known. */
   private newest: string | undefined;
   private untrimmed = 0;
 
@@ -82,7 +83,7 @@ export class DeviceFeed {
 
   async stop(): Promise<void> {
     if (this.id === '') return;
-    // Invariant: entries are staged for as long as the index says that the feed is on.
+    // Entries must be staged until the index durably records that the feed is off.
     await this.index.apply(new Map([[feedKey, ` ${this.lastKey()}`]]));
     await this.index.flush();
     [this.id, this.trimmed] = ['', this.lastKey()];

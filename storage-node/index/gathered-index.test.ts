@@ -4,10 +4,10 @@ import { GatheredIndex } from './gathered-index.ts';
 import type { IndexBatch, IndexEntry, IndexPage, IndexRange, TakeEntries } from './index-store.ts';
 import { MemoryIndex } from './memory-index.ts';
 
-/** In the order of UTF-8, which is not that of JavaScript. */
+/** In UTF-8 order, which differs from JavaScript's. */
 const keys = ['a', 'b', 'ba', 'bb', 'bé', 'b\uffee', 'b😀', 'b😁', 'c', 'ca', 'd'];
 
-/** Takes its time with batches, hands over two entries at a time, and takes `bytesMax` for a number of entries. */
+/** Delays batches, returns two entries at a time, and counts `bytesMax` in entries. */
 class PagedIndex extends MemoryIndex {
   batches = 0;
 
@@ -26,7 +26,7 @@ class PagedIndex extends MemoryIndex {
   }
 }
 
-test('readers find what an index without it would have, whatever has been sent on', async () => {
+test('reads match an unbuffered index, whichever batches have been applied', async () => {
   const random = seededRandom(1);
   const key = () => keys[random.below(keys.length)] ?? '';
   const coin = () => random.below(2) === 0;
@@ -48,7 +48,7 @@ test('readers find what an index without it would have, whatever has been sent o
       taken.push(...some),
     );
     expect(taken).toEqual(cut ? expected.entries.slice(0, taken.length) : expected.entries);
-    // Who pages takes an empty page for the last.
+    // A paging caller treats an empty page as the last.
     if (expected.entries.length > 0) expect(taken.length).toBeGreaterThan(0);
   }
   expect(inner.batches).toBeLessThan(5000 / 5);
@@ -56,7 +56,7 @@ test('readers find what an index without it would have, whatever has been sent o
   for (const one of keys) expect(inner.get(one)).toBe(model.get(one));
 });
 
-test('a batch that fails stays readable, and goes first when the index is well again', async () => {
+test('a failed batch stays readable, and is applied first when the index recovers', async () => {
   const inner = new MemoryIndex();
   const index = new GatheredIndex(inner, 100);
   inner.faults.apply = new Error('full');

@@ -1,10 +1,13 @@
 /**
- * An index in front of another, which gathers small batches into large ones: each batch of LevelDB wakes a thread and is woken by it, which costs more than a
- * row does. Readers see what is gathered at once. What is still here when the process ends is lost, as a power loss may lose any batch: the log has it.
+ * A write buffer that merges small index batches into large ones, since the thread wake-ups of a
+ * LevelDB batch cost more than a row does. Readers see buffered changes immediately. A crash loses
+ * them, as it may lose any batch, and log replay restores them.
  *
  * 1. `gather` adds to the open batch.
- * 2. A batch that is large enough, or asked for (`catchUp`), is closed and sent; batches go one at a time, in their order.
- * 3. One that fails stays, and goes first at the next `catchUp`. Until then the index `isBehind`, and no more should be gathered.
+ * 2. A batch is closed and sent when it is full, or at `catchUp`. Batches go one at a time, in
+ *    order.
+ * 3. A failed batch is retried first at the next `catchUp`. Until then the index `isBehind`, and
+ *    callers must not add more.
  */
 
 import { assert, type Logger } from '#common';
@@ -22,7 +25,7 @@ import { scanBeneath } from './scan-beneath.ts';
 
 type Batch = Map<string, string | undefined>;
 
-/** The cache of lookups outlasts a few batches, so that a busy aggregate stays in it. */
+/** The lookup cache outlasts a few batches, so that a busy aggregate stays in it. */
 const cacheBytesPerEntry = 512;
 
 export class GatheredIndex implements IndexStore {
@@ -32,7 +35,7 @@ export class GatheredIndex implements IndexStore {
   private readonly entriesMax: number;
   private readonly lookups: Lookups;
   private open: Batch = new Map();
-  /** The oldest first. */
+  /** Oldest first. */
   private readonly closed: Batch[] = [];
   private sending: Promise<void> | undefined;
   private hasFailed = false;
@@ -50,7 +53,7 @@ export class GatheredIndex implements IndexStore {
     this.lookups.filter = new KeyFilter(this.inner, estimatedKeys, logger);
   }
 
-  /** What is gathered next joins a batch that was begun before. */
+  /** Whether the next change joins a batch that is already open. */
   get isGathering(): boolean {
     return this.open.size > 0;
   }
@@ -61,11 +64,11 @@ export class GatheredIndex implements IndexStore {
 
   gather(batch: IndexBatch): void {
     for (const [key, value] of batch) this.open.set(key, value);
-    // Its failure is kept for the next `catchUp`.
+    // A failed batch stays queued, and the next `catchUp` reports its failure.
     if (this.open.size >= this.entriesMax) this.catchUp().catch(() => {});
   }
 
-  /** Resolves when the index behind this one has all that was gathered so far. */
+  /** Resolves when the inner index has all changes so far. */
   async catchUp(): Promise<void> {
     if (this.isGathering) {
       this.closed.push(this.open);
@@ -87,7 +90,7 @@ export class GatheredIndex implements IndexStore {
       await this.inner.apply(oldest);
     } catch (error) {
       this.hasFailed = true;
-      // An error of LevelDB's own log sticks to it until it is opened again.
+      // After an error in its write-ahead log, LevelDB fails until it is reopened.
       await this.inner.reopen();
       throw error;
     }
@@ -98,12 +101,12 @@ export class GatheredIndex implements IndexStore {
     this.hasFailed = false;
   }
 
-  /** Runs `decision` when `get` can answer for all its keys: see `Lookups`. */
+  /** Runs `decision` once `get` has the values of all its keys. See `Lookups`. */
   decide<T>(queue: LookupQueue, keysOf: KeysOf, decision: () => T): Decided<T> {
     return this.lookups.decide(queue, keysOf, decision);
   }
 
-  /** Only within a decision that named the key. */
+  /** Valid only within a decision that named the key. */
   get(key: string): string | undefined {
     const batch = this.newestWith(key);
     return batch === undefined ? this.lookups.get(key) : batch.get(key);
@@ -124,7 +127,7 @@ export class GatheredIndex implements IndexStore {
   }
 
   async scan(range: IndexRange, beside?: string, take?: TakeEntries): Promise<IndexPage> {
-    // Nothing is waited for until the inner scan has taken its instant.
+    // No await before the inner scan has taken its snapshot.
     const batch = beside === undefined ? undefined : this.newestWith(beside);
     const value = batch?.get(beside ?? '');
     const newer = [...this.closed, this.open];

@@ -1,7 +1,6 @@
 /**
- * The index as the store sees it: an ordered map of text to text, derived from the log and so allowed to forget.
- * Keys are ordered by their UTF-8 bytes. A crash may lose batches, last ones first; the chain of batch numbers
- * (`keys.ts`) finds out when it lost any other.
+ * The index interface: a map of text to text, ordered by UTF-8 bytes. It is derived from the log,
+ * so a crash may lose batches. Consecutive batch numbers (`keys.ts`) reveal a loss in the middle.
  */
 import { compareUtf8 } from '#common';
 
@@ -14,13 +13,13 @@ export interface IndexRange {
   readonly throughUntil?: boolean;
   readonly reverse?: boolean;
   readonly limit: number;
-  /** Ends early once keys and values exceed about this much. */
+  /** The scan ends early once keys and values exceed about this size. */
   readonly bytesMax?: number;
   /** The values may be left empty. */
   readonly keysOnly?: boolean;
 }
 
-/** `shared`: so many units are known to be the same in the key and both ends. */
+/** `shared` is the length of a prefix that the key and both bounds are known to have. */
 export function isInRange(key: string, range: IndexRange, shared = 0): boolean {
   const low = compareUtf8(key, range.from, shared);
   if (range.afterFrom === true ? low <= 0 : low < 0) return false;
@@ -31,16 +30,16 @@ export function isInRange(key: string, range: IndexRange, shared = 0): boolean {
 export type IndexEntry = readonly [key: string, value: string];
 
 export interface IndexPage {
-  /** Empty when they were taken on the way. */
+  /** Empty if the entries were passed to `take`. */
   readonly entries: readonly IndexEntry[];
   readonly beside: string | undefined;
-  /** It ended early because of `bytesMax`. */
+  /** The scan ended early because of `bytesMax`. */
   readonly cut: boolean;
 }
 
 export type TakeEntries = (entries: readonly IndexEntry[]) => void;
 
-/** Values to put, or undefined to delete; applied whole or not at all. */
+/** Values to put, or undefined to delete. A batch is atomic. */
 export type IndexBatch = ReadonlyMap<string, string | undefined>;
 
 export interface FilesChecked {
@@ -49,30 +48,29 @@ export interface FilesChecked {
 }
 
 export interface IndexStore {
-  /** The memory that is worth spending to save lookups of absent keys. */
+  /** The memory budget of the Bloom filter that saves lookups of absent keys. */
   readonly filterBytes: number;
-  /** The values of the keys, in their order. */
   lookUp(keys: readonly string[]): Promise<readonly (string | undefined)[]>;
   /** Calls `send` once the requests that arrived together have named their keys. */
   whenGathered(send: () => void): void;
   /**
-   * The entries of the range and, at the same instant, the value of `beside`. `take` is handed some at a time, so that the texts
-   * of a long scan are garbage while they are still young.
+   * Reads the range and the value of `beside` from one snapshot. `take` receives entries in pages,
+   * so that the strings of a long scan die in V8's young generation.
    */
   scan(range: IndexRange, beside?: string, take?: TakeEntries): Promise<IndexPage>;
   apply(batch: IndexBatch): Promise<void>;
-  /** After it, everything applied before survives a power loss. */
+  /** Makes all applied batches survive a power loss. */
   flush(): Promise<void>;
-  /** Reads what is on disk past the engine, a file to a step, and throws `corrupt` at the first that is bad; left out where nothing can rot. */
+  /** Verifies the engine's files, one per step, and throws `corrupt`. Absent in memory. */
   checkFiles?(): AsyncGenerator<FilesChecked>;
   /** Reopens the index after a persistent engine error. */
   reopen(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Where an index is kept: how to open it and how to be rid of it. */
+/** Opens or deletes the storage of an index. */
 export interface IndexPlace {
-  /** `corrupt` when what is there cannot be used, `conflict` device-in-use when another process has it. */
+  /** Fails as `corrupt`, or as `conflict` device-in-use if another process holds the lock. */
   open(): Promise<IndexStore>;
   wipe(): Promise<void>;
 }

@@ -15,7 +15,7 @@ class CountedIndex extends MemoryIndex {
     return super.lookUp(keys);
   }
 
-  /** Batches overtake its pages. */
+  /** Returns pages late, so that batches overtake them. */
   override async scan(range: IndexRange) {
     this.scans += 1;
     if (this.failsScans) throw new Error('injected');

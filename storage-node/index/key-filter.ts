@@ -1,23 +1,24 @@
 /**
- * A Bloom filter of all keys of an index, so that writing a new object or blob needs no lookup. Its size is fixed, and an index with more
- * than two keys for each of its bytes has none.
+ * A fixed-size Bloom filter of an index's keys, so that a new object or blob needs no lookup. An
+ * index with more than two keys per byte of the filter has none.
  *
- * It is not stored. Each lookup of an absent key pays for a few keys of a scan that fills it, so an index that gets no new keys is never
- * scanned. Deleted keys stay in it; when it is saturated, it is filled again.
+ * The filter is not stored. Each lookup of an absent key pays for a few keys of the scan that fills
+ * it, so an index without new keys is never scanned. Deleted keys stay until the filter is
+ * saturated and rebuilt.
  */
 import type { Logger } from '#common';
 import { finishMix, mixText } from '../mixing.ts';
 import type { IndexBatch, IndexStore } from './index-store.ts';
 
-/** Rows, blobs, aggregates, promises and fences. The change feed lies beyond. */
+/** Rows, blobs, aggregates, promises and fences. The change feed sorts after them. */
 const range = { from: 'a', until: 's' };
-/** A lookup costs about as much as scanning so many keys. */
+/** A lookup costs about as much as scanning this many keys. */
 const keysPerLookup = 10;
 const pageKeys = 2000;
 /** The bits of a key share a cache line. */
 const blockWords = 16;
 const bitsPerKey = 4;
-/** With this share of the bits set, a sixth of all absent keys seem present. */
+/** With this fraction of the bits set, the false positive rate is a sixth. */
 const saturation = 0.64;
 
 type State = 'empty' | 'filling' | 'complete' | 'off';
@@ -45,7 +46,7 @@ export class KeyFilter {
     return this.state === 'complete' && isCovered(key) && !this.probe(key, false);
   }
 
-  /** Invariant: a key is either applied before the first page is scanned, or added here. */
+  /** No false negatives: a key is either applied before the scan starts, or added here. */
   applied(batch: IndexBatch): void {
     if (this.state !== 'filling' && this.state !== 'complete') return;
     for (const [key, value] of batch)
@@ -53,12 +54,12 @@ export class KeyFilter {
     if (this.state === 'complete' && this.isSaturated) this.reset('empty');
   }
 
-  /** A lookup found so many keys absent. */
+  /** Credits the scan for lookups that found their key absent. */
   paid(absentKeys: number): void {
     if (this.state === 'complete' || this.state === 'off') return;
     this.credit += absentKeys * keysPerLookup;
     if (this.credit < Math.min(pageKeys, this.bytes) || this.isScanning) return;
-    // The page is tried again after further lookups, which report what is wrong with the index.
+    // Further lookups retry the page.
     this.scanPage().catch((error: unknown) => {
       this.logger.warn({ err: error }, 'could not scan the index to fill its key filter');
     });
@@ -92,7 +93,7 @@ export class KeyFilter {
     this.cursor = undefined;
   }
 
-  /** Whether all bits of the key were set. */
+  /** Whether all bits of the key were already set. */
   private probe(key: string, sets: boolean): boolean {
     const { words } = this;
     let hash = finishMix(mixText(0, key), key.length);

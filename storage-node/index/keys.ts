@@ -1,4 +1,4 @@
-/** The names of everything in the index; `docs/formats/device-index.md` lists them. */
+/** The keys of the index, as listed in docs/formats/device-index.md. */
 import type { BlobKey, PartitionName, RowKey } from '#wire';
 
 function hex(value: number, digits: number): string {
@@ -14,14 +14,14 @@ function hex32(value: number): string {
 
 export const formatKey = 'i';
 export const indexFormat = '3';
-/** The same, but what is counted in it may be wrong: `store/recount.ts`. */
+/** The same layout, but its statistics may be wrong. See `store/recount.ts`. */
 export const miscountedFormat = '2';
-/** Last batch known to be on disk. */
+/** The last batch that is known to be durable. */
 export const checkpointKey = 'c';
-/** Written by a clean close, gone while the device is open. */
+/** Written by a clean close, and deleted at the next start. */
 export const cleanKey = 'd';
 
-/** What rows of one partition key have in front of their sort key: a ring partition is a range of these. */
+/** The key prefix of a partition key's rows. It starts with the hash, to sort by partition. */
 export function partitionPrefix(table: string, partition: string, hash: number): string {
   return `r${hex32(hash)}${table}\u0000${hex(partition.length, 4)}${partition}`;
 }
@@ -30,12 +30,12 @@ export function aggregateKey(prefix: string): string {
   return `a${prefix}`;
 }
 
-/** The least text of a hash of at least so much; `hash` may be 2^32. */
+/** A lower bound for the keys with at least this hash, which may be 2^32. */
 export function hashFloor(hash: number): string {
   return hash >= 2 ** 32 ? 'g' : hex(hash, 8);
 }
 
-/** The partition key behind `r` of a row's key or `ar` of an aggregate's, and where its sort key begins. */
+/** Parses the partition key at `start`. `end` is where a row's sort key begins. */
 function nameAt(text: string, start: number): PartitionName & { readonly end: number } {
   const tableEnd = text.indexOf('\u0000', start);
   const partitionAt = tableEnd + 5;
@@ -82,7 +82,7 @@ export function fileKey(number: number): string {
   return `f${hex32(number)}`;
 }
 
-/** The chain of batches: a number without a gap for each batch since the checkpoint. */
+/** The batch chain: one consecutively numbered entry for each batch since the checkpoint. */
 export function chainKey(batch: number): string {
   return `n${hex(batch, 12)}`;
 }

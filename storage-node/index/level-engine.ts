@@ -1,6 +1,6 @@
 /**
- * LevelDB itself, in the process that runs it. Values are text because strings cross into and out of LevelDB at half the cost of buffers.
- * An index process loads this file, so it imports little else.
+ * Calls into LevelDB. Values are text, because strings cross the binding at half the cost of
+ * buffers. The index process loads this file, so it has few imports.
  */
 import { ClassicLevel } from 'classic-level';
 import { Level } from 'level';
@@ -20,12 +20,12 @@ export type Changes = Iterable<readonly [key: string, value: string | undefined]
 
 export type ScanEnd = Omit<IndexPage, 'entries'>;
 
-/** Errors are LevelDB's own: see `codeOf`. */
+/** Throws LevelDB's own errors. See `codeOf`. */
 export interface LevelEngine {
   /** Returns LevelDB's description of its tables. */
   open(options: EngineOptions): Promise<string>;
   lookUp(keys: readonly string[]): Promise<readonly (string | undefined)[]>;
-  /** Sees no batch that is given to `apply` after this call. */
+  /** Reads a snapshot that excludes batches passed to `apply` after this call. */
   scan(range: IndexRange, beside: string | undefined, take: TakeEntries): Promise<ScanEnd>;
   apply(changes: Changes): Promise<void>;
   /** Writes the memtable to a synced table, and does not report a failure. */
@@ -33,7 +33,7 @@ export interface LevelEngine {
   close(): Promise<void>;
 }
 
-/** The code of an error that says nothing about the index, only that its process is gone. */
+/** The error code for an index process that has exited. It does not imply corruption. */
 export const processEnded = 'INDEX_PROCESS_ENDED';
 
 export function codeOf(error: unknown): string | undefined {
@@ -44,10 +44,10 @@ export function codeOf(error: unknown): string | undefined {
   return undefined;
 }
 
-/** A listing of 1,000 rows asks for a few more, which should not take a second call. */
+/** A listing of 1,000 rows reads a few more, which should not take a second call. */
 const pageRows = 1024;
 const releasedRowsMin = 32;
-/** What the binding reserves for each entry that a page may have. */
+/** The memory that the binding reserves for each possible entry of a page. */
 const entryBytes = 64;
 /** Twice the default, which halves the memory for the block index of each table. */
 const blockBytes = 8192;
@@ -71,7 +71,7 @@ export class LocalEngine implements LevelEngine {
       blockSize: blockBytes,
       createIfMissing,
     });
-    // What `level` is outside browsers.
+    // Outside browsers, `level` resolves to `classic-level`.
     if (!(database instanceof ClassicLevel)) throw new Error('The index is not LevelDB');
     await database.open();
     this.opened = database;
@@ -82,10 +82,10 @@ export class LocalEngine implements LevelEngine {
     return await this.database.getMany(keys as string[]);
   }
 
-  /** Blocks while the disk is read, so it is only for a process that serves no clients. */
+  /** Blocks on disk reads, so only a process that serves no clients may call it. */
   lookUpNow(key: string): string | undefined {
-    // `getSync` writes text into a buffer of its own, which grows only when it was filled to the last byte. A longer
-    // character that does not fit leaves bytes free, and LevelDB would be asked for a key that was cut.
+    // The key buffer of `getSync` grows only when it is exactly full. A multi-byte character that
+    // does not fit leaves bytes free, and the key would be silently truncated.
     if (Buffer.byteLength(key) === key.length) return this.database.getSync(key);
     return this.database.getSync<Buffer, string>(Buffer.from(key), { keyEncoding: 'buffer' });
   }
@@ -128,8 +128,8 @@ export class LocalEngine implements LevelEngine {
   }
 
   async flush(): Promise<void> {
-    // Compacting any range, even an empty one, first writes the memtable to a synced file. A synced batch
-    // would not do: it leaves the write-ahead log before the current one unsynced.
+    // Compacting any range, even an empty one, first writes the memtable to a synced file. A synced
+    // batch is not enough: it leaves the previous write-ahead log unsynced.
     await this.database.compactRange('\u007f', '\u007f\u007f');
   }
 
@@ -142,7 +142,7 @@ interface Pages {
   nextv(size: number): Promise<[string, string][]>;
 }
 
-/** Hands over the entries a page at a time; true when it ended early because of `bytesMax`. */
+/** Passes the entries to `take` in pages. True if it ended early because of `bytesMax`. */
 async function walk(iterator: Pages, range: IndexRange, take: TakeEntries): Promise<boolean> {
   const bytesMax = range.bytesMax ?? Number.POSITIVE_INFINITY;
   const reservedBytes = entryBytes * Math.min(pageRows, range.limit);
@@ -160,7 +160,7 @@ async function walk(iterator: Pages, range: IndexRange, take: TakeEntries): Prom
     count += page.length;
     take(page);
   }
-  // The binding keeps its copy of the last page, so a large one is followed by a page of one entry.
+  // The binding retains the last page, so a large one is replaced by a page of one entry.
   if (count >= releasedRowsMin) await iterator.nextv(1);
   countUnfreed(reservedBytes + (count >= releasedRowsMin ? 0 : pageBytes));
   return count < range.limit;

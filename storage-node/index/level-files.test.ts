@@ -1,4 +1,4 @@
-/** One flipped bit anywhere in LevelDB's files is found. */
+/** A flipped bit anywhere in LevelDB's files is detected. */
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import { join } from 'node:path';
@@ -27,13 +27,13 @@ async function check(folder: string): Promise<number> {
   const files = new LevelFiles(systemDisk, folder);
   await files.checkManifest();
   let tables = 0;
-  // Twice, as a table that lost its end may as well be one that is being written.
+  // Twice, since a table without a footer could also be one that is being written.
   for await (const _ of files.checkTables()) tables++;
   for await (const _ of files.checkTables()) tables++;
   return tables / 2;
 }
 
-test('whatever bit flips in a table, in the list of tables or in its name is found', async () => {
+test('any flipped bit in a table, MANIFEST or CURRENT is detected', async () => {
   const folder = fs.mkdtempSync(join(os.tmpdir(), 'pileus-level-'));
   try {
     await fill(folder);
@@ -44,7 +44,7 @@ test('whatever bit flips in a table, in the list of tables or in its name is fou
       const path = join(folder, names[round % names.length] ?? '');
       const good = fs.readFileSync(path);
       const isTable = path.endsWith('ldb');
-      // The end of a table has some bytes that mean nothing.
+      // The footer of a table contains unused padding.
       const at = random.below(isTable ? good.length - 48 : good.length);
       const bad = Buffer.from(good);
       bad[at] = (bad[at] ?? 0) ^ (1 << random.below(8));

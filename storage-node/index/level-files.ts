@@ -1,4 +1,7 @@
-/** Verifies the checksums in LevelDB's files. The binding does not verify them on reads, and would report a corrupt key as missing. */
+/**
+ * Verifies the checksums of LevelDB's files. The binding does not verify them on reads, and would
+ * report a corrupt key as missing.
+ */
 import { crc32c, type Disk, type DiskFile, Failure, isFailure, joinPath, readWhole } from '#common';
 import type { FilesChecked } from './index-store.ts';
 import { type BlockHandle, handlesIn, readFooter, tableFooterBytes } from './level-table.ts';
@@ -12,7 +15,7 @@ const readBytes = 1024 * 1024;
 export class LevelFiles {
   private readonly disk: Disk;
   private readonly folder: string;
-  /** Tables that had no end when they were last looked at, and their sizes then. */
+  /** Tables that had no footer at the last check, with their sizes then. */
   private unfinished = new Map<string, number>();
 
   constructor(disk: Disk, folder: string) {
@@ -21,8 +24,8 @@ export class LevelFiles {
   }
 
   /**
-   * The list of tables, to be checked before LevelDB opens it: of one whose end it cannot read it takes the beginning. Throws `corrupt`. An index
-   * that is not there is fine.
+   * Verifies the manifest, whose unreadable end LevelDB would silently ignore when it opens. Throws
+   * `corrupt`. A missing index passes.
    */
   async checkManifest(): Promise<void> {
     const { disk, folder } = this;
@@ -34,14 +37,14 @@ export class LevelFiles {
     checkRecords(await readWhole(disk, path, manifestBytesMax), path);
   }
 
-  /** The names of LevelDB's write-ahead logs: what is in them is in no table yet. */
+  /** The names of LevelDB's write-ahead logs, whose entries are not in any table yet. */
   async logs(): Promise<string[]> {
     const entries = await this.disk.list(this.folder);
     const logs = entries.filter(({ name, isDirectory }) => !isDirectory && /^\d+\.log$/.test(name));
     return logs.map(({ name }) => name);
   }
 
-  /** Throws `corrupt` if one of these tables, which LevelDB has finished, is bad. */
+  /** Throws `corrupt` if one of these finished tables is damaged. */
   async checkSome(numbers: readonly number[]): Promise<void> {
     for (const number of numbers) {
       const path = joinPath(this.folder, `${String(number).padStart(6, '0')}.ldb`);
@@ -49,7 +52,7 @@ export class LevelFiles {
     }
   }
 
-  /** Every table there is, one to a step; throws `corrupt` at the first that is bad. */
+  /** Verifies all tables, one per step. Throws `corrupt` at the first damaged one. */
   async *checkTables(): AsyncGenerator<FilesChecked> {
     const before = this.unfinished;
     this.unfinished = new Map();
@@ -59,7 +62,7 @@ export class LevelFiles {
       const path = joinPath(this.folder, name);
       const sizeWithoutEnd = await this.checkTable(path);
       if (sizeWithoutEnd !== undefined) {
-        // One that is being written grows; one that does not has lost its end.
+        // A table that is being written grows. One that does not has lost its footer.
         if (before.get(name) === sizeWithoutEnd) throw damaged(path);
         this.unfinished.set(name, sizeWithoutEnd);
       }
@@ -67,13 +70,13 @@ export class LevelFiles {
     }
   }
 
-  /** Returns the size of one that has no end. */
+  /** Returns the file's size if it has no footer. */
   private async checkTable(path: string): Promise<number | undefined> {
     let file: DiskFile;
     try {
       file = await this.disk.open(path, 'read');
     } catch (error) {
-      // Merged into others meanwhile.
+      // LevelDB has compacted it meanwhile.
       if (isFailure(error, 'missing')) return undefined;
       throw error;
     }
@@ -96,7 +99,7 @@ function damaged(path: string): Failure {
   return new Failure('corrupt', 'index-corrupt', message, { facts: { path } });
 }
 
-/** LevelDB turns its checksums, so that bytes which hold checksums do not have that of zeros. */
+/** LevelDB masks its CRCs, because a CRC over data that contains CRCs is weak. */
 function isSummed(bytes: Buffer, turned: number): boolean {
   const sum = (turned - 0xa282ead8) >>> 0;
   return crc32c(bytes) === ((sum >>> 17) | (sum << 15)) >>> 0;

@@ -1,4 +1,4 @@
-/** What LevelDB and its binding keep to themselves is told all the same. */
+/** Failures that LevelDB and its binding hide are reported. */
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import { join } from 'node:path';
@@ -26,19 +26,19 @@ async function withIndex(
 test('an index that an earlier version wrote opens', () =>
   withIndex(
     async (index) => {
-      // Of these `row b` was deleted, and `row c` is in LevelDB's log only.
+      // `row b` was deleted, and `row c` is only in LevelDB's write-ahead log.
       const found = await index.lookUp(['row a', 'row b', 'row ü', 'row c']);
       expect(found).toEqual(['first', undefined, 'wide ÿ', 'in the log']);
     },
     join(import.meta.dirname, 'golden'),
   ));
 
-test('a flush that could not write everything out fails', () =>
+test('a flush fails if the memtable could not be written', () =>
   withIndex(async (index, folder) => {
     await index.apply(new Map([['a', '1']]));
     await index.flush();
     await index.apply(new Map([['b', '2']]));
-    // A folder stands where the next log would be made.
+    // A folder blocks the name of the next write-ahead log.
     const last = Math.max(...fs.readdirSync(folder).map((name) => Number.parseInt(name, 10) || 0));
     const inTheWay = Array.from({ length: 50 }, (_, at) =>
       join(folder, `${String(last + 1 + at).padStart(6, '0')}.log`),
@@ -50,7 +50,7 @@ test('a flush that could not write everything out fails', () =>
     expect(await index.lookUp(['b'])).toEqual(['2']);
   }));
 
-test('whatever is asked while the index is closed or opened again fails as the disk does', () =>
+test('calls fail as disk errors while the index is closed or being reopened', () =>
   withIndex(async (index) => {
     await index.apply(new Map([['a', '1']]));
     const reopening = index.reopen();

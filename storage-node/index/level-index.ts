@@ -1,4 +1,4 @@
-/** The index in LevelDB, which runs in this process or in an index process: opening, verification and errors. */
+/** The LevelDB index, in this process or an index process: opening, verification and errors. */
 import { type Disk, diskFailure, Failure, isFailure, messageOf } from '#common';
 import type {
   FilesChecked,
@@ -24,23 +24,23 @@ import { tablesToCheckFirst } from './start-tables.ts';
 import { unmapTables } from './unmapped-tables.ts';
 
 export interface LevelOptions {
-  /** The engine met something that cannot be right. */
+  /** Called when the engine reports corruption. */
   readonly onDamage: (reason: string) => void;
   readonly cacheBytes: number;
   readonly writeBufferBytes: number;
   /** Tables whose Bloom filters and block indexes stay in memory. */
   readonly tablesMax?: number;
-  /** Without one, the index is in the given folder and LevelDB runs in this process. */
+  /** By default the index is in the given folder, and LevelDB runs in this process. */
   readonly site?: IndexSite | undefined;
 }
 
 /** Decides where the index of a store is kept, and which process runs LevelDB for it. */
 export interface IndexSite {
-  /** The folder that holds the index which the store knows as `path`. */
+  /** Resolves the store's nominal index path to the actual folder. */
   locate(path: string): Promise<string>;
   /** Undefined if LevelDB runs in this process. */
   processOf(folder: string): Promise<EnsureProcess | undefined>;
-  /** Is told of each call that may wait for the disk. */
+  /** Wraps each call that may wait for the disk. */
   watch<T>(call: Promise<T>): Promise<T>;
 }
 
@@ -82,7 +82,7 @@ function indexFailure(error: unknown, path: string): Failure {
   }
 }
 
-// LevelDB tells the reason of an I/O error in words only.
+// LevelDB reports the cause of an I/O error only as text.
 function ioFailure(error: unknown, path: string): Failure {
   const options = { facts: { path }, cause: error };
   const text = String(error instanceof Error ? (error.cause ?? error) : error);
@@ -100,7 +100,7 @@ export function levelIndex(disk: Disk, path: string, options: LevelOptions): Ind
   const { site = inPlace, cacheBytes, writeBufferBytes, tablesMax = 1000, onDamage } = options;
   return {
     async open() {
-      // Also for an index in another process, since a worker's next one may be in this.
+      // Needed for a remote index too, since a worker's next index may be local.
       unmapTables();
       const folder = await site.locate(path);
       await disk.makeDirectory(folder);
@@ -130,11 +130,11 @@ interface LevelParts {
 class LevelIndex implements IndexStore {
   readonly filterBytes: number;
   private readonly parts: LevelParts;
-  /** Why no call may reach the engine until it has been opened again. */
+  /** The failure that all calls get until the engine has been reopened. */
   private outage: unknown;
   private reopening: Promise<void> | undefined;
   private isClosed = false;
-  /** The link of the last batch that was applied. */
+  /** The chain key of the last applied batch. */
   private lastLink: string | undefined;
 
   constructor(parts: LevelParts) {
@@ -142,7 +142,7 @@ class LevelIndex implements IndexStore {
     this.filterBytes = parts.options.cacheBytes / 4;
   }
 
-  /** Fails as `corrupt` if the manifest or a table that the store needs for its start is damaged. */
+  /** Fails as `corrupt` if the manifest, or a table that startup relies on, is damaged. */
   async open(): Promise<void> {
     const { engine, files, options } = this.parts;
     // Another process may be writing the index, so damage counts only once we hold its lock.
@@ -154,12 +154,14 @@ class LevelIndex implements IndexStore {
     } catch (error) {
       await engine.close();
       const failure = indexFailure(error, options.path);
-      // Of a damaged manifest LevelDB says that tables are missing.
+      // LevelDB reports a damaged manifest as missing tables.
       throw manifest === undefined || isFailure(failure, 'conflict') ? failure : manifest.error;
     }
   }
 
-  /** LevelDB takes a folder that it cannot list for one whose tables are missing, and a rebuild may take a day. */
+  /**
+   * LevelDB reports an unlistable folder as corruption. Verify that, as a rebuild may take a day.
+   */
   private async openEngine(options: EngineOptions): Promise<string> {
     const { engine, files } = this.parts;
     try {
@@ -203,7 +205,7 @@ class LevelIndex implements IndexStore {
     const { files, options } = this.parts;
     const written = await files.logs();
     await this.call((engine) => engine.flush());
-    // After a failure, the log behind that memtable is still there.
+    // After a failed flush, the memtable's write-ahead log still exists.
     const left = await files.logs();
     if (written.some((name) => left.includes(name)))
       throw ioFailure('LevelDB did not flush its memtable', options.path);
@@ -223,7 +225,7 @@ class LevelIndex implements IndexStore {
   }
 
   private failed(error: unknown): Failure {
-    // What the taker of a scan found wrong is not the engine's failure.
+    // A failure thrown by a scan's `take` is not the engine's.
     if (error instanceof Failure) return error;
     const failure = indexFailure(error, this.parts.options.path);
     if (isFailure(failure, 'corrupt')) this.parts.onDamage(messageOf(failure.cause ?? failure));
@@ -244,7 +246,7 @@ class LevelIndex implements IndexStore {
     try {
       await engine.close();
       await this.openEngine({ ...options, createIfMissing: false });
-      // Invariant: the index never goes back. A failing disk may have dropped batches that were not synced.
+      // The index must never regress, but a failing disk may have dropped unsynced batches.
       if (this.lastLink !== undefined && (await engine.lookUp([this.lastLink]))[0] === undefined)
         throw Object.assign(new Error('recent batches were lost'), { code: 'LEVEL_CORRUPTION' });
       this.outage = undefined;

@@ -1,4 +1,4 @@
-/** How a table of LevelDB is laid out, as far as is needed to find its blocks: `doc/table_format.md` in its sources. */
+/** Locates the blocks of a LevelDB table (`doc/table_format.md` in LevelDB's sources). */
 import { unpackSnappy, varintAt } from '#common';
 
 export const tableFooterBytes = 48;
@@ -7,11 +7,11 @@ const directoryBytesMax = 64 * 1024 * 1024;
 
 export interface BlockHandle {
   readonly offset: number;
-  /** Without the byte that says how it is packed and the checksum behind it. */
+  /** Excludes the trailer: the compression type and the checksum. */
   readonly length: number;
 }
 
-/** The two blocks that name all others; undefined for what is no end of a table. */
+/** Returns the metaindex and index blocks, or undefined if this is not a footer. */
 export function readFooter(footer: Buffer): readonly BlockHandle[] | undefined {
   if (!footer.subarray(tableFooterBytes - magic.length).equals(magic)) return undefined;
   const meta = handleAt(footer, 0);
@@ -24,7 +24,7 @@ function handleAt(bytes: Buffer, at: number): { handle: BlockHandle; end: number
   return { handle: { offset: offset.value, length: length.value }, end: length.end };
 }
 
-/** What a block of names leads to; its last byte says whether it is packed. Undefined when it cannot be read. */
+/** Parses an index block, whose last byte is its compression type. Undefined if invalid. */
 export function handlesIn(block: Buffer): readonly BlockHandle[] | undefined {
   const content = block.subarray(0, -1);
   const plain = block.at(-1) === 1 ? unpackSnappy(content, directoryBytesMax) : content;
@@ -32,7 +32,7 @@ export function handlesIn(block: Buffer): readonly BlockHandle[] | undefined {
   const end = plain.length - 4 * (plain.readUInt32LE(plain.length - 4) + 1);
   const handles: BlockHandle[] = [];
   for (let at = 0; at < end; ) {
-    // A name shares its beginning with the one before: shared, own and value's length, own bytes, value.
+    // An entry: shared key length, unshared key length, value length, key bytes, value.
     const own = varintAt(plain, varintAt(plain, at).end);
     const value = varintAt(plain, own.end);
     const valueAt = value.end + own.value;

@@ -3,7 +3,7 @@ import { seededRandom } from '#common';
 import { GatheredIndex } from './gathered-index.ts';
 import { MemoryIndex } from './memory-index.ts';
 
-/** Reads when it is asked, and answers when the test says so. */
+/** Reads immediately, but returns the result only when the test releases it. */
 class HeldIndex extends MemoryIndex {
   asked: (readonly string[])[] = [];
   held: (() => void)[] = [];
@@ -18,7 +18,7 @@ class HeldIndex extends MemoryIndex {
 
 const turn = () => new Promise(setImmediate);
 
-test('a decision sees the newest values, and those on one key run in the order of their arrival', async () => {
+test('decisions see the newest values, and run in arrival order for one key', async () => {
   const random = seededRandom(1);
   const inner = new HeldIndex();
   const index = new GatheredIndex(inner, 2);
@@ -61,7 +61,7 @@ test('requests that arrive together share a lookup', async () => {
   expect(inner.asked).toEqual([['a', 'b', 'c']]);
 });
 
-test('clients and commits do not wait for the lookups of upkeep', async () => {
+test('clients and commits do not wait for background lookups', async () => {
   const inner = new HeldIndex();
   const index = new GatheredIndex(inner, 256);
   const ask = (queue: 'client' | 'commit' | 'upkeep', key: string) =>

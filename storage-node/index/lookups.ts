@@ -1,20 +1,23 @@
 /**
- * Lets the store decide synchronously on entries that are read asynchronously, so that no event loop waits for the disk.
+ * Runs synchronous decisions on index entries that are read asynchronously, so that no event loop
+ * blocks on the disk.
  *
- * 1. `decide` names the keys that a decision reads. If all are at hand, the decision runs at once.
- * 2. Otherwise the missing keys join the next lookup of the caller's queue, and the decision runs when that lookup returns.
- * 3. Results enter a small cache. Each batch that the index applies corrects both the cache and the lookups in flight, so a value at hand is never stale.
+ * 1. `decide` names the keys that a decision reads. If all are cached, it runs immediately.
+ * 2. Otherwise the missing keys join the next lookup of the caller's queue, and the decision runs
+ *    when that lookup returns.
+ * 3. Results enter a small cache. Each applied batch updates both the cache and the lookups in
+ *    flight, so a cached value is never stale.
  *
- * Decisions of one queue whose first key is the same run in the order of their arrival.
+ * Decisions of one queue with the same first key run in arrival order.
  */
 import { assert, Failure, InFlightMap } from '#common';
 import type { IndexBatch, IndexStore } from './index-store.ts';
 import type { KeyFilter } from './key-filter.ts';
 
-/** Each has its own lookups, so that a commit never waits behind clients, nor a client behind upkeep. */
+/** Separate queues keep commits from waiting for clients, and clients for background work. */
 export type LookupQueue = 'client' | 'commit' | 'upkeep';
 
-/** Asked again after each wait, since caches in front of the index may have changed. */
+/** Called again after each wait, since the caches in front of the index may have changed. */
 export type KeysOf = () => readonly string[];
 
 export type Decided<T> = T | Promise<Awaited<T>>;
@@ -35,9 +38,9 @@ interface Lookup {
 }
 
 interface Queue {
-  /** The oldest first. */
+  /** Oldest first. */
   readonly lookups: Lookup[];
-  /** Where decisions wait, by their first key. Later ones follow them. */
+  /** The lookup that decisions wait for, by their first key. Later decisions queue behind them. */
   readonly byFirstKey: InFlightMap<string, Lookup>;
   readonly inFlightMax: number;
   readonly waitersMax: number;
@@ -73,7 +76,7 @@ export class Lookups {
     this.isGathered = isGathered;
   }
 
-  /** Only within a decision that named the key. */
+  /** Valid only within a decision that named the key. */
   get(key: string): string | undefined {
     const value = this.young.get(key);
     if (value !== undefined || this.young.has(key)) return value;
@@ -98,7 +101,7 @@ export class Lookups {
     });
   }
 
-  /** The index has applied the batch. */
+  /** Call after the index has applied the batch. */
   applied(batch: IndexBatch): void {
     this.filter?.applied(batch);
     for (const [key, value] of batch) {
@@ -177,7 +180,7 @@ export class Lookups {
       return;
     }
     this.end(queue, lookup);
-    // Only here, so that the waiters find all that was looked up for them.
+    // Evict only here, so that the waiters find all the values that they waited for.
     if (this.youngBytes > this.generationBytesMax)
       [this.old, this.young, this.youngBytes] = [this.young, new Map(), 0];
     const { newer } = lookup;
@@ -201,7 +204,7 @@ export class Lookups {
       const keys = waiter.keysOf();
       const ahead = queue.byFirstKey.get(waiter.first);
       if (ahead === undefined && this.areAvailable(keys)) waiter.run();
-      // All keys this time: what is at hand now may be gone when the rest arrives.
+      // Request all keys this time: those cached now may be evicted before the rest arrive.
       else this.wait(queue, ahead ?? this.join(queue, keys), waiter);
     } catch (error) {
       waiter.reject(error);

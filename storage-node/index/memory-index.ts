@@ -1,4 +1,4 @@
-/** The index in memory, for tests: it can be asked what a crash would leave of it. */
+/** An in-memory index for tests, which can simulate a crash. */
 import { compareUtf8, type Random } from '#common';
 import {
   type IndexBatch,
@@ -11,7 +11,7 @@ import {
 } from './index-store.ts';
 
 export class MemoryIndex implements IndexPlace, IndexStore {
-  /** Thrown by every change, when set. */
+  /** If set, `apply` throws it. */
   readonly faults: { apply: Error | undefined } = { apply: undefined };
   isClosed = false;
   filterBytes = 0;
@@ -72,7 +72,7 @@ export class MemoryIndex implements IndexPlace, IndexStore {
     this.isClosed = true;
   }
 
-  /** What a power loss may leave: a prefix of the batches, now and then with one missing inside, or nothing at all. */
+  /** Simulates a power loss: a prefix of the batches survives, possibly with a gap, or nothing. */
   crash(random: Random): MemoryIndex {
     const after = new MemoryIndex();
     const fate = random.below(8);

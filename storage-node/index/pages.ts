@@ -1,4 +1,4 @@
-/** Reads a range of the index a page at a time, so that a long one neither fills memory nor holds up anybody. */
+/** Scans an index range in pages, which bounds its memory and the delay of other requests. */
 import type { IndexEntry, IndexStore } from './index-store.ts';
 
 const pageEntries = 2000;

@@ -1,4 +1,4 @@
-/** A scan of an index as it will be once it has some newer batches. */
+/** Scans an index, merged with newer batches that it has not applied yet. */
 import { compareUtf8 } from '#common';
 import {
   type IndexBatch,
@@ -18,7 +18,7 @@ export interface Scan {
 
 type Change = readonly [key: string, value: string | undefined];
 
-/** `newer`: the oldest first. The index may have some of them already. `beside` is the index's own. */
+/** `newer` is oldest first, and may be partly applied. The value of `beside` is not merged. */
 export async function scanBeneath(
   index: IndexStore,
   newer: readonly IndexBatch[],
@@ -29,15 +29,15 @@ export async function scanBeneath(
   const entries: IndexEntry[] = [];
   const merge = new Merge(range, changes, take ?? ((some) => entries.push(...some)));
   const deleted = changes.filter(([, value]) => value === undefined).length;
-  // A page that was cut might hold nothing but what is deleted, and an empty one would pass for the last.
+  // A truncated page might hold only deleted keys, and an empty page would look like the last.
   const wider = { ...range, limit: range.limit + deleted, bytesMax: Number.POSITIVE_INFINITY };
   const page = await index.scan(deleted === 0 ? range : wider, beside, (some) => merge.add(some));
-  // Behind the end of a page that was cut there is more in the index, which comes before some of the changes.
+  // After a truncated page, unread index entries may precede the remaining changes.
   if (!page.cut) merge.end();
   return { entries, beside: page.beside, cut: page.cut && merge.room > 0 };
 }
 
-/** In the order of the scan. */
+/** In scan order. */
 function changesIn(range: IndexRange, newer: readonly IndexBatch[]): Change[] {
   const prefix = sharedPrefix(range);
   const changes = new Map<string, string | undefined>();
@@ -57,7 +57,7 @@ function sharedPrefix({ from, until }: IndexRange): string {
 class Merge {
   room: number;
   private readonly direction: number;
-  /** Units that all keys have in common. */
+  /** The length of the prefix that all keys share. */
   private readonly shared: number;
   private readonly changes: readonly Change[];
   private readonly take: TakeEntries;
@@ -91,7 +91,7 @@ class Merge {
     if (!isChanged) this.merged.push(entry);
   }
 
-  /** The next change comes before this key, or is to it. */
+  /** Whether the next change is at or before this key. */
   private isDue(key: string): boolean {
     const change = this.changes[this.next];
     return change !== undefined && this.direction * compareUtf8(change[0], key, this.shared) <= 0;

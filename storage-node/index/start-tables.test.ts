@@ -4,7 +4,7 @@ import { tablesToCheckFirst } from './start-tables.ts';
 const line = (number: number, first: string, last: string) =>
   ` ${number}:${3 * 1024 * 1024}['${first}' @ 7 : 1 .. '${last}' @ 9 : 1]`;
 
-test('a start verifies the tables that may hold its own keys, and 8 MiB of the others', () => {
+test('startup verifies the tables that may hold its keys, and 8 MiB of the others', () => {
   const rows = Array.from({ length: 5000 }, (_, at) => line(100 + at, 'r01', 'r02'));
   const description = [
     '--- level 0 ---',

@@ -1,15 +1,15 @@
-/** Chooses the tables of LevelDB that are verified before a store starts. The others are left to the background check. */
+/** Selects the LevelDB tables to verify at startup. The background check covers the others. */
 
 /** Enough for all of a small index. */
 const otherBytesMax = 8 * 1024 * 1024;
 
 /**
- * First letters of the keys that a start relies on and that have no checksums of their own: checkpoint, clean mark, fences,
- * log files, format, links and the next slot.
+ * Prefixes of the keys that startup relies on and that have no checksums of their own: checkpoint,
+ * clean mark, fences, log files, format, batch chain and next slot.
  */
 const startKeys = [...'cdefins'];
 
-/** `description` is LevelDB's property `leveldb.sstables`: a line for each table, with its number, size and key range. */
+/** Parses the property `leveldb.sstables`: one line per table, with number, size and keys. */
 export function tablesToCheckFirst(description: string): number[] {
   const numbers: number[] = [];
   let otherBytes = 0;

@@ -1,11 +1,8 @@
-/**
- * Numbers as fixed-width text of 7-bit units, most significant first: one byte of UTF-8 each, quick to write and to
- * read, and ordered like the numbers.
- */
+/** Order-preserving, fixed-width numbers in big-endian 7-bit digits, one byte of UTF-8 each. */
 const scratch = Buffer.alloc(16 * 1024);
 let used = 0;
 
-/** Starts a new text. There is one scratch place, so a text is finished before the next is begun. */
+/** Starts a new text. There is one scratch buffer, so the previous text must be finished. */
 export function begin(): void {
   used = 0;
 }

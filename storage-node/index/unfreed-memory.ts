@@ -1,12 +1,13 @@
 /**
- * The binding frees a closed iterator's buffer only at V8's next full collection, which nothing brings on while a scan runs, since V8 does not
- * count that memory. An untouched buffer of the same size, which lives just as long, makes it count.
+ * Makes V8 account for the buffers of closed iterators. The binding frees them only at a full
+ * garbage collection, which nothing triggers during a scan. An untouched buffer of the same size
+ * and lifetime creates that pressure.
  */
 
 const ballastBytes = 4 * 1024 * 1024;
 const ballastsMax = 256;
 
-/** Young collections keep the target of a `WeakRef`. */
+/** Scavenges do not collect the target of a `WeakRef`. */
 const ballast: WeakRef<Buffer>[] = [];
 let next = 0;
 let uncountedBytes = 0;

@@ -1,14 +1,15 @@
 /**
- * Makes LevelDB read its tables with `pread` instead of mapping them (decision 92). Through a mapping, a read error ends the process, and a
- * lookup with a cold page cache reads the Bloom filter of every table that it probes. The binding has no option for this, but exports
- * LevelDB's own switches.
+ * Makes LevelDB read its tables with `pread` instead of mapping them (decision 92). Through a
+ * mapping, a read error ends the process, and a lookup with a cold page cache reads the Bloom
+ * filter of every table that it probes. The binding has no option for this, but exports LevelDB's
+ * own switches.
  */
 import { createRequire } from 'node:module';
 import { isMainThread } from 'node:worker_threads';
 import { findKoffi } from '#common/system/koffi';
 import 'classic-level';
 
-/** Tables of the whole process that keep a descriptor. The others are opened for each read. */
+/** The process-wide limit on open tables. The others are opened for each read. */
 const openTablesMax = 64;
 
 const switches = [
@@ -19,8 +20,8 @@ const switches = [
 const isDone = Symbol.for('pileus: LevelDB is configured');
 
 /**
- * Invariant: the switches are set before any thread opens a database, or LevelDB aborts. The main thread opens the first store
- * of every device, so it alone sets them. Without koffi, tables stay mapped.
+ * The switches must be set before any thread opens a database, or LevelDB aborts. The main thread
+ * opens the first store of every device, so it alone sets them. Without koffi, tables stay mapped.
  */
 export function unmapTables(): void {
   if (!isMainThread || Reflect.has(globalThis, isDone)) return;

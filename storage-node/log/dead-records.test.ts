@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { DeadRecords } from './dead-records.ts';
 
-test('each record is known by itself, until its file or the oldest knowledge goes', () => {
+test('each dead record is tracked until its file is removed or its bitmap is evicted', () => {
   const dead = new DeadRecords();
   const random = seededRandom(1);
   const offsets = [64];

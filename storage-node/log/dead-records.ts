@@ -1,16 +1,16 @@
 /**
- * A bitmap of the log records that this process has seen replaced, with one bit per 64 bytes, in which at most one record starts.
- * Compaction skips them without an index lookup. An unmarked record may be dead or live.
+ * A bitmap of the log records that died since startup, which compaction skips without a lookup. One
+ * bit covers 64 bytes, where at most one record starts. An unmarked record may also be dead.
  */
 import type { LogPosition } from './log.ts';
 
 const unitBits = 6;
-/** Bits are kept for a stretch of 1 MiB at a time, in 2 KiB of memory. */
+/** The bitmap is allocated in pieces of 2 KiB, each for 1 MiB of log. */
 const stretchBits = 20;
 const stretchUnits = 2 ** (stretchBits - unitBits);
-/** Places in a file have 32 bits. */
+/** File offsets have 32 bits. */
 const stretchesOfFile = 2 ** (32 - stretchBits);
-/** 4 MiB of memory, for the 2 GiB of log in which something died first; the oldest knowledge goes. */
+/** 4 MiB of memory covers 2 GiB of log. The oldest pieces are evicted. */
 const stretchesMax = 2048;
 
 export class DeadRecords {
@@ -28,7 +28,7 @@ export class DeadRecords {
     bits[at] = (bits[at] ?? 0) | mask;
   }
 
-  /** It is referred to all the same. */
+  /** Marks the record as live again. */
   delete({ file, offset }: LogPosition): void {
     const bits = this.stretches.get(nameOf(file, offset));
     const { at, mask } = bitOf(offset);

@@ -1,9 +1,12 @@
-/** A few integers for each log file, in typed arrays: a machine has up to a million files, and an object for each would take a hundred megabytes. */
+/**
+ * Integer columns for each log file, in typed arrays. A machine has up to a million files, and an
+ * object for each would take a hundred megabytes.
+ */
 
 const filesPerChunk = 64;
 
 interface Chunk {
-  /** For each file a flag that it is present, then its columns. */
+  /** For each file a presence flag, then its columns. */
   readonly cells: Int32Array;
   count: number;
 }
@@ -69,7 +72,7 @@ export class FileTable {
     return file;
   }
 
-  /** Ascending. Files may be deleted meanwhile. */
+  /** Ascending. Files may be deleted during the iteration. */
   *numbers(least = 0): Generator<number> {
     for (let file = this.next(least); file !== undefined; file = this.next(file + 1)) yield file;
   }

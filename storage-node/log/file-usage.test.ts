@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { type FileStats, FileUsage } from './file-usage.ts';
 
-test.each([1, 2, 3])('the usage of files matches a map of them, seed %i', (seed) => {
+test.each([1, 2, 3])('file usage matches a simple model, seed %i', (seed) => {
   const random = seededRandom(seed);
   const usage = new FileUsage();
   const model = new Map<number, FileStats>();
   for (let step = 0; step < 600; step++) {
-    // Neighbours, and numbers far apart.
+    // Both adjacent and distant file numbers.
     const file = 1 + random.below(20) + 60 * random.below(2) + 1_000_000 * random.below(3);
     if (random.below(2) === 0) {
       usage.delete(file);

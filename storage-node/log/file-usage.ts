@@ -1,12 +1,14 @@
-/** The live bytes of each log file. Files are linked into one list for each percent of live bytes, so that compaction finds the emptiest without a search. */
+/**
+ * Live bytes per log file. One linked list per percent lets compaction find the emptiest quickly.
+ */
 import { FileTable } from './file-table.ts';
 
 export interface FileStats {
   /** Bytes of records that the index refers to. */
   live: number;
-  /** Bytes of blob tombstones, needed as long as an older file may hold what they deleted. */
+  /** Bytes of blob tombstones and purge records, needed while an older file may hold their data. */
   tombstones: number;
-  /** Where its indexed records end. */
+  /** The end offset of its indexed records. */
   end: number;
 }
 
@@ -24,7 +26,7 @@ export class FileUsage {
     return this.table.has(file);
   }
 
-  /** A copy. */
+  /** Returns a copy. */
   find(file: number): FileStats | undefined {
     const { table } = this;
     if (!table.has(file)) return undefined;

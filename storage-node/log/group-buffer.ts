@@ -1,13 +1,13 @@
 /**
- * The records of one group commit, in aligned memory. They start at the offset that the log's end is expected to have in its block, so that
- * direct I/O needs no copy of them.
+ * The records of one group commit, in aligned memory. They start at the expected block offset of
+ * the log's end, so that direct I/O needs no copy.
  */
 import { alignedPool, directBlockBytes, giveBack } from '#common';
 
 /** Small, so that the writes of an idle machine make no huge page resident. */
 const memoryBytesMin = 32 * 1024;
 
-/** Room for the log's partial block before the records. The memory ends with a block, so padding needs none. */
+/** Space for the log's partial block. The memory is block-aligned, so padding needs none. */
 export const leadBytesMax: number = directBlockBytes;
 
 export function wholeBlocks(bytes: number): number {
@@ -15,9 +15,9 @@ export function wholeBlocks(bytes: number): number {
 }
 
 export class GroupBuffer {
-  /** Holds old data of any tenant outside the records. */
+  /** Outside the records, it holds stale data of any tenant. */
   memory: Buffer;
-  /** Of the records. */
+  /** The records' total length. */
   length = 0;
   private start: number;
 
@@ -27,7 +27,7 @@ export class GroupBuffer {
     this.memory = memoryFor(expected.length);
   }
 
-  /** Returns where in `memory` the next record goes. The caller then adds to `length`. */
+  /** Returns the next record's offset in `memory`. The caller then adds to `length`. */
   reserve(bytes: number): number {
     const end = this.start + this.length;
     if (leadBytesMax + this.length + bytes > this.memory.length) {
@@ -43,7 +43,7 @@ export class GroupBuffer {
     return this.memory.subarray(this.start, this.start + this.length);
   }
 
-  /** Whole blocks: `lead`, which is shorter than one, the records, and zeroes. */
+  /** Returns whole blocks: `lead`, which is shorter than a block, the records, and zeroes. */
   blocksAfter(lead: Buffer): Buffer {
     const { memory, start, length } = this;
     if (start !== lead.length) memory.copyWithin(lead.length, start, start + length);
@@ -53,7 +53,7 @@ export class GroupBuffer {
     return memory.fill(0, end, wholeBlocks(end)).subarray(0, wholeBlocks(end));
   }
 
-  /** Nothing may be writing it any more. */
+  /** Call only when no write is in flight. */
   release(): void {
     giveBack(this.memory);
   }

@@ -1,4 +1,4 @@
-/** An existing file that is opened by the first call that can wait for the disk. */
+/** An existing file that is opened by its first asynchronous call. */
 import { type DiskFile, Failure } from '#common';
 import { refusalOf } from '../failures.ts';
 
@@ -14,7 +14,7 @@ export class LazyFile implements DiskFile {
     this.openFile = openFile;
   }
 
-  /** After a failure the next call tries again. */
+  /** After a failure, the next call retries. */
   open(): Promise<DiskFile> {
     if (this.isClosed) return Promise.reject(refusalOf('closed'));
     this.opening ??= this.openFile().then(
@@ -78,7 +78,7 @@ export class LazyFile implements DiskFile {
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
-    // The caller was told why it did not open.
+    // The caller of `open` has received its failure.
     await Promise.allSettled([this.opening]);
     const { opened } = this;
     this.opened = undefined;

@@ -6,7 +6,7 @@ import { Log, logHeaderBytes } from './log.ts';
 const aheadBytes = 8192;
 const firstFile = '/log/00000001.log';
 
-/** Zeroes reach the file only when the test says so, as in a thread that was slow to start. */
+/** Delays zero-filling until the test releases it, like a thread that was slow to start. */
 function withLateZeroes(disk: MemoryDisk, released: Promise<void>): Disk {
   const open = disk.open.bind(disk);
   const late = async <T>(chunks: readonly Uint8Array[], write: () => Promise<T>): Promise<T> => {
@@ -37,22 +37,25 @@ async function append(log: Log, bytes: Buffer, offset = log.position.offset) {
   return log.append(group).finally(() => group.release());
 }
 
-test.each([true, false])('late zeroes do not land on a group, direct: %s', async (isDirect) => {
-  const { promise: released, resolve: release } = Promise.withResolvers<void>();
-  const log = await openLog(withLateZeroes(new MemoryDisk(), released), isDirect);
-  await append(log, Buffer.alloc(64, 'first'));
-  const group = Buffer.alloc(aheadBytes, 'second');
-  const appended = append(log, group);
-  await new Promise(setImmediate);
-  release();
-  const { file, offset } = await appended;
-  await new Promise(setImmediate);
-  const found = Buffer.alloc(group.length);
-  await log.find(file)?.file.read(found, offset);
-  expect(found.equals(group)).toBe(true);
-});
+test.each([true, false])(
+  'a delayed zero-fill does not overwrite a group, direct: %s',
+  async (isDirect) => {
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
+    const log = await openLog(withLateZeroes(new MemoryDisk(), released), isDirect);
+    await append(log, Buffer.alloc(64, 'first'));
+    const group = Buffer.alloc(aheadBytes, 'second');
+    const appended = append(log, group);
+    await new Promise(setImmediate);
+    release();
+    const { file, offset } = await appended;
+    await new Promise(setImmediate);
+    const found = Buffer.alloc(group.length);
+    await log.find(file)?.file.read(found, offset);
+    expect(found.equals(group)).toBe(true);
+  },
+);
 
-test('a power loss in any write keeps the groups before it, and stores nothing but groups and zeroes', async () => {
+test('a power loss in any write keeps earlier groups, and leaves only groups and zeroes', async () => {
   const random = seededRandom(1);
   const disk = new MemoryDisk();
   const log = await openLog(disk);
@@ -87,7 +90,7 @@ test('zeroes are written ahead of small groups only', async () => {
   expect(await aheadAfter(20, 1024)).toBeGreaterThanOrEqual(aheadBytes / 2);
 });
 
-test('a group that a killed process left unsynced is safe once the log goes on', async () => {
+test('a group that a killed process left unsynced is durable once the log resumes', async () => {
   const disk = new MemoryDisk();
   const group = Buffer.alloc(64, 'left');
   const log = await openLog(disk, false);
@@ -106,7 +109,7 @@ test('a group that a killed process left unsynced is safe once the log goes on',
   }
 });
 
-test('a file whose name a killed process left unsynced is safe once the log goes on', async () => {
+test('a directory entry that a killed process left unsynced is durable once the log resumes', async () => {
   const disk = new MemoryDisk();
   let left: MemoryDisk | undefined;
   disk.faults.before = (operation) => {

@@ -1,13 +1,14 @@
 /**
- * The files of the log: numbered, appended to at the last one (the tail), zero-filled ahead of small groups so that a
- * sync carries no metadata. Three promises:
+ * The append-only log: numbered files, of which the last is the tail. The tail is zero-filled ahead
+ * of small groups, so that a sync updates no metadata. Recovery relies on three rules:
  *
- * 1. A file is cut to its length and synced before its successor exists. So only the last file can end in a torn
- *    group; whatever is unreadable inside another was once whole and has gone bad.
- * 2. One group is written at a time, the next only after its sync.
- * 3. After a failed write the tail is cut back to the last good group, durably, before anything follows it.
+ * 1. A file is truncated to its length and synced before its successor exists. Only the last file
+ *    can therefore end in a torn group, and unreadable data in another is corruption.
+ * 2. One group is written at a time, and the next only after its sync.
+ * 3. After a failed write, the tail is durably truncated to the last good group before any other
+ *    write.
  *
- * Only the tail stays open. Of a sealed file the log keeps the size, and opens it when it is read.
+ * Only the tail stays open. Sealed files are opened on demand.
  */
 
 import { assert, crc32c, type Disk, type DiskFile, Failure } from '#common';
@@ -29,9 +30,9 @@ interface Tail {
   readonly number: number;
   readonly pinned: LogFile;
   readonly file: DiskFile;
-  /** Where its records end. */
+  /** The end offset of its records. */
   end: number;
-  /** Bytes on disk, zeroes ahead included. */
+  /** The file's size, including zero-fill. */
   size: number;
 }
 
@@ -43,7 +44,6 @@ export interface LogOptions {
   readonly fileBytes: number;
   readonly aheadBytes: number;
   readonly isDirect: boolean;
-  /** Files kept open. */
   readonly openMax: () => number;
 }
 
@@ -54,16 +54,16 @@ export interface LogPosition {
 
 export class Log {
   private readonly options: LogOptions;
-  /** The size of each file; 0 for the tail, and until it is known. */
+  /** The size of each file. 0 for the tail, and until it is known. */
   private readonly sizes = new FileTable(1);
   private sealedBytes = 0;
   private readonly files: OpenLogFiles;
-  /** Files whose removal has begun. They may have no name any more, so they stay open. */
+  /** Files whose removal has started. They may already be unlinked, so they stay open. */
   private readonly removing = new Map<number, LogFile>();
   private tail: Tail | undefined;
-  /** Set when bytes of unknown state may follow the tail's end. */
+  /** Set while bytes of a failed or pending write may follow the tail's end. */
   private dirtyTail = false;
-  /** What waits until those are cut off. */
+  /** Callbacks that wait for those bytes to be truncated. */
   private cutWork: (() => void)[] = [];
   private readonly writer: TailWriter;
   /** A moving average. */
@@ -81,7 +81,7 @@ export class Log {
   static async open(options: LogOptions): Promise<Log> {
     const log = new Log(options);
     await options.disk.makeDirectory(options.folder);
-    // A process that was killed may have begun or removed a file and not synced its name.
+    // A killed process may have created or removed a file without syncing the directory.
     await options.disk.syncDirectory(options.folder);
     for (const entry of await options.disk.list(options.folder)) {
       if (/^\d{8}\.log$/.test(entry.name)) log.setSize(Number.parseInt(entry.name, 10), 0);
@@ -98,7 +98,7 @@ export class Log {
     return this.sizes.has(number);
   }
 
-  /** Whether the file must be in the folder. */
+  /** Whether the file is expected to exist on disk. */
   isNamed(number: number): boolean {
     return this.has(number) && !this.removing.has(number);
   }
@@ -116,23 +116,23 @@ export class Log {
     return this.files.pathOf(number);
   }
 
-  /** For reads that do not wait. */
+  /** For non-blocking reads, which need no pin. */
   find(number: number): LogFile | undefined {
     return this.has(number) ? this.files.get(number) : undefined;
   }
 
-  /** Where the file's records end. */
+  /** The end offset of the file's records. */
   endOf(number: number): number {
     return number === this.tail?.number ? this.tail.end : this.sizes.get(number, 0);
   }
 
-  /** Asks the disk for the file's size. */
+  /** Reads the file's size from disk. */
   async measure(number: number): Promise<number> {
     const pinned = this.files.pin(number);
     return await pinned.file.size().finally(() => this.files.unpin(pinned));
   }
 
-  /** Recovery tells the sizes of sealed files, mostly from the index, so that a start need not look at them. */
+  /** Recovery sets the sizes of sealed files, mostly from the index, to avoid opening them. */
   setSize(number: number, size: number): void {
     this.sealedBytes += size - this.sizes.get(number, 0);
     this.sizes.set(number, 0, size);
@@ -150,10 +150,10 @@ export class Log {
     return this.sealedBytes + (this.tail?.size ?? 0);
   }
 
-  /** Resumes writing at `end` of the last file after recovery, and durably truncates the rest. */
+  /** Resumes writing at `end` of the last file, and durably truncates the rest. */
   async resume(end: number): Promise<void> {
     if (end < logHeaderBytes) {
-      // It was never begun: its first group never returned from its sync.
+      // The file has no header, so it never held an acknowledged group.
       await this.remove(this.lastNumber);
       await this.openTail();
       return;
@@ -165,7 +165,7 @@ export class Log {
       this.dirtyTail = true;
       await this.repairTail();
     } else {
-      // A process that was killed may have left a group unsynced, and later groups sync only themselves.
+      // A killed process may have left a group unsynced, and later groups sync only themselves.
       await last.file.sync();
     }
   }
@@ -188,7 +188,7 @@ export class Log {
     return this.tail;
   }
 
-  /** Writes one group and syncs it; returns where it begins. On failure nothing of it will be found later. */
+  /** Durably writes a group and returns its position. After a failure, see `isCut`. */
   async append(group: GroupBuffer): Promise<LogPosition> {
     if (this.closed) throw refusalOf('closed');
     if (this.dirtyTail) await this.repairTail();
@@ -217,23 +217,23 @@ export class Log {
     for (const work of this.cutWork.splice(0)) work();
   }
 
-  /** False while records of a group that failed may be found at the next start. */
+  /** False while recovery could still find the records of a failed group. */
   get isCut(): boolean {
     return !this.dirtyTail;
   }
 
-  /** Runs `work` once nothing is left of the groups that failed; never, when the log is closed before. */
+  /** Runs `work` once failed groups are truncated, or never if the log is closed first. */
   onceCut(work: () => void): void {
     if (this.isCut) work();
     else this.cutWork.push(work);
   }
 
-  /** Nothing more is written to this file. */
+  /** Stops appending to this file. */
   leave(number: number): void {
     if (number === this.tailNumber) this.isLeft = true;
   }
 
-  /** Begins the next file now. Like `append`, never beside another write. */
+  /** Starts the next file. Like `append`, it must not run concurrently with another write. */
   async roll(): Promise<void> {
     if (this.closed) throw refusalOf('closed');
     await this.repairTail();
@@ -268,7 +268,7 @@ export class Log {
     assert(this.tail?.size === this.tail?.end, 'a log file is sealed before the next begins');
     const { disk, folder } = this.options;
     const path = this.pathOf(number);
-    // A leftover of an attempt that failed half way; it was never written to.
+    // A failed attempt may have left this file, which holds no records.
     await disk.remove(path);
     const file = await disk.open(path, 'create');
     try {
@@ -293,19 +293,19 @@ export class Log {
     return header;
   }
 
-  /** Fills the next stretch with zeroes while the device does other things. */
+  /** Zero-fills the next range in the background. */
   private extendSoon(tail: Tail): void {
     const { aheadBytes, fileBytes } = this.options;
     const enough = tail.size - tail.end >= aheadBytes / 2 || tail.size >= fileBytes;
     if (aheadBytes === 0 || enough || this.writer.filled !== undefined) return;
     if (this.usualGroupBytes > zeroFilledGroupBytesMax) return;
     const from = tail.size;
-    // Before they are written, as some may stay when it fails: a file that is sealed must not end in them.
+    // Set first: a failed fill may leave zeroes, which sealing must truncate.
     tail.size = wholeBlocks(Math.min(from + aheadBytes, fileBytes));
     this.writer.fill(tail.file, { from, until: tail.size });
   }
 
-  /** Keeps the file readable until `unpin`, even when it is removed meanwhile. */
+  /** Keeps the file readable until `unpin`, even if it is removed meanwhile. */
   pin(number: number): LogFile | undefined {
     return this.has(number) ? this.files.pin(number) : undefined;
   }
@@ -314,7 +314,7 @@ export class Log {
     this.files.unpin(file);
   }
 
-  /** Unlinks a file, durably. After a failure it may be called again. */
+  /** Durably unlinks a file. May be retried after a failure. */
   async remove(number: number): Promise<void> {
     const file = this.removing.get(number) ?? this.pin(number);
     if (file === undefined) return;

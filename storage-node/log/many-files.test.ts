@@ -1,4 +1,6 @@
-/** A device with many log files: what a start, a read, a rebuild and the scrub cost, and what happens when a file is lost. */
+/**
+ * A device with many log files: the cost of startup, reads, rebuilds and scrubs, and lost files.
+ */
 import { describe, expect, test, vi } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import type { DeviceStore } from '../store/device-store.ts';
@@ -17,7 +19,7 @@ const pathOf = (file: number) => `/device/log/${String(file).padStart(8, '0')}.l
 const logsIn = (paths: readonly string[]) => paths.filter((path) => path.endsWith('.log'));
 const lost = { code: 'device-files-lost' };
 
-/** Closed; blob n is in log file n. */
+/** Returns a closed device with blob n in log file n. */
 async function filled(): Promise<CountedDevice> {
   const world = new CountedDevice();
   const device = await world.open();
@@ -33,7 +35,7 @@ async function overwrite(world: CountedDevice, file: number, position: number): 
   await opened.close();
 }
 
-test('a start opens only the last file, and knows the size of all', async () => {
+test('startup opens only the last file, and takes the other sizes from the index', async () => {
   const world = new CountedDevice();
   const first = await world.open();
   await putBlobs(first, blobs, inLogBytes);
@@ -41,7 +43,7 @@ test('a start opens only the last file, and knows the size of all', async () => 
   await first.close();
   const device = await world.open();
   expect(logsIn(world.calls.open)).toEqual([pathOf(60)]);
-  // The tail is cut to its last record.
+  // The tail is truncated after its last record.
   expect(usedBytes - (await device.status()).usedBytes).toBeLessThan(4096);
 });
 
@@ -56,7 +58,7 @@ test('a read reads its file once, and few files stay open', async () => {
   expect(world.openFiles).toBe(0);
 });
 
-test('a read that finds no descriptor closes idle files, or says what is wrong', async () => {
+test('a read without a free descriptor closes idle files, or fails with the cause', async () => {
   const world = await filled();
   const device = await world.open();
   await wrongBlobs(device, [1, 2, 3], inLogBytes);
@@ -73,7 +75,7 @@ test('a read that finds no descriptor closes idle files, or says what is wrong',
 });
 
 describe('a lost file that is not open', () => {
-  test('stops the device at the next read of it, which is then refilled', async () => {
+  test('stops the device at its next read, and the device is then refilled', async () => {
     const world = await filled();
     const device = await world.open();
     await world.disk.remove(pathOf(30));
@@ -82,7 +84,7 @@ describe('a lost file that is not open', () => {
     expect((await (await world.open()).status()).refilling).toBe(true);
   });
 
-  test('is found on an idle device', async () => {
+  test('is detected on an idle device', async () => {
     const world = await filled();
     const device = await world.open();
     await world.disk.remove(pathOf(30));
@@ -90,7 +92,7 @@ describe('a lost file that is not open', () => {
     await expect(device.statBlob(keyOf(1))).rejects.toMatchObject(lost);
   });
 
-  test.each([true, false])('is found at the start, with other replicas: %s', async (hasPeers) => {
+  test.each([true, false])('is detected at startup, with other replicas: %s', async (hasPeers) => {
     const world = await filled();
     await world.disk.remove(pathOf(30));
     const device = await world.open({ hasPeers });
@@ -140,7 +142,7 @@ describe('an index rebuild', () => {
     expect(world.openFiles).toBe(0);
   }
 
-  test('continues where it was stopped', async () => {
+  test('resumes where it was stopped', async () => {
     const world = await filled();
     await stopAtHalf(world);
     const device = await world.open();
@@ -149,7 +151,7 @@ describe('an index rebuild', () => {
     expect(await device.status()).toMatchObject({ blobs: 60 });
   });
 
-  test.each([1, 2, 3, 4])('ends well after a power loss, seed %i', async (seed) => {
+  test.each([1, 2, 3, 4])('completes correctly after a power loss, seed %i', async (seed) => {
     const stopped = await filled();
     await stopAtHalf(stopped);
     const random = seededRandom(seed);
@@ -161,7 +163,7 @@ describe('an index rebuild', () => {
     expect(await device.status()).toMatchObject({ blobs: 60 });
   });
 
-  test('remembers a gap that it met before it was stopped', async () => {
+  test('keeps the record of a gap that it found before it was stopped', async () => {
     const world = await filled();
     await overwrite(world, 3, 64);
     await stopAtHalf(world);
@@ -204,20 +206,17 @@ describe('a scrub pass', () => {
     expect((await device.status()).quarantined).toBe(1);
   });
 
-  test.each([true, false])(
-    'goes past unreadable files, with other replicas: %s',
-    async (hasPeers) => {
-      const world = await filled();
-      const device = await world.open({ hasPeers });
-      await putBlobs(device, [100], inFileBytes);
-      await overwrite(world, 9, 1000);
-      world.unreadable.add(pathOf(3));
-      for (const { name } of await world.disk.list('/device/blobs/000000'))
-        world.unreadable.add(`/device/blobs/000000/${name}`);
-      await scrub(device);
-      expect((await device.status()).quarantined).toBe(hasPeers ? 3 : 1);
-    },
-  );
+  test.each([true, false])('skips unreadable files, with other replicas: %s', async (hasPeers) => {
+    const world = await filled();
+    const device = await world.open({ hasPeers });
+    await putBlobs(device, [100], inFileBytes);
+    await overwrite(world, 9, 1000);
+    world.unreadable.add(pathOf(3));
+    for (const { name } of await world.disk.list('/device/blobs/000000'))
+      world.unreadable.add(`/device/blobs/000000/${name}`);
+    await scrub(device);
+    expect((await device.status()).quarantined).toBe(hasPeers ? 3 : 1);
+  });
 
   test('quarantines nothing while the whole disk fails', async () => {
     const world = await filled();

@@ -1,4 +1,4 @@
-/** The log files that are in use or were used lately. Beyond a limit, the least recently used ones are closed. */
+/** An LRU cache of open log files. */
 import { assert, type Disk, type DiskFile, isFailure, joinPath } from '#common';
 import { refusalOf } from '../failures.ts';
 import { LazyFile } from './lazy-file.ts';
@@ -7,7 +7,7 @@ export interface LogFile {
   readonly number: number;
   /** It may be read only while it is pinned, except with `readCached`. */
   readonly file: LazyFile;
-  /** Users that need it open. */
+  /** The number of users that need it open. */
   pins: number;
 }
 
@@ -20,9 +20,9 @@ export interface OpenLogFilesOptions {
 
 export class OpenLogFiles {
   private readonly options: OpenLogFilesOptions;
-  /** The least recently pinned comes first. */
+  /** In LRU order. */
   private readonly files = new Map<number, LogFile>();
-  /** No request waits for these; `close` does. */
+  /** Only `close` awaits these. */
   private readonly closing = new Set<Promise<void>>();
   private closeFailure: unknown;
   private isClosed = false;
@@ -35,7 +35,7 @@ export class OpenLogFiles {
     return joinPath(this.options.folder, `${String(number).padStart(8, '0')}.log`);
   }
 
-  /** Opens nothing, and keeps nothing. */
+  /** Neither opens nor caches the file. */
   get(number: number): LogFile {
     const known = this.files.get(number);
     if (known !== undefined) return known;
@@ -66,7 +66,7 @@ export class OpenLogFiles {
     else this.closeSoon(file);
   }
 
-  /** The file was removed. It closes when its last user unpins it. */
+  /** Drops a removed file, which closes when its last user unpins it. */
   forget(file: LogFile): void {
     assert(file.pins > 0, 'a log file is pinned while it is removed');
     this.files.delete(file.number);

@@ -11,10 +11,10 @@ export class RecordHeads {
     this.seed = seed;
   }
 
-  /** `bytes`: of head and meta. */
+  /** `bytes` is the length of header and metadata. */
   async isGood(position: LogPosition, bytes: number): Promise<boolean> {
     const file = this.log.pin(position.file);
-    // Compaction, which checks what it copies, has moved it since.
+    // Compaction has moved the record, and verified it in doing so.
     if (file === undefined) return true;
     try {
       const stored = Buffer.allocUnsafe(bytes);
@@ -24,7 +24,7 @@ export class RecordHeads {
     }
   }
 
-  /** The same of bytes that were read. */
+  /** Verifies a header and metadata that are already in memory. */
   holds(stored: Buffer): boolean {
     const head = parseHead(stored, 0, this.seed);
     if (head === undefined) return false;

@@ -1,6 +1,6 @@
 /**
- * One record of the log: a fixed head with its key, then meta, then body, each with a CRC32C of its own, so that a
- * record whose body went bad still tells which row it was. `docs/formats/device-log.md` is the byte table.
+ * A log record: a header with the key, then metadata, then the body (docs/formats/device-log.md).
+ * Each part has its own CRC32C, so a record with a corrupt body still identifies its row.
  */
 import { crc32c } from '#common';
 import { epochOf, inEpoch, readVersion, type Version, writeVersion } from '#wire';
@@ -16,9 +16,9 @@ export const recordTypes = {
 } as const;
 
 export const flagDeleted = 1;
-/** The content went bad and only the head is left of it: the copy is corrupt, not missing. */
+/** The content is corrupt. The header is kept, so that the row reads as corrupt, not missing. */
 export const flagLost = 2;
-/** With `flagLost`: the meta is gone as well, zeroes stand in its place. */
+/** With `flagLost`: the metadata is corrupt too, and was replaced by zeroes. */
 export const flagMetaLost = 4;
 
 export const recordMagic = 0x43524c50;
@@ -31,8 +31,8 @@ export const recordMetaBytesMax = 4 * 1024 * 1024;
 export const recordBodyBytesMax = 4 * 1024 * 1024;
 
 /**
- * What a record says. For blobs `partition` is the id, for fences `partition` is the scope and `bytes` the epoch;
- * for rows that are forgotten `bytes` is the time left behind.
+ * For a blob, `partition` is the ID. For a fence, it is the scope and `bytes` is the epoch. For a
+ * purged row, `bytes` is the purge timestamp.
  */
 export interface RecordFields {
   readonly type: number;
@@ -46,12 +46,12 @@ export interface RecordFields {
   readonly meta: Buffer;
   readonly body: readonly Buffer[];
   readonly bodyLength: number;
-  /** Where they were summed before. */
+  /** Set if the checksums were already computed. */
   readonly metaCrc?: number;
   readonly bodyCrc?: number;
 }
 
-/** The head of a record as it was found, and where its parts are. */
+/** A parsed record header. */
 export interface RecordHead extends Omit<RecordFields, 'meta' | 'body' | 'metaCrc' | 'bodyCrc'> {
   readonly group: number;
   readonly ordinal: number;
@@ -59,7 +59,7 @@ export interface RecordHead extends Omit<RecordFields, 'meta' | 'body' | 'metaCr
   readonly metaLength: number;
   readonly metaCrc: number;
   readonly bodyCrc: number;
-  /** Whole length with padding. */
+  /** The record's total length, with padding. */
   readonly length: number;
 }
 
@@ -76,7 +76,7 @@ export function headBytesOf(fields: {
   return fixedBytes + table.length + Buffer.byteLength(partition) + Buffer.byteLength(sort);
 }
 
-/** The most room the record can take; cheap, for finding a place before encoding. */
+/** A cheap upper bound on the encoded length. */
 export function lengthBound(fields: RecordFields): number {
   const keyBound = fields.table.length + 3 * (fields.partition.length + fields.sort.length);
   return padded(fixedBytes + keyBound + fields.meta.length + fields.bodyLength);
@@ -90,17 +90,17 @@ export interface Encoded {
 }
 
 /**
- * `seed` starts the head's checksum and differs between devices, so that bytes which a client stored, or a file of
- * another device, never pass for a record when a damaged stretch is searched for the next one.
+ * `seed` initializes the header's checksum and differs between devices. Client data and records of
+ * other devices therefore never parse as records when recovery searches a damaged region.
  */
 export interface Stamp {
   readonly group: number;
-  /** Which of the group's records this is, from 0. */
+  /** The record's index within its group, from 0. */
   readonly ordinal: number;
   readonly seed: number;
 }
 
-/** The head of the last record. The replicas in one thread pass the same fields in succession, and only their stamps differ. */
+/** The last encoded header. Replicas in one thread reuse it, and change only the stamp. */
 const head = Buffer.alloc(fixedBytes + 3 * keyBytesMax);
 const headView = new DataView(head.buffer, head.byteOffset, fixedBytes);
 let last: EncodedHead | undefined;
@@ -108,11 +108,11 @@ let last: EncodedHead | undefined;
 interface EncodedHead extends Encoded {
   readonly fields: RecordFields;
   readonly bytes: Buffer;
-  /** What the head's checksum covers. */
+  /** The bytes that the header's checksum covers. */
   readonly summed: Buffer;
 }
 
-/** Writes the record at `at`; the caller has made sure of `lengthBound` bytes. */
+/** Writes the record at `at`, where the caller has reserved `lengthBound` bytes. */
 export function encodeRecord(
   target: Buffer,
   at: number,
@@ -136,9 +136,9 @@ export function encodeRecord(
   return encoded;
 }
 
-/** All but the stamp and the head's checksum. */
+/** Encodes all fields except the stamp and the header's checksum. */
 function encodeHead(fields: RecordFields): EncodedHead {
-  // It is half overwritten if a number below is out of range.
+  // The buffer is left half overwritten if a number below is out of range.
   last = undefined;
   const { meta, body, bodyLength } = fields;
   const partitionAt = fixedBytes + head.write(fields.table, fixedBytes, 'latin1');
@@ -168,7 +168,7 @@ function encodeHead(fields: RecordFields): EncodedHead {
   return { length, headBytes, metaCrc, bodyCrc, fields, bytes, summed };
 }
 
-/** Bytes of the head at `at`, 0 when there is none whose checksum holds within `source`. */
+/** The length of the header at `at`, or 0 if no valid header fits within `source`. */
 function headBytesAt(source: Buffer, at: number, seed: number): number {
   if (at + fixedBytes > source.length || source.readUInt32LE(at) !== recordMagic) return 0;
   const keyBytes =
@@ -184,14 +184,14 @@ function headBytesAt(source: Buffer, at: number, seed: number): number {
   return isKnown && isSmall ? headBytes : 0;
 }
 
-/** Total length of the record at `at`, for skipping it; 0 if there is none. */
+/** The total length of the record at `at`, or 0 if there is none. */
 export function recordLengthAt(source: Buffer, at: number, seed: number): number {
   const headBytes = headBytesAt(source, at, seed);
   if (headBytes === 0) return 0;
   return padded(headBytes + source.readUInt32LE(at + 48) + source.readUInt32LE(at + 52));
 }
 
-/** The head at `at`, or undefined when there is none whose checksum holds within `source`. */
+/** Undefined if no valid header at `at` fits within `source`. */
 export function parseHead(source: Buffer, at: number, seed: number): RecordHead | undefined {
   const headBytes = headBytesAt(source, at, seed);
   if (headBytes === 0) return undefined;
@@ -220,12 +220,10 @@ export function parseHead(source: Buffer, at: number, seed: number): RecordHead 
   };
 }
 
-/** True when the bytes are those that the checksum was made of. */
 export function matches(bytes: Buffer, crc: number): boolean {
   return sumOf(bytes) === crc;
 }
 
-/** Of a meta or a body. */
 export function sumOf(bytes: Buffer): number {
   return bytes.length === 0 ? 0 : crc32c(bytes);
 }

@@ -1,19 +1,22 @@
-/** Stretches of the log that cannot be read, until it is known whether anything lives in them. The index keeps them across a restart, since a scrub pass takes days. */
+/**
+ * Damaged log regions that the scrub has yet to check for live records. The index stores them
+ * across restarts, since a scrub pass takes days.
+ */
 import { isFailure } from '#common';
 import type { IndexStore } from '../index/index-store.ts';
 import { pagesOf } from '../index/pages.ts';
 import type { LogPosition } from './log.ts';
 
 interface SuspectFile {
-  /** These bound all damaged regions. */
+  /** The bounds of all damaged regions in the file. */
   from: number;
   until: number;
   readonly places: Set<string>;
-  /** Something in it was referred to, and bad. */
+  /** A live record in the file is corrupt. */
   isBad: boolean;
 }
 
-/** Beyond it they are looked through once more, which costs a reading of the index. */
+/** Beyond this limit the regions are checked again, at the cost of an index scan. */
 const harmlessMax = 10_000;
 const regionsPerFileMax = 100;
 
@@ -21,7 +24,7 @@ const keyOf = (file: number): string => `w${file.toString(16).padStart(8, '0')}`
 
 export class Suspects {
   private readonly files = new Map<number, SuspectFile>();
-  /** Nothing lives there, and nothing ever will: a log is not written to twice. */
+  /** Regions without live records. That is final, since the log is never overwritten. */
   private readonly harmless = new Set<string>();
 
   private readonly index: IndexStore;
@@ -31,7 +34,7 @@ export class Suspects {
     this.index = index;
   }
 
-  /** Reads those of an earlier process, once. */
+  /** Loads the regions that an earlier process recorded, once. */
   async load(): Promise<void> {
     if (this.isLoaded) return;
     for await (const page of pagesOf(this.index, { from: 'w', until: 'x' })) {
@@ -62,7 +65,7 @@ export class Suspects {
     await this.note(new Map([[keyOf(file), `${suspect.from} ${suspect.until}`]]));
   }
 
-  /** A full disk must not stop the scrub. What a restart then forgets is found again by the next pass. */
+  /** A full disk must not stop the scrub. The next pass finds what a restart has lost. */
   private async note(batch: ReadonlyMap<string, string | undefined>): Promise<void> {
     try {
       await this.index.apply(batch);
@@ -71,19 +74,19 @@ export class Suspects {
     }
   }
 
-  /** Whether a record that begins there has to be looked at. */
+  /** Whether the record at this position must be verified. */
   has({ file, offset }: LogPosition): boolean {
     const suspect = this.files.get(file);
     return suspect !== undefined && offset >= suspect.from && offset < suspect.until;
   }
 
-  /** What lived there was bad; whether that was repaired shows when the file is read again. */
+  /** A live record was corrupt. The next pass over the file shows whether it was repaired. */
   foundBad(file: number): void {
     const suspect = this.files.get(file);
     if (suspect !== undefined) suspect.isBad = true;
   }
 
-  /** Everything that the index has was looked at. Returns the files in which nothing that is bad lives. */
+  /** Ends a pass over the index. Returns the files whose damage affects no live record. */
   async settle(): Promise<readonly number[]> {
     await this.note(new Map([...this.files.keys()].map((file) => [keyOf(file), undefined])));
     const harmless = [...this.files].filter(([, { isBad }]) => !isBad);

@@ -1,8 +1,10 @@
 /**
- * Synced writes at the end of the log, with direct I/O where the file system allows it (decision 86).
+ * Synced writes at the end of the log, with direct I/O where the file system allows it (decision
+ * 86).
  *
- * A direct write covers whole blocks, so it repeats the acknowledged bytes of the last partial block, as the page cache does. Each sector of that block
- * holds the same acknowledged bytes before and after, so no torn or lost write changes them.
+ * A direct write covers whole blocks, so it repeats the acknowledged bytes of the last partial
+ * block, as the page cache does. Each sector of that block holds the same acknowledged bytes before
+ * and after, so no torn or lost write changes them.
  */
 import { alignedPool, assert, type DiskFile, directBlockBytes, giveBack } from '#common';
 import { DirectBackoff } from '../blobs/direct-backoff.ts';
@@ -14,11 +16,10 @@ const zeroesBytes = 32 * 1024;
 export class TailWriter {
   private readonly backoff: DirectBackoff | undefined;
   private readonly partial = Buffer.alloc(directBlockBytes);
-  /** Where the bytes in `partial` end. */
+  /** The log position at which the bytes in `partial` end. */
   private partialEnd: { readonly file: DiskFile; readonly offset: number } | undefined;
-  /** Of the last group. Zeroes are written the same way. */
+  /** How the last group was written. Zero-fills use the same mode. */
   private isDirect = false;
-  /** Invariant: direct and buffered writes never overlap in time, since the kernel could write a stale page over a direct write. */
   private filling: Promise<void> | undefined;
   private fillingFrom = 0;
 
@@ -26,18 +27,18 @@ export class TailWriter {
     this.backoff = options.isDirect ? new DirectBackoff() : undefined;
   }
 
-  /** Pending while zeroes are being written; it never rejects. */
+  /** Pending during a zero-fill. Never rejects. */
   get filled(): Promise<void> | undefined {
     return this.filling;
   }
 
-  /** The least size of the file after a write that ended at `end`. */
+  /** The minimum file size after a write that ended at `end`. */
   sizeAfter(end: number): number {
     return this.isDirect ? wholeBlocks(end) : end;
   }
 
   async write(file: DiskFile, group: GroupBuffer, offset: number): Promise<void> {
-    // Zeroes on their way must not land on the group.
+    // A zero-fill in flight must not overwrite the group.
     if (offset + group.length > this.fillingFrom) await this.filling;
     if (this.backoff?.shouldTry() === true) {
       if (!this.isDirect) await this.filling;
@@ -69,10 +70,10 @@ export class TailWriter {
     this.partialEnd = { file, offset };
   }
 
-  /** Starts to write zeroes, which allocates their blocks so that no group has to. `until` ends a block. */
+  /** Starts a zero-fill, which allocates blocks ahead of the groups. `until` is block-aligned. */
   fill(file: DiskFile, range: { readonly from: number; readonly until: number }): void {
     this.fillingFrom = range.from;
-    // A disk that has no space for zeroes has none for the next group either, which will say so.
+    // A disk without space for zeroes also fails the next group, which reports it.
     this.filling = this.writeZeroes(file, range.from, range.until)
       .catch(() => {})
       .finally(() => {
@@ -85,7 +86,7 @@ export class TailWriter {
     const chunks: Buffer[] = [];
     for (let at = from; at < until; at += zeroesBytes) chunks.push(zeroes.subarray(0, until - at));
     try {
-      // Blocks that a refused write leaves out are allocated by the groups.
+      // Blocks that a refused write omits are allocated by later groups.
       if (this.isDirect) await file.writeDirect(chunks, from, synced);
       else await file.writeSynced(chunks, from);
     } finally {

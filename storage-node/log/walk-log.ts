@@ -1,4 +1,7 @@
-/** Reads a log file from front to back, past the page cache: recovery, compaction and the scrub read each byte once, and must see what the disk holds. */
+/**
+ * Reads a log file sequentially with direct I/O. Recovery, compaction and the scrub read each byte
+ * once, and must see the disk rather than the page cache.
+ */
 import { alignedPool, type DiskFile, directBlockBytes, giveBack } from '#common';
 import { wholeBlocks } from './group-buffer.ts';
 import { parseHead, type RecordHead, recordAlignment, recordLengthAt } from './record.ts';
@@ -6,7 +9,7 @@ import { parseHead, type RecordHead, recordAlignment, recordLengthAt } from './r
 const scanChunkBytes = 1024 * 1024;
 const headBytesMax = 4096;
 
-/** What a walk over a file met: a record, or a stretch in which none can be read. */
+/** A record, or a gap in which no record can be parsed. */
 export type Found =
   | {
       readonly kind: 'record';
@@ -20,13 +23,13 @@ export type Found =
 export interface WalkRange {
   readonly from: number;
   readonly end: number;
-  /** Records that nobody wants are gone past. */
+  /** Records for which this returns true are skipped. */
   readonly isDead?: (offset: number) => boolean;
-  /** Read at a time. */
+  /** The size of each read. */
   readonly pieceBytes?: number;
 }
 
-/** Reads records from `from` to `end`, resynchronising on the next valid head after a bad stretch. */
+/** Yields the records of the range, and resynchronizes at the next valid header after a gap. */
 export async function* walkLog(
   file: DiskFile,
   range: WalkRange,
@@ -47,14 +50,14 @@ export async function* walkLog(
     const blocks = memory.subarray(0, wholeBlocks(readBytes));
     const got = await file.read(blocks, windowAt, { isDirect: true });
     window = memory.subarray(0, Math.min(got, readBytes));
-    // The file is shorter than it should be.
+    // The file is truncated.
     if (got < readBytes) end = windowAt + got;
   };
   try {
     let gapAt: number | undefined;
     let at = from;
     while (at < end) {
-      // Room for the largest head, so that a head is never missed at a window's edge.
+      // Load enough for the largest header, so that none is missed at the window's edge.
       if (at < windowAt || at + headBytesMax > windowAt + window.length) {
         if (windowAt + window.length < end || at < windowAt) await load(at, headBytesMax);
       }
@@ -91,7 +94,7 @@ export async function* walkLog(
   }
 }
 
-/** The next aligned place that begins like a record, or the window's end. */
+/** The next aligned offset with the record magic, or the window's end. */
 function nextMagic(window: Buffer, from: number): number {
   let at = from;
   while (at + 4 <= window.length) {

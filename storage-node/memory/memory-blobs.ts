@@ -31,7 +31,7 @@ export class MemoryBlobs {
     return [...this.blobs.values()].filter((blob) => blob.corrupt).length;
   }
 
-  /** The epoch in force, 0 for none. */
+  /** The current epoch, or 0 if there is no fence. */
   fenceOf(scope: string): number {
     return this.fences.get(scope) ?? 0;
   }
@@ -117,7 +117,7 @@ export function compareBlobs(a: BlobKey, b: BlobKey): number {
   return a.hash - b.hash || (a.id < b.id ? -1 : a.id > b.id ? 1 : 0);
 }
 
-/** Gathers chunks; `store` makes them visible at commit. */
+/** Buffers chunks until the commit. */
 export class MemoryBlobWriter implements BlobWriter {
   private readonly store: (content: Buffer) => void;
   private chunks: Buffer[] = [];

@@ -1,4 +1,4 @@
-/** The memory twin of a device: the same answers as the disk store, nothing survives it. For tests and simulations. */
+/** An in-memory device with the same behavior as the disk store, for tests and simulations. */
 import type {
   AcceptOutcome,
   Aggregate,
@@ -46,16 +46,16 @@ import { MemoryRows, withoutBody } from './memory-rows.ts';
 import { surveyOf } from './memory-survey.ts';
 
 export interface MemoryDevice extends DeviceService {
-  /** Makes the device behave as full, read-only, failed, closed, or whole again. A full one has exactly `reserveBytes` left. */
+  /** Simulates a device state. A full device has exactly `reserveBytes` left. */
   setState(state: DeviceState, reserveBytes?: number): void;
-  /** Spoils the copy, as a flipped bit on disk would; false when there is none. */
+  /** Corrupts the row, as a flipped bit would. False if the row does not exist. */
   damageRow(key: RowKey): boolean;
   damageBlob(key: BlobKey): void;
-  /** As a device that finds out that it has forgotten something, and keeps the rest. */
+  /** Simulates the detection of lost data. The stored rows and blobs are kept. */
   beginRefill(): void;
 }
 
-/** `refilling`: it stands in the place of one that was lost. */
+/** `refilling`: the device replaces one that was lost. */
 export function createMemoryDevice(options: { readonly refilling?: boolean } = {}): MemoryDevice {
   return new Device(options.refilling === true);
 }
@@ -65,7 +65,7 @@ class Device implements MemoryDevice {
   private readonly blobs = new MemoryBlobs();
   private state: DeviceState = 'ok';
   private refilling: boolean;
-  /** While it is full. */
+  /** Used only while the device is full. */
   private space = { leftBytes: 0, reserveBytes: 0 };
 
   constructor(isRefilling: boolean) {
@@ -99,7 +99,6 @@ class Device implements MemoryDevice {
     if (this.state === 'failed' || this.state === 'closed') throw refusalOf(this.state);
   }
 
-  /** What it does not have it may have forgotten. */
   private checkNotRefilling(): void {
     if (this.refilling) throw refilling();
   }

@@ -1,4 +1,4 @@
-/** Rows in memory: per partition key the sort keys in order and a map of registers. */
+/** In-memory rows: sorted keys and a map of registers for each partition key. */
 
 import type {
   Aggregate,
@@ -109,14 +109,14 @@ export class MemoryRows {
     return aggregateOf(this.partitions.get(`${table}/${partition}`)?.sums ?? emptySums());
   }
 
-  /** Partition keys that hold anything. */
+  /** The partition keys that have rows or tombstones. */
   names(): (PartitionName & { readonly sums: Sums })[] {
     return [...this.partitions.values()]
       .filter(({ sorts }) => !sorts.isEmpty)
       .map(({ name, sums }) => ({ ...name, sums }));
   }
 
-  /** In order of their names, those behind `after`. */
+  /** In key order, starting after `after`. */
   *versions(
     table: string,
     partition: string,
@@ -132,7 +132,7 @@ export class MemoryRows {
     }
   }
 
-  /** Bytes of a row's meta and body. */
+  /** The size of a row's metadata and body. */
   lengthOf(table: string, partition: string, sort: string): number {
     const row = this.partitions.get(`${table}/${partition}`)?.registers.get(sort)?.row;
     return row === undefined ? 0 : row.meta.length + (row.body?.length ?? 0);

@@ -1,4 +1,4 @@
-/** The memory twin's answers to surveys. */
+/** The in-memory device's answers to the replicator's queries. */
 import { compareUtf8 } from '#common';
 import {
   emptySurvey,
@@ -36,7 +36,7 @@ export function surveyOf(
     }
     case 'fences':
       return { ...emptySurvey, fences: blobs.listFences(request.after, request.limit) };
-    // What goes bad in memory is known at once; and memory that starts empty has nothing to be refilled with.
+    // Simulated corruption is known immediately, and the caller clears the refill flag.
     case 'scrub':
     case 'refilled':
       return emptySurvey;

@@ -5,7 +5,7 @@ import { type NameRange, SortedNames } from './sorted-names.ts';
 
 const names = Array.from({ length: 3_000 }, (_, at) => `n${(at * 7_919) % 3_000}`);
 
-/** The same by looking at each name. */
+/** The reference: filters every name. */
 function expected(present: ReadonlySet<string>, range: NameRange): string[] {
   const { from, inclusive = false, until, reverse = false } = range;
   const sign = reverse ? -1 : 1;
@@ -16,7 +16,7 @@ function expected(present: ReadonlySet<string>, range: NameRange): string[] {
     .sort((a, b) => compareUtf8(a, b) * sign);
 }
 
-test('a walk from anywhere, either way, meets what was added and not deleted, in order', () => {
+test('iteration from any name, in both directions, returns the current names in order', () => {
   const sorted = new SortedNames();
   const present = new Set(names);
   for (const name of names) sorted.add(name);

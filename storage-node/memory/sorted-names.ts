@@ -1,20 +1,19 @@
-/** Names in UTF-8 order, in blocks of bounded size: adding one costs the same among ten and among millions. */
+/** A set of names in UTF-8 order, in bounded blocks so that insertion stays cheap at any size. */
 import { compareUtf8 } from '#common';
 
 const blockMax = 512;
 
 export interface NameRange {
-  /** Where the walk starts; without, at the end that it comes from. */
+  /** Defaults to the first name, or to the last in reverse. */
   readonly from?: string;
   readonly inclusive?: boolean;
-  /** Where it ends, exclusive. */
+  /** Exclusive. */
   readonly until?: string;
-  /** From the last name to the first. */
   readonly reverse?: boolean;
 }
 
 export class SortedNames {
-  /** None is empty. */
+  /** No block is empty. */
   private readonly blocks: string[][] = [];
 
   get isEmpty(): boolean {
@@ -31,7 +30,7 @@ export class SortedNames {
     const index = firstAtOrAfter(block, name);
     if (block[index] === name) return;
     block.splice(index, 0, name);
-    // Names that come in order leave full blocks behind, not halves.
+    // Sequential insertion leaves full blocks instead of half-empty ones.
     const isLast = index === block.length - 1 && at === this.blocks.length - 1;
     if (block.length > blockMax)
       this.blocks.splice(at + 1, 0, block.splice(isLast ? index : blockMax >>> 1));
@@ -70,7 +69,7 @@ export class SortedNames {
     return reverse ? this.blocks.length - 1 : 0;
   }
 
-  /** The first block that begins behind the name. */
+  /** The first block that starts after the name. */
   private blockAfter(name: string): number {
     let low = 0;
     let high = this.blocks.length;

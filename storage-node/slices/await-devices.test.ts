@@ -14,7 +14,7 @@ test.each([
   [['open', 'open', 'slow'], stragglerMs],
   [['open', 'broken', 'slow'], quorumWaitMs],
   [['slow', 'slow', 'slow'], quorumWaitMs],
-] as const)('a start with the devices %j waits %i ms', async (kinds, waitMs) => {
+] as const)('startup with the devices %j waits %i ms', async (kinds, waitMs) => {
   const clock = new VirtualClock();
   const startedMs = clock.monotonicMs();
   const begun = kinds.map((kind) => attempts[kind]());

@@ -1,15 +1,15 @@
-/** How long a start waits for its devices. Those that are not open by then go on in the background. */
+/** Limits how long startup waits for devices. The rest continue to open in the background. */
 import type { Clock, Timer } from '#common';
 
 export interface AwaitedDevices {
-  /** In the order in which they came. */
+  /** In order of occurrence. */
   readonly failures: readonly unknown[];
   readonly pending: number;
 }
 
-/** Once enough devices serve, a start goes on when no other has opened for this long. */
+/** Once a quorum of devices serves, startup continues if no other opens for this long. */
 export const stragglerMs = 5000;
-/** Without a quorum it goes on after this long, within the limits of `up` and systemd, so that `status` can show the progress. */
+/** Within the timeouts of `up` and systemd, so that `status` can show the progress. */
 export const quorumWaitMs = 60_000;
 
 /** `absentMax`: how many devices may be missing from a quorum. */

@@ -1,4 +1,4 @@
-/** A power loss or a kill at any disk call, also while stores are created and slices recorded, with another number of workers at each start. */
+/** Power losses and kills at any disk call, with a different number of workers at each start. */
 import { expect, test } from 'vitest';
 import { type Random, seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
@@ -40,7 +40,7 @@ async function story(seed: number): Promise<void> {
         .then((device) => device.close())
         .catch((error: unknown) => world.left ?? Promise.reject(error));
       world = world.next();
-      // Another number of workers finds what that start has left.
+      // Reopen with a different number of workers.
       if (random.below(2) === 0) continue;
     }
     const device = await open(world, random, workersOf(life));

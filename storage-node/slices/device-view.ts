@@ -1,4 +1,4 @@
-/** A worker's view of a device. It exists before the device is open and after it has closed, and refuses requests at those times. */
+/** A worker's proxy for a device, which rejects requests while the device is not open. */
 import type { Failure } from '#common';
 import type { DeviceService } from '#wire';
 

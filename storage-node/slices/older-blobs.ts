@@ -1,4 +1,4 @@
-/** A random blob ID of an earlier release names a slice once in 2^27. Such a blob stays in store 0, so a store looks there for what it lacks. */
+/** Falls back to store 0 for blobs of earlier releases, whose ID names a slice once in 2^27. */
 import { isFailure } from '#common';
 import type { DeviceService } from '#wire';
 
@@ -11,7 +11,7 @@ export function withOlderBlobs(store: DeviceService, first: DeviceService): Devi
       }),
     statBlob: async (key) => (await store.statBlob(key)) ?? (await first.statBlob(key)),
     deleteBlob: async (key) => {
-      // A store that is being refilled cannot say what it lacks, but accepts deletions.
+      // A store that is being refilled cannot report a blob as missing, but accepts deletions.
       const [stat] = await Promise.allSettled([store.statBlob(key)]);
       await store.deleteBlob(key);
       if (stat.status === 'rejected' || stat.value === undefined) await first.deleteBlob(key);

@@ -1,4 +1,4 @@
-/** What a start makes of a device whose stores are new, lost or cannot be created. */
+/** Startup of a device whose stores are new, lost or cannot be created. */
 import { describe, expect, test } from 'vitest';
 import { Failure, readWhole, replaceWhole, seededRandom } from '#common';
 import { blobIdInSlice, type DeviceService, forgottenScope, partitionInSlice } from '#wire';
@@ -33,7 +33,7 @@ async function open(world: DeviceWorld, workers: number, more: Partial<WorkersOp
   return { ...(views.at(-1) ?? expect.unreachable()), close };
 }
 
-/** Closed, with a row in each of the slices. */
+/** Returns a closed device with a row in each of the slices. */
 async function worldWith(workers: number, slices: readonly number[]): Promise<DeviceWorld> {
   const world = new DeviceWorld();
   const device = await open(world, workers);
@@ -60,13 +60,13 @@ describe('slices.json', () => {
     expect([await read(device, 3), await read(device, 4)]).toEqual([at(5), at(5)]);
   });
 
-  test.each([1, 4])('is missed when it is lost, after a life with %i workers', async (workers) => {
+  test.each([1, 4])('is reported as lost after a run with %i workers', async (workers) => {
     const world = await worldWith(workers, [2]);
     await world.disk.remove(mapPath);
     await refuses(open(world, 4), 'corrupt', 'device-file-corrupt');
   });
 
-  test('is refused with any byte changed or its end cut off', async () => {
+  test('is rejected if any byte is changed or it is truncated', async () => {
     const { disk } = await worldWith(4, [5]);
     const good = await readWhole(disk, mapPath, 1000);
     for (const [at, byte] of good.entries())
@@ -76,7 +76,7 @@ describe('slices.json', () => {
       }
   });
 
-  test('that is corrupt stops the device', async () => {
+  test('stops the device if it is corrupt', async () => {
     const world = await worldWith(4, []);
     await replaceWhole(world.disk, mapPath, Buffer.alloc(200));
     await refuses(open(world, 4), 'corrupt', 'device-file-corrupt');
@@ -99,7 +99,7 @@ describe('slices.json', () => {
     }
   });
 
-  test('and the first epoch raise the format together', async () => {
+  test('raises the format concurrently with the first row epoch', async () => {
     const world = new DeviceWorld();
     const device = await open(world, 1);
     const stalled = Promise.withResolvers<void>();
@@ -119,7 +119,7 @@ describe('slices.json', () => {
     expect((await storesOf(world))?.[3]).toBeUndefined();
   });
 
-  test('that cannot be written fails the write, which can be repeated', async () => {
+  test('fails the write if it cannot be updated, and the write can be retried', async () => {
     const world = new DeviceWorld();
     const device = await open(world, 4);
     world.disk.faults.before = fullAt(mapPath);
@@ -132,7 +132,7 @@ describe('slices.json', () => {
 });
 
 describe('new stores', () => {
-  test('have the fences that were raised before, more than a page of them', async () => {
+  test('inherit all earlier fences, even more than a page of them', async () => {
     const world = new DeviceWorld();
     const before = await open(world, 1);
     const fences = Array.from({ length: 1001 }, (_, at) => ({ scope: `v${at}`, epoch: 3 }));
@@ -149,7 +149,7 @@ describe('new stores', () => {
     }
   });
 
-  test('of a replaced disk answer no reader until it is refilled, however many workers start', async () => {
+  test('of a replaced disk serve no reads until it is refilled, with any number of workers', async () => {
     const world = new DeviceWorld();
     await (await open(world, 2, { replaced: true })).close();
     const device = await open(world, 4);
@@ -195,7 +195,7 @@ describe('new stores', () => {
 });
 
 describe('a lost store', () => {
-  test('is refilled while the others answer, and leaves a gap in the feed', async () => {
+  test('is refilled while the others serve, and leaves a gap in the feed', async () => {
     const world = await worldWith(4, [1, 2, 6]);
     const feedOf = async (device: DeviceService, after: string, newId: string) =>
       (await device.survey({ what: 'feed', after, trim: '', newId, limit: 9 })).feed;
@@ -222,7 +222,7 @@ describe('a lost store', () => {
     expect([await read(device, 1), await read(device, 2)]).toEqual([at(5), undefined]);
   });
 
-  test('takes no write once its folder is gone from a running device', async () => {
+  test('accepts no write once its folder is deleted from a running device', async () => {
     const world = await worldWith(4, [1, 2]);
     const device = await open(world, 4);
     await world.loseStore(2);

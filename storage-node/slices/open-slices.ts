@@ -1,10 +1,12 @@
 /**
- * Opens the further stores of a device, in the main thread and before the device gets a request. No stored data moves.
+ * Opens a device's additional stores, in the main thread, before it serves. No stored data moves.
  *
  * 1. Open the stores that `slices.json` lists.
- * 2. Create a store for each worker whose slice has never been written here, and give it the device's fences.
- * 3. Record the new stores. Until then they hold nothing else, so after a crash step 2 is repeated.
- * 4. Raise the device's format, so that earlier releases refuse it and a lost `slices.json` is noticed.
+ * 2. Create a store for each worker whose slice has never been written here, and copy the device's
+ *    fences to it.
+ * 3. Record the new stores. Until then they hold nothing else, so a crash only repeats step 2.
+ * 4. Raise the device's format, so that earlier releases refuse it and a lost `slices.json` is
+ *    detected.
  *
  * Steps 3 and 4 also precede the first write to any other slice.
  */
@@ -27,7 +29,7 @@ import {
 import type { DeviceStores } from './worker-stores.ts';
 
 export interface SlicesOptions {
-  /** The ring's number. */
+  /** The device's ID in the ring. */
   readonly device: number;
   readonly folder: string;
   readonly stores: DeviceStores;
@@ -41,7 +43,7 @@ export type WholeDevice = DeviceService & Pick<DeviceStore, 'identity' | 'close'
 
 const fencesPage = 1_000;
 
-/** `first` is store 0. It is closed with the result, or when this fails. */
+/** `first` is store 0. It is closed with the returned device, or when this fails. */
 export async function openSlices(first: DeviceStore, options: SlicesOptions): Promise<WholeDevice> {
   const { stores } = options;
   const { identity } = first;
@@ -78,7 +80,7 @@ class Slices {
     if (stored === undefined && this.identity.format === deviceFormat) throw sliceMapLost(folder);
     this.map = stored ?? firstSliceOnly;
     if (stored !== undefined) {
-      // A process that was killed may have renamed the file without syncing its name.
+      // A killed process may have renamed the file without syncing the directory.
       await disk.syncDirectory(folder);
       if (this.identity.format < deviceFormat) await this.raiseFormat();
     }
@@ -107,7 +109,7 @@ class Slices {
     await allDone([...this.opened].map((store) => stores.close(store)));
   }
 
-  /** A device that has no space for more stores keeps working with those that it has. */
+  /** A device without space for more stores continues with those that it has. */
   private async createStores(): Promise<number[]> {
     const { stores, log } = this.options;
     const missing = [...this.map.keys()].filter(
@@ -127,12 +129,12 @@ class Slices {
     }
   }
 
-  /** The folder may be left from an attempt that was cut short. */
+  /** The folder may remain from an interrupted attempt. */
   private async createStore(store: number, isRefilling: boolean): Promise<DeviceService> {
     const { disk } = this.options;
     const folder = this.folderOf(store);
     await disk.makeDirectory(folder);
-    // What the device has lost may have been in this slice, or a fence.
+    // The lost data may have included this slice, or a fence.
     if (isRefilling) await (await RefillMark.open(disk, folder, false)).inherit();
     const service = await this.openStore(store, false);
     await disk.syncDirectory(folder);
@@ -204,7 +206,7 @@ async function copyFences(from: DeviceService, to: readonly DeviceService[]): Pr
   }
 }
 
-/** Fails only when all have ended, so that nothing opens after its device was closed. */
+/** Waits for all before it fails, so that no store opens after its device was closed. */
 async function allDone<T>(work: readonly Promise<T>[]): Promise<T[]> {
   await Promise.allSettled(work);
   return await Promise.all(work);

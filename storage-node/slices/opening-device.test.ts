@@ -71,7 +71,7 @@ test('it shows the progress of a rebuild in another worker, and then serves', as
   await device.close();
 });
 
-test('closing it stops a rebuild, and its views never reach the next opening', async () => {
+test('closing it stops a rebuild, and its old views stay closed after it is reopened', async () => {
   const machine = new Machine();
   const release = await machine.hangInRebuild();
   const { device, view } = await machine.begin();
@@ -95,7 +95,7 @@ test.each([
   ['conflict', 'device-in-use', true],
   ['conflict', 'other-device', false],
   ['corrupt', 'log-missing', false],
-] as const)('after %s %s it is tried again: %s', async (kind, code, isRetried) => {
+] as const)('after %s %s it is retried: %s', async (kind, code, isRetried) => {
   const machine = new Machine();
   const { disk, clock } = machine.world;
   disk.faults.before = (_operation, path) => {

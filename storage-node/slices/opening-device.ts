@@ -1,9 +1,9 @@
 /**
  * Opens a device in the background, so that a rebuild or a hung disk delays no other device.
  *
- * 1. Every worker gets a view of the device at once. It refuses requests, and its status tells how far the opening has come.
+ * 1. Every worker immediately gets a view that rejects requests and reports the progress.
  * 2. When all stores are open, the views serve.
- * 3. After a failure that may pass, the opening is tried again at growing intervals.
+ * 3. A transient failure is retried with exponential backoff.
  */
 import { backoffMs, type Clock, Failure, isFailure, type Logger, messageOf } from '#common';
 import type { DeviceService } from '#wire';
@@ -12,7 +12,7 @@ import type { WholeDevice } from './open-slices.ts';
 import { type DeviceStores, stillOpening, type WorkerStores } from './worker-stores.ts';
 
 export interface OpeningParts {
-  /** The ring's number, and the name for messages. */
+  /** The device's ID in the ring, and its name for messages. */
   readonly device: number;
   readonly name: string;
   readonly stores: WorkerStores;
@@ -33,7 +33,7 @@ export class OpeningDevice {
   private readonly stop = new AbortController();
   private readonly startedMs: number;
   private readonly whole: Promise<WholeDevice | undefined>;
-  /** Of the last attempt. */
+  /** The last attempt's failure. */
   private failure: Failure | undefined;
   private closing: Promise<void> | undefined;
 
@@ -51,7 +51,7 @@ export class OpeningDevice {
     this.startedMs = parts.clock.monotonicMs();
     const first = Promise.withResolvers<void>();
     this.opened = first.promise;
-    // The failure is logged and shown in the status, even if nobody waits for it any more.
+    // The failure is logged and shown in the status, even if no caller awaits it.
     this.opened.catch(() => {});
     this.whole = this.run(first);
   }
@@ -97,7 +97,7 @@ export class OpeningDevice {
     throw this.failure ?? stillOpening(message);
   }
 
-  /** Ends when no store is open or opening, which a hung disk may prevent. */
+  /** Resolves when no store is open or opening, which a hung disk may prevent. */
   close(): Promise<void> {
     this.stop.abort();
     this.closing ??= this.stores.retire().then(async () => (await this.whole)?.close());
@@ -105,7 +105,7 @@ export class OpeningDevice {
   }
 }
 
-/** Damage and a wrong disk wait for the operator, who may be copying files into the folder. */
+/** Corruption and a wrong disk are not retried: the operator may be restoring the folder. */
 function isTransient(error: unknown): boolean {
   if (!isFailure(error)) return false;
   return ['unreachable', 'busy', 'missing'].includes(error.kind) || error.code === 'device-in-use';

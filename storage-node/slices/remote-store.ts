@@ -1,9 +1,9 @@
-/** A store that another worker of this process has open, and that worker's side of the calls. */
+/** Calls to a store that another worker thread owns: the client and the server side. */
 import { giveBack, type ThreadCalls } from '#common';
 import type { BlobKey, BlobWriteOptions, BlobWriter, DeviceService, RowWrite } from '#wire';
 import { badRequest } from '../failures.ts';
 
-/** Their arguments and results are plain data that the store does not keep. */
+/** Calls whose arguments and results are plain data that the store does not retain. */
 type PlainCall = Exclude<
   keyof DeviceService,
   'acceptRow' | 'putBlob' | 'openBlob' | 'contact' | 'uploadBytesPerMs' | 'connections'
@@ -35,7 +35,7 @@ export function remoteStore(threads: ThreadCalls, worker: number, handle: number
 
 function remoteWriter(threads: ThreadCalls, worker: number, id: number): BlobWriter {
   let last: Promise<void> = Promise.resolve();
-  // Calls between threads may overtake each other. After a failed one, nothing but `abort` is sent.
+  // Calls between threads may be reordered. After a failure, only `abort` is sent.
   const inOrder = (send: () => Promise<void>) => {
     last = last.then(send);
     return last;

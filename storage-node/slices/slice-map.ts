@@ -1,12 +1,11 @@
 /**
- * `slices.json`: which of a device's stores holds each slice (docs/formats/device-slices.md).
- *
- * Invariant: a slice is recorded before its first write, and never changes its store.
+ * `slices.json` maps a device's slices to its stores (docs/formats/device-slices.md). A slice is
+ * recorded before its first write, and never changes its store.
  */
 import { crc32c, type Disk, Failure, joinPath, readWhole, replaceWhole } from '#common';
 import { slicesMax } from '#wire';
 
-/** Store numbers by slice; undefined where nothing has been written. Slice 0 is in store 0, the device's own folder. */
+/** Store numbers by slice; undefined if never written. Slice 0 is in store 0, the top folder. */
 export type SliceMap = readonly (number | undefined)[];
 
 export const firstSliceOnly: SliceMap = Array.from({ length: slicesMax }, (_, at) =>
@@ -42,7 +41,7 @@ export function sliceMapLost(folder: string): Failure {
   });
 }
 
-/** A slice that is not recorded yet shares the store of its worker's own slice. */
+/** An unrecorded slice shares the store of its worker's own slice. */
 export function storeOfSlice(map: SliceMap, slice: number, workers: number): number {
   return map[slice] ?? map[slice % workers] ?? 0;
 }

@@ -1,4 +1,4 @@
-/** A device with four workers answers as one store does. */
+/** A device with four workers behaves like a single store. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ async function open(more: Partial<WorkersOptions> = {}) {
   return { ...opened, world, device: opened.views[2] ?? expect.unreachable() };
 }
 
-/** Renames the contract's tables, partition keys and blobs on their way in and out, so that they are in slices after `offset`. */
+/** Translates the contract's keys, so that they fall into the slices after `offset`. */
 function inSlices(device: DeviceService, offset: number): DeviceService {
   const sliceOf = (text: string) => 1 + ((offset + (text.codePointAt(text.length - 1) ?? 0)) % 31);
   const tables = new Map([
@@ -95,7 +95,7 @@ const settings = {
   logAheadBytes: 16 * 1024,
 };
 
-// The contract's usual partition key is in slice 1 here, and in slice 6 below, whose store the calling worker has open.
+// The contract's default key is in slice 1 here, and below in slice 6 of the calling worker.
 deviceServiceContract('four workers in memory', async () => {
   const { device, close } = await open({ settings });
   return { device: inSlices(device, 12), close };
@@ -135,7 +135,7 @@ async function fill(device: DeviceService): Promise<void> {
 }
 
 describe('with keys in all slices', () => {
-  test('surveys and listings are those of one store, page by page', async () => {
+  test('replication queries and listings match those of a single store, page by page', async () => {
     const { device, stores } = await open();
     const twin = createMemoryDevice();
     const both = async <T>(ask: (one: DeviceService) => Promise<T>) => {
@@ -163,7 +163,7 @@ describe('with keys in all slices', () => {
     }
   });
 
-  test('the feed lists every change once, in full pages, however the stores share them', async () => {
+  test('the feed lists every change once, in full pages, however they are spread over the stores', async () => {
     const { device } = await open();
     const read = async (after: string) =>
       (await device.survey({ what: 'feed', after, trim: after, newId: 'a1', limit: 10 })).feed ??
@@ -182,7 +182,7 @@ describe('with keys in all slices', () => {
     expect([seen.length, new Set(seen).size]).toEqual([105, 105]);
   });
 
-  test('a scrub finds bad records in every store, and they are listed in pages', async () => {
+  test('a scrub finds corrupt records in every store, and they are listed in pages', async () => {
     const { device, world } = await open();
     const keys = [0, 1, 2, 3].map(blobIn);
     for (const [store, key] of keys.entries()) {

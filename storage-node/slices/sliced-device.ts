@@ -1,4 +1,4 @@
-/** A device as the sum of its stores: a call for one key goes to the store of that key's slice, and any other to all of them. */
+/** Combines stores into a device. A call for one key goes to its slice's store, others to all. */
 import {
   type BlobInfo,
   type BlobKey,
@@ -41,7 +41,7 @@ export function slicedDevice({ map, workers, store, record }: SlicedDeviceParts)
   const raiseFence = async (fence: Fence): Promise<number> => {
     const epochs = await all((one) => one.raiseFence(fence));
     const epoch = Math.max(...epochs);
-    // A higher fence that reached only some stores is not in force yet.
+    // A higher fence that reached only some stores must first be raised on all.
     return epochs.every((one) => one === epoch) ? epoch : await raiseFence({ ...fence, epoch });
   };
   return {

@@ -1,4 +1,7 @@
-/** Answers a survey over all stores of a device as one store would. Cursors into store 0 are those of a device without other stores. */
+/**
+ * Merges the replies of a device's stores to a replication query. Cursors into store 0 have the
+ * same form as those of a device with a single store.
+ */
 import { assert, compareUtf8 } from '#common';
 import {
   type DeviceService,
@@ -78,7 +81,7 @@ function mergePartitions(replies: readonly SurveyReply[], limit: number): Survey
   return { ...emptySurvey, partitions: page.map(({ one }) => one), next };
 }
 
-/** Each store raises `rows-forgotten` by itself, so a scope's epochs can differ. */
+/** Each store raises `rows-forgotten` independently, so a scope's epochs can differ. */
 function mergeFences(replies: readonly SurveyReply[], limit: number): SurveyReply {
   const highest = new Map<string, Fence>();
   for (const fence of replies.flatMap(({ fences }) => fences))
@@ -101,7 +104,7 @@ function parseCursor(cursor = ''): { readonly store: number; readonly after: str
   return { store: Number(store), after: cursor.slice(prefix.length) };
 }
 
-/** The stores that a walk has not finished, each with the place where it continues. */
+/** The stores that a paged query has not finished, each with its cursor. */
 function remaining(stores: Stores, cursor: string | undefined) {
   const { store: current, after } = parseCursor(cursor);
   return [...stores]
@@ -139,8 +142,8 @@ async function scrub(
 }
 
 /**
- * A row's changes are all in one store's feed, so they stay in order. Each store gets an equal share of the page, and those with more
- * changes get what the others leave.
+ * A row's changes are all in one store's feed, so they stay in order. Each store gets an equal
+ * share of the page, and busier stores get the remainder.
  */
 async function readFeeds(stores: Stores, request: RequestOf<'feed'>): Promise<SurveyReply> {
   const partsOf = (cursor: string) =>

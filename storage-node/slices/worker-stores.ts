@@ -1,4 +1,4 @@
-/** One worker's part of the devices: the stores that it has open, and its view of each whole device. Store n belongs to worker n modulo their number. */
+/** A worker's open stores, and its view of each device. Store n belongs to worker n mod count. */
 import { Failure, type ThreadCalls } from '#common';
 import { type DeviceService, slicesMax } from '#wire';
 import { refusalOf } from '../failures.ts';
@@ -13,7 +13,7 @@ import type { SliceMap } from './slice-map.ts';
 import { slicedDevice } from './sliced-device.ts';
 
 export interface StoreName {
-  /** The ring's number. */
+  /** The device's ID in the ring. */
   readonly device: number;
   readonly store: number;
 }
@@ -23,23 +23,23 @@ type StoreFolder = StoreName &
 
 export type StorePlace = StoreFolder & OpeningWatch;
 
-/** The main thread's hold on one device in all workers, from `announce` to `retire`. A device that is opened again gets a new one. */
+/** The main thread's handle on one device in all workers, from `announce` to `retire`. */
 export interface DeviceStores {
   readonly workers: number;
-  /** The main thread's. */
+  /** The main thread's view. */
   readonly view: DeviceService;
-  /** For store 0, which the main thread opens itself and then hands to `adopt`. */
+  /** For store 0, which the main thread opens itself and then passes to `adopt`. */
   readonly watch: OpeningWatch;
   adopt(first: DeviceStore): void;
   open(spec: StoreFolder): Promise<DeviceService>;
   close(store: number): Promise<void>;
-  /** The stores are open: every view begins to serve. */
+  /** Makes every view serve, once the stores are open. */
   share(map: SliceMap, record: (slice: number) => Promise<void>): Promise<void>;
-  /** What the views answer until then. */
+  /** Sets the failure that the views return until then. */
   refuse(reason: Failure): Promise<void>;
   /** Summed over the stores; undefined unless one is replaying its log. */
   progress(): Promise<ReplayProgress | undefined>;
-  /** The views refuse for good, and replays stop. The stores remain to be closed. */
+  /** Closes the views permanently and stops log replays. The stores must still be closed. */
   retire(): Promise<void>;
 }
 
@@ -48,14 +48,14 @@ interface Opened {
   readonly store: DeviceStore;
 }
 
-/** What each worker has of an announced device. */
+/** A worker's state of an announced device. */
 interface Announced {
   readonly view: DeviceView;
   readonly stop: AbortController;
   readonly replays: Map<number, ReplayProgress>;
 }
 
-/** What the main thread does for the others. */
+/** The main thread's callbacks for the other workers. */
 interface Offered {
   readonly explain: () => Promise<never>;
   record?: (slice: number) => Promise<void>;
@@ -64,11 +64,11 @@ interface Offered {
 const handleOf = (generation: number, store: number): number => generation * slicesMax + store;
 
 export class WorkerStores {
-  /** By the ring's number. */
+  /** By device ID. */
   readonly devices = new Map<number, DeviceService>();
   private readonly threads: ThreadCalls;
   private readonly opened = new Map<number, Opened>();
-  /** By generation, which numbers the announcements of this process. */
+  /** By generation, a number that increases with each announcement. */
   private readonly announced = new Map<number, Announced>();
   private readonly offered = new Map<number, Offered>();
   private lastGeneration = 0;
@@ -127,7 +127,10 @@ export class WorkerStores {
     });
   }
 
-  /** In the main thread. Gives every worker a view of the device. Until that serves, its `status` rejects as `explain` does. */
+  /**
+   * Gives every worker a view of the device, from the main thread. `explain` serves its `status`
+   * until it is open.
+   */
   async announce(device: number, explain: () => Promise<never>): Promise<DeviceStores> {
     const { threads } = this;
     const generation = ++this.lastGeneration;
@@ -184,7 +187,7 @@ export class WorkerStores {
   }
 }
 
-/** Like a broken device it is `unreachable`, so that writes go to a handoff. */
+/** `unreachable`, like a broken device, so that writes go to a handoff. */
 export function stillOpening(message: string): Failure {
   return new Failure('unreachable', 'device-opening', message);
 }

@@ -1,14 +1,15 @@
 /**
- * The one way in which anything changes on a device. Changes that arrive together form a group:
+ * Group commit, the only path by which a store changes.
  *
- * 1. each change is decided, encoded into the group's buffer and becomes visible to later decisions (`pending`);
- * 2. the group is written to the log and synced: from here on it cannot be lost;
- * 3. its effects go to the index, which gathers those of several groups into one batch, with the log position they reach;
- * 4. its changes become visible to readers and its callers are answered.
+ * 1. Each change is decided, encoded into the group's buffer, and visible to later decisions
+ *    (`pending`).
+ * 2. The group is written to the log and synced. It is now durable.
+ * 3. Its effects and log position go to the index, which merges several groups into one batch.
+ * 4. Its changes become visible to readers, and are acknowledged.
  *
- * The next group goes only after that. When 2 fails, the group and all behind it are refused and forgotten, since
- * they were decided upon it. When 3 fails, the group is kept and goes first next time: the log has it already. While the index
- * cannot write its batches, groups are refused before 2.
+ * Only then does the next group start. If step 2 fails, the group and all later ones are rejected,
+ * since they may depend on it. If step 3 fails, the group is already in the log, so it is retried
+ * before the next. While the index cannot write, groups are rejected before step 2.
  */
 import { assert, Failure, isFailure } from '#common';
 import type { GatheredIndex } from '../index/gathered-index.ts';
@@ -18,15 +19,15 @@ import type { Log, LogPosition } from '../log/log.ts';
 import { type Encoded, encodeRecord, lengthBound, type RecordFields } from '../log/record.ts';
 import { type Ledger, writeLink } from './ledger.ts';
 
-/** What a change does once its record is in the log. */
+/** The in-memory and index effects of a change. */
 export interface Effect {
   /** The key of the aggregate that `stage` changes. */
   readonly aggregate?: string | undefined;
-  /** Puts its entries into the batch; `place` is where its record is. Called in log order. */
+  /** Adds the index entries for the record at `position`. Called in log order. */
   stage(batch: Map<string, string | undefined>, position: LogPosition): void;
-  /** The batch is in the index. */
+  /** Called when the batch is in the index. */
   publish(): void;
-  /** The group could not be written. */
+  /** Called if the group could not be written. */
   discard(): void;
 }
 
@@ -35,14 +36,14 @@ export interface CommitterOptions {
   readonly index: GatheredIndex;
   readonly ledger: Ledger;
   readonly seed: number;
-  /** Bytes of one group; a larger record gets one to itself. */
+  /** A larger record gets a group to itself. */
   readonly groupBytesMax: number;
-  /** Bytes that may wait behind the group in flight. */
+  /** The limit on bytes queued behind the group in flight. */
   readonly waitingBytesMax: number;
-  /** The numbers at which the log and the chain of batches go on. */
+  /** The numbers with which the log and the batch chain continue. */
   readonly nextGroup: number;
   readonly nextBatch: number;
-  /** Told of each failure and success of the disk. */
+  /** Called after each group, with its failure if it had one. */
   readonly onOutcome: (failure: Failure | undefined) => void;
 }
 
@@ -53,7 +54,7 @@ export interface Replayed {
 
 interface GroupEntry {
   readonly effect: Effect;
-  /** Place of the record in the group. */
+  /** The record's offset in the group. */
   readonly at: number;
 }
 
@@ -61,7 +62,7 @@ class Group {
   readonly number: number;
   readonly buffer: GroupBuffer;
   records = 0;
-  /** It begins a new file, even without records. */
+  /** The group starts a new log file, even if it has no records. */
   rolls = false;
   readonly members: GroupEntry[] = [];
   readonly done: Promise<void>;
@@ -75,7 +76,7 @@ class Group {
       this.resolve = resolve;
       this.reject = reject;
     });
-    // Each member's caller awaits it; a group of notes alone may have none.
+    // The callers await it, but a group of index-only changes may have no waiter.
     this.done.catch(() => {});
   }
 
@@ -84,7 +85,7 @@ class Group {
   }
 }
 
-/** A group that the log has and the index does not. */
+/** A group that is in the log but not yet in the index. */
 interface Unapplied {
   readonly group: Pick<Group, 'number' | 'used' | 'members'>;
   readonly start: LogPosition;
@@ -97,11 +98,10 @@ export class Committer {
   private running: Promise<void> | undefined;
   private nextGroup: number;
   private nextBatch: number;
-  /** Of the group in flight, until the log has it. */
+  /** The size of the group in flight, until it is in the log. */
   private writingBytes = 0;
   private unapplied: Unapplied | undefined;
   private closed = false;
-  /** Log bytes since the last checkpoint. */
   sinceCheckpointBytes = 0;
 
   constructor(options: CommitterOptions) {
@@ -110,12 +110,11 @@ export class Committer {
     this.nextBatch = options.nextBatch;
   }
 
-  /** The number of the last batch that is in the index. */
   get lastBatch(): number {
     return this.nextBatch - 1;
   }
 
-  /** Throws when too much waits; to be asked before a change is decided. */
+  /** Throws if the write queue is full or closed. Call before deciding a change. */
   checkSpace(): void {
     if (this.closed)
       throw new Failure(
@@ -130,14 +129,14 @@ export class Committer {
     }
   }
 
-  /** Adds a record to the next group; `done` resolves when it is durable, indexed and visible. */
+  /** Adds a record to the next group. Resolves when it is durable, indexed and visible. */
   append(fields: RecordFields, effectOf: (encoded: Encoded) => Effect): Promise<void> {
     const bound = lengthBound(fields);
     const group = this.groupFor(bound);
     const stamp = { group: group.number, ordinal: group.records, seed: this.options.seed };
     const at = group.buffer.reserve(bound);
     const encoded = encodeRecord(group.buffer.memory, at, stamp, fields);
-    // If the effect cannot be made, the next record is written over this one.
+    // If `effectOf` throws, the next record overwrites this one.
     group.members.push({ effect: effectOf(encoded), at: group.used });
     group.records += 1;
     group.buffer.length += encoded.length;
@@ -146,7 +145,7 @@ export class Committer {
     return group.done;
   }
 
-  /** Adds an effect on the index alone, in order with the others. */
+  /** Adds an index-only change, in order with the logged ones. */
   note(effect: Effect): Promise<void> {
     const group = this.groupFor(0);
     group.members.push({ effect, at: group.used });
@@ -154,7 +153,7 @@ export class Committer {
     return group.done;
   }
 
-  /** Ends the log's last file, so that it can be compacted. */
+  /** Seals the log's tail, so that it can be compacted. */
   roll(): Promise<void> {
     const group = this.groupFor(0);
     group.rolls = true;
@@ -162,7 +161,7 @@ export class Committer {
     return group.done;
   }
 
-  /** For recovery: the same for records that the log has already. */
+  /** Indexes records that recovery has read from the log. */
   async applyReplayed(replayed: readonly Replayed[], reached: LogPosition, group: number) {
     const { ledger } = this.options;
     await this.loadAggregates(replayed);
@@ -177,12 +176,12 @@ export class Committer {
     this.nextGroup = Math.max(this.nextGroup, group + 1);
   }
 
-  /** False while a batch that the log has could not be given to the index. */
+  /** False while a logged group could not be applied to the index. */
   get isIndexed(): boolean {
     return this.unapplied === undefined;
   }
 
-  /** Resolves when everything added so far is answered, well or not. */
+  /** Resolves when all changes so far have succeeded or failed. */
   async settled(): Promise<void> {
     while (this.running !== undefined) await this.running;
   }
@@ -209,7 +208,7 @@ export class Committer {
   }
 
   private async run(): Promise<void> {
-    // Let everything that is being asked in this turn join the first group.
+    // Yield, so that all changes submitted in this tick join the first group.
     await undefined;
     for (let group = this.waiting.shift(); group !== undefined; group = this.waiting.shift()) {
       this.waitingBytes -= group.used;
@@ -254,7 +253,7 @@ export class Committer {
     this.applyLeftover();
   }
 
-  /** Before the log is written, so that no lookup delays or fails what is durable. */
+  /** Runs before the log write, so that no lookup can delay or fail a durable change. */
   private loadAggregates(members: readonly { readonly effect: Effect }[]): Promise<void> | void {
     const { index, ledger } = this.options;
     const names: string[] = [];
@@ -282,7 +281,7 @@ export class Committer {
     if (group.used > 0) ledger.reach(reached);
     ledger.write(batch);
     const link = writeLink(reached, group.number, ledger.counters);
-    // A batch has one link, that of its last group.
+    // An index batch has one chain entry, that of its last group.
     if (!index.isGathering) this.nextBatch++;
     batch.set(chainKey(this.lastBatch), link);
     return batch;

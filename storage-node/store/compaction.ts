@@ -1,13 +1,14 @@
 /**
- * Gives back the space of records that nothing refers to any more, a file at a time:
+ * Reclaims the space of dead records, one log file at a time.
  *
- * 1. the emptiest sealed file is walked, unless nothing in it lives; each live record is appended to the log's end like any other change. Which live is asked of the
- *    index, but for those that were seen to die (`DeadRecords`): they are gone past;
- * 2. when all copies are durable and indexed, and the ledger counts nothing live in the file, the index is flushed;
- * 3. the file is struck from the ledger, then unlinked.
+ * 1. The live records of the emptiest sealed file are appended to the log like any other change.
+ *    The index decides liveness, except for records in `DeadRecords`.
+ * 2. When all copies are durable and indexed, and the ledger shows nothing live in the file, the
+ *    index is flushed.
+ * 3. The file is removed from the ledger, then unlinked.
  *
- * A crash anywhere leaves either the file or all of its live records' copies, or both, which is the same thing.
- * Tombstones of blobs and records of forgotten rows are carried along until no older file is left that could hold what they deleted.
+ * A crash leaves the file, all the copies, or both, which are equivalent. Blob tombstones and purge
+ * records are carried forward while an older file could hold what they deleted.
  */
 import { type Clock, isFailure, type Logger, type StepOutcome } from '#common';
 import type { IndexStore } from '../index/index-store.ts';
@@ -35,26 +36,26 @@ export interface CompactionOptions {
   readonly seed: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** A file is worth rewriting when at most this fraction of it is live. */
+  /** A file is compacted when at most this fraction of it is live. */
   readonly liveFractionMax: () => number;
-  /** The last file is ended early when it holds this many dead bytes. */
+  /** The tail is sealed early when it holds this many dead bytes. */
   readonly tailDeadBytesMin: () => number;
 }
 
-/** Requests wait while a step looks up what it has read. */
+/** Requests wait while a step looks up its records. */
 const stepBytes = 256 * 1024;
 
-/** A file that cannot be read is tried again after a second, and then eight times later each time. */
+/** An unreadable file is retried after a second, and then with an eightfold backoff. */
 const retryMsMin = 1000;
 const retryMsMax = 86_400_000;
 
 interface Walk {
   readonly file: LogFile;
   readonly isOldest: boolean;
-  /** Something in it has to be copied. */
+  /** The file has records to copy. */
   readonly isLive: boolean;
   readonly found: AsyncGenerator<Found>;
-  /** Bytes of tombstones that could be read. */
+  /** Bytes of readable tombstones so far. */
   tombstones: number;
 }
 
@@ -62,11 +63,11 @@ export class Compaction {
   private readonly options: CompactionOptions;
   private walk: Walk | undefined;
   private stepping: Promise<unknown> = Promise.resolve();
-  /** Files whose damage keeps them from being removed, and what kept them: `whyStuck`. */
+  /** Files that cannot be removed because of damage, with their `whyStuck` state at that time. */
   private readonly stuck = new Map<number, string>();
-  /** Files that go however full they are: they have damage in which nothing lives, or their removal was cut short. */
+  /** Files to compact however full: they have harmless damage, or their removal was interrupted. */
   private readonly due = new Set<number>();
-  /** Files that failed to be read. A bad sector must not keep the others from being compacted. */
+  /** Files whose read failed. A bad sector must not block the compaction of other files. */
   private readonly unreadable = new Map<
     number,
     { readonly retryMs: number; readonly untilMs: number }
@@ -77,15 +78,15 @@ export class Compaction {
   }
 
   /**
-   * Part of the file cannot be read, and nothing lives there. An index that is rebuilt from the log could not know that, and the device would count as one
-   * that has forgotten something: so the file is rewritten however much of it lives.
+   * Schedules a file whose damage affects no live record. An index rebuild could not know that, and
+   * would treat the device as having lost data.
    */
   renew(file: number): void {
     this.due.add(file);
     this.options.log.leave(file);
   }
 
-  /** One stretch, or what of it can be looked up in `msMax`; a second caller waits for the first. */
+  /** Processes up to `stepBytes`, within about `msMax`. Concurrent calls are serialized. */
   step(msMax = Number.POSITIVE_INFINITY): Promise<StepOutcome> {
     const turn = this.stepping.then(() => this.takeStep(msMax));
     this.stepping = turn.catch(() => {});
@@ -126,12 +127,12 @@ export class Compaction {
     const isDead = (offset: number) => ledger.dead.has(file.number, offset);
     const range = { from: logHeaderBytes, end: log.endOf(file.number), isDead };
     const isOldest = log.next() === file.number;
-    // A file that the ledger does not know is not taken for empty: the index may have lost its entry.
+    // A file unknown to the ledger is not assumed empty: the index may have lost its entry.
     const isLive = !ledger.files.has(file.number) || this.bytesToCopy(file.number, isOldest) > 0;
     return { file, isOldest, isLive, found: walkLog(file.file, range, seed), tombstones: 0 };
   }
 
-  /** On a full device the last file never fills, so what was deleted from it would stay for good. */
+  /** On a full device the tail never fills, so its dead records would never be reclaimed. */
   private isTailWorthEnding(): boolean {
     const { log, committer, liveFractionMax, tailDeadBytesMin } = this.options;
     const { file, offset: bytes } = log.position;
@@ -146,7 +147,7 @@ export class Compaction {
     return (stats?.live ?? 0) - (isOldest ? (stats?.tombstones ?? 0) : 0);
   }
 
-  /** It passes over no file but the tail and those that are stuck. */
+  /** Skips only the tail, and stuck or unreadable files. */
   private emptiest(): number | undefined {
     const { log, ledger, clock } = this.options;
     const isEligible = (number: number) =>
@@ -166,13 +167,13 @@ export class Compaction {
       .sort((a, b) => fractionOf(a) - fractionOf(b))[0];
   }
 
-  /** Changes when it may be worth another try: the scrub has written something in it again, or no older file is left. */
+  /** Changes when a retry may succeed: the scrub rewrote a record, or no older file is left. */
   private whyStuck(number: number): string {
     const { log, ledger } = this.options;
     return `${ledger.find(number)?.live} ${log.next() === number}`;
   }
 
-  /** Copies the live records of the next stretch; true at the file's end. */
+  /** Copies the live records of the next range. True at the end of the file. */
   private async advance(walk: Walk, msMax: number): Promise<boolean> {
     if (!walk.isLive) return true;
     const { clock } = this.options;
@@ -186,13 +187,13 @@ export class Compaction {
         atEnd = true;
         break;
       }
-      // It may have waited for the disk until now, which held up nobody.
+      // The time limit starts after the first read, whose wait delayed no request.
       untilMs ??= clock.monotonicMs() + msMax;
       if (next.value.kind === 'gap') continue;
       bytes += next.value.head.length;
       const copy = this.copyIfLive(walk, next.value);
       if (copy === undefined) continue;
-      // Its failure is met below, unless the step has failed by then; it may come before anybody waits for it.
+      // Awaited below, but it may reject before that, or after the step has failed.
       copy.catch(() => {});
       copies.push(copy);
     }
@@ -250,9 +251,9 @@ export class Compaction {
     await committer.settled();
     if (!committer.isIndexed) return;
     const stats = ledger.find(number);
-    // Invariant: a file is removed only when nothing refers to it. A change that was refused after all, or a record
-    // that cannot be read, shows here.
-    // A tombstone that cannot be read is missed by the next index that is rebuilt, unless the file is there to show the gap.
+    // A file is removed only when nothing refers to it. A rejected copy or an unreadable record
+    // shows here. An unreadable tombstone keeps the file too, so that an index rebuild sees the
+    // gap.
     const missesTombstones = !walk.isOldest && (stats?.tombstones ?? 0) > walk.tombstones;
     if (stats !== undefined && (stats.live > stats.tombstones || missesTombstones)) {
       this.stuck.set(number, this.whyStuck(number));

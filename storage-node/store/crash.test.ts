@@ -1,4 +1,4 @@
-/** A power loss or a kill at any write or sync, several times over. */
+/** Repeated power losses and kills at any write or sync. */
 import { test } from 'vitest';
 import { seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';

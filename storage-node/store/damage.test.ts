@@ -1,4 +1,4 @@
-/** Bits that flip, an index that is deleted, a disk that fills up, a folder that is not ours. */
+/** Flipped bits, a deleted index, a full disk, and the folder of another device. */
 import { randomBytes } from 'node:crypto';
 import { pino } from 'pino';
 import { expect, test, vi } from 'vitest';
@@ -102,7 +102,7 @@ async function sizeOf(disk: MemoryDisk, path: string): Promise<number> {
   return size;
 }
 
-/** Everything reads right or as corrupt; returns how many were corrupt. */
+/** Every read must be correct or fail as corrupt. Returns the number of corrupt ones. */
 async function inspect(device: DeviceStore): Promise<number> {
   let corrupt = 0;
   const judge = async (work: Promise<boolean>): Promise<void> => {
@@ -152,7 +152,7 @@ test('a flipped bit anywhere is never served, and is repaired by writing again',
   }
 });
 
-test('a lost body stays corrupt through restart, compaction and a new index; it never looks missing', async () => {
+test('a corrupt body never reads as missing, across restart, compaction and an index rebuild', async () => {
   const world = newWorld();
   let device = await open(world);
   await fill(device);
@@ -179,7 +179,7 @@ test('a lost body stays corrupt through restart, compaction and a new index; it 
   await device.close();
 });
 
-test('a lost index is told in the log, and one that never was is not', async () => {
+test('a lost index is logged, and the first index of a new device is not', async () => {
   const told: unknown[] = [];
   const write = (line: string) => void told.push(JSON.parse(line));
   const log = pino({ level: 'warn' }, { write });
@@ -193,7 +193,7 @@ test('a lost index is told in the log, and one that never was is not', async () 
   expect(told).toMatchObject([{ msg: expect.stringContaining('rebuilding it from the log') }]);
 });
 
-test('an index deleted by hand is rebuilding it from the log', async () => {
+test('a deleted index is rebuilt from the log', async () => {
   const world = newWorld();
   let device = await open(world);
   await fill(device);
@@ -216,7 +216,7 @@ test('an index deleted by hand is rebuilding it from the log', async () => {
   await device.close();
 });
 
-test('compaction gives back what was overwritten and deleted, and keeps the rest', async () => {
+test('compaction reclaims overwritten and deleted data, and keeps the rest', async () => {
   const world = newWorld();
   const device = await open(world);
   await fill(device);
@@ -230,7 +230,7 @@ test('compaction gives back what was overwritten and deleted, and keeps the rest
   await device.close();
 });
 
-test('a full device refuses writes, takes deletes, and recovers', async () => {
+test('a full device rejects writes, accepts deletions, and recovers', async () => {
   const world = newWorld();
   const device = await open(world, { reserveBytes: 100_000 });
   await fill(device);
@@ -254,7 +254,7 @@ test('a full device refuses writes, takes deletes, and recovers', async () => {
   await device.close();
 });
 
-test('a full device lends its reserve by class of write, and leaves the end of it to tombstones', async () => {
+test('a full device grants its reserve by class of write, and keeps the last part for tombstones', async () => {
   const world = newWorld();
   const device = await open(world, { reserveBytes: 100_000 });
   await fill(device);
@@ -294,7 +294,7 @@ test('a full device lends its reserve by class of write, and leaves the end of i
   await device.close();
 });
 
-test('a full device gives back what was deleted from the last file of its log', async () => {
+test('a full device reclaims deleted data from the tail of its log', async () => {
   const world = newWorld();
   const device = await open(world, { reserveBytes: 1_000_000, logFileBytes: 4_000_000 });
   const content = [Buffer.alloc(3000, 1)];
@@ -341,7 +341,7 @@ test.each([
   await device.close();
 });
 
-test('a streamed blob of which one part found no space is not committed when there is space again', async () => {
+test('a streamed blob that lost a part to a full disk is not committed when space returns', async () => {
   const world = newWorld();
   world.disk.faults.capacityBytes = 1_100_000;
   const device = await open(world, { reserveBytes: 1_000_000 });
@@ -360,7 +360,7 @@ async function inspectRow(device: DeviceStore, i: number): Promise<boolean> {
   return row?.body?.equals(writeOf(i).body) === true;
 }
 
-test('a disk that turns read-only or fails is answered for, and comes back', async () => {
+test('a read-only or failed disk is reported, and the device recovers with it', async () => {
   for (const [code, state, answer] of [
     ['disk-read-only', 'read-only', { kind: 'busy', code: 'device-read-only' }],
     ['disk-error', 'failed', { kind: 'unreachable', code: 'disk-error' }],
@@ -386,7 +386,7 @@ test('a disk that turns read-only or fails is answered for, and comes back', asy
   }
 });
 
-test('a streamed blob whose disk fills up behind the writer is told so, and so is the device', async () => {
+test('a full disk in a background write fails the streamed blob and marks the device full', async () => {
   for (const [code, kind, known] of [
     ['disk-full', 'busy', 'device-full'],
     ['disk-error', 'unreachable', 'disk-error'],
@@ -400,7 +400,7 @@ test('a streamed blob whose disk fills up behind the writer is told so, and so i
       if (operation === 'write') throw new Failure(kind, code, 'injected');
     };
     await writer.append([Buffer.alloc(20_000)]);
-    // Lets the write behind fail before anybody asks.
+    // Let the background write fail before the next call.
     await world.clock.advance(10);
     await expect(writer.append([Buffer.alloc(20_000)])).rejects.toMatchObject({
       kind,
@@ -416,7 +416,7 @@ test('a streamed blob whose disk fills up behind the writer is told so, and so i
   }
 });
 
-test('a device that cannot checkpoint as it closes lets go of everything all the same', async () => {
+test('a device that cannot checkpoint at close still releases all resources', async () => {
   const world = newWorld();
   const device = await open(world);
   await fill(device);
@@ -429,7 +429,7 @@ test('a device that cannot checkpoint as it closes lets go of everything all the
   await again.close();
 });
 
-test('more waiting than allowed is answered busy', async () => {
+test('writes beyond the queue limit fail as busy', async () => {
   const device = await open(newWorld(), { waitingBytesMax: 64 * 1024 });
   const writes = Array.from({ length: 100 }, (_, i) => device.acceptRow(writeOf(i)));
   const results = await Promise.allSettled(writes);
@@ -462,7 +462,7 @@ test('a folder of a newer version, or of another device, is refused', async () =
   await expect(open(world)).rejects.toMatchObject({ kind: 'invalid', code: 'newer-format' });
 });
 
-test('what is bad in the log is found by reading it, and is looked for in the index until it is known to be dead', async () => {
+test('the scrub finds damage in the log, and checks the index until it is known to be harmless', async () => {
   const world = newWorld();
   const first = await open(world);
   for (let i = 0; i < rowCount; i++) await first.acceptRow(writeOf(i));
@@ -474,7 +474,7 @@ test('what is bad in the log is found by reading it, and is looked for in the in
   await file.read(bytes, 0);
   await file.close();
   const record = (i: number) => bytes.indexOf(`row ${i}`, 64) - 'tp'.length - 72;
-  // The heads of a dead and a live record, and the content of another.
+  // Corrupt the headers of a dead and a live record, and the content of another.
   await flip(world.disk, path, record(0) + 24);
   await flip(world.disk, path, record(5) + 24);
   await flip(world.disk, path, record(7) + 500);
@@ -496,13 +496,13 @@ test('what is bad in the log is found by reading it, and is looked for in the in
   expect(await pass()).toEqual({ bad: 0, readsRows: true });
   expect(await pass()).toEqual({ bad: 0, readsRows: false });
   await device.acceptRow(writeOf(7));
-  // The file that cannot be read as a whole is rewritten, although most of it lives, once another has taken its place as the last.
+  // The damaged file is mostly live, but is compacted once it is no longer the tail.
   await device.compactNow();
   expect((await world.disk.list('/device/log')).map(({ name }) => name)).not.toContain(
     '00000001.log',
   );
   await device.close();
-  // So a new index finds all that was written, and the device has forgotten nothing.
+  // An index rebuild therefore finds no gap, and starts no refill.
   const again = await open({ ...world, index: new MemoryIndex(), hasPeers: true });
   expect((await again.status()).refilling).toBeUndefined();
   for (let i = 1; i < rowCount; i++)

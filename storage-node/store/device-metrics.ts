@@ -21,7 +21,7 @@ const shown = {
   ],
 } as const;
 
-// Devices of one process share the gauges, each under a label of its own. The stores of one device add up.
+// Devices of one process share the gauges, one label each. The stores of a device are summed.
 const watched = new WeakMap<Metrics, Set<WatchedDevice>>();
 
 export function watchDevice(metrics: Metrics, device: WatchedDevice): void {

@@ -1,4 +1,4 @@
-/** What an open device consists of, and what it is given. */
+/** The components and dependencies of an open store. */
 import type { Clock, Gate, Logger, Metrics } from '#common';
 import type { Slots } from '../blobs/slots.ts';
 import type { DeviceFeed } from '../index/change-feed.ts';

@@ -1,4 +1,4 @@
-/** A device on disk: validates requests, checks free space, and dispatches to rows, blobs or fences. */
+/** A store on disk: validates requests, checks free space, and dispatches to its components. */
 
 import {
   type Clock,
@@ -58,29 +58,32 @@ import { writeClean } from './open-slots.ts';
 import { asDeviceFailure } from './space.ts';
 import { type Turns, turnsOf } from './turns.ts';
 
-/** A device that was opened, and must be closed. */
+/** An open store, which the caller must close. */
 export interface DeviceStore extends DeviceService {
   readonly identity: DeviceIdentity;
-  /** What failed its checksum and waits for repair: index names and whether row or blob. */
+  /** The index keys of the rows and blobs that failed their checksum and await repair. */
   listQuarantined(limit: number): Promise<readonly { name: string; what: string }[]>;
-  /** Rewrites log files until none is worth it; the background worker does the same at its own pace. */
+  /** Compacts until no file qualifies, without the pacing of the background worker. */
   compactNow(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** So long a write waits on a full device that has something to compact. */
+/** How long a write waits for compaction on a full device. */
 const spaceWaitMsMax = 2000;
 
-/** While clients are served, upkeep rests so much longer, as long as what is dead takes at most this share of the free space. */
+/**
+ * Under client load, background pauses are multiplied by this, as long as dead bytes are below
+ * `patientShare` of the free space.
+ */
 const servingPatience = 3;
 const patientShare = 1 / 4;
 
-/** While there is space, one step of compaction holds up requests for no longer. */
+/** While space is plentiful, one compaction step delays requests by at most this. */
 const stepMsMax = 1;
 
 const strayRetryMs = 60_000;
 
-/** At most a thirtieth of the time; a hundred megabytes are read within a minute. */
+/** At most a thirtieth of the time, which verifies 100 MB within a minute. */
 const indexCheckPace = { restRatio: 30, idleMs: 15_000 };
 
 export class DiskDevice implements DeviceStore {
@@ -110,7 +113,7 @@ export class DiskDevice implements DeviceStore {
         signal,
         restRatio: (outcome) => (outcome === 'busy' ? this.upkeepRestRatio() : 0),
       });
-    // It rests within its turns.
+    // `Turns` does the pacing.
     const pace = { restRatio: 0, idleMs: settings.upkeepIdleMs, subject };
     this.workers = [startWorker({ name: 'device-upkeep', step }, { clock, log, ...pace })];
     const { index, strays } = parts;
@@ -130,7 +133,7 @@ export class DiskDevice implements DeviceStore {
     watchDevice(around.metrics, this);
   }
 
-  /** Where room is short, writers wait for what compaction gives back; where there is plenty, it waits for them. */
+  /** When space is short, writers wait for compaction. Otherwise compaction yields to them. */
   private upkeepRestRatio(): number {
     const { space, log, ledger } = this.parts;
     const deadBytes = log.sizeBytes - ledger.liveBytes;
@@ -145,7 +148,7 @@ export class DiskDevice implements DeviceStore {
     return strays.isDone ? 'idle' : 'busy';
   }
 
-  /** At most once in `upkeepIdleMs`: compaction takes a thousand steps a second. */
+  /** At most once per `upkeepIdleMs`, since compaction takes a thousand steps a second. */
   private async checkFilesAtTimes(): Promise<void> {
     const nowMs = this.clock.monotonicMs();
     if (nowMs < this.nextFileCheckMs) return;
@@ -162,7 +165,7 @@ export class DiskDevice implements DeviceStore {
     if (committer.sinceCheckpointBytes >= this.settings.checkpointBytes) {
       const { sinceCheckpointBytes } = committer;
       await checkpoint(index, committer.lastBatch);
-      // One that failed is tried again after the worker's rest.
+      // Only after success, so that a failed checkpoint is retried.
       committer.sinceCheckpointBytes -= sinceCheckpointBytes;
       return 'busy';
     }
@@ -186,14 +189,14 @@ export class DiskDevice implements DeviceStore {
       } catch (error) {
         const isFull = isFailure(error, 'busy') && space.state === 'full';
         if (!isFull || clock.monotonicMs() >= untilMs) throw error;
-        // What is dead makes room yet: a write that waits for it is better than one refused.
-        // That it failed is told by the worker, which does the same; this write met a full disk.
+        // Wait for compaction rather than reject the write. The background worker reports
+        // compaction failures, so this write fails only as full.
         if ((await this.reclaim().catch(() => 'idle')) !== 'busy') throw error;
       }
     }
   }
 
-  /** One step of compaction for all who wait. */
+  /** All waiting writes share one compaction step. */
   private reclaim(): Promise<StepOutcome> {
     this.reclaiming ??= this.parts.compaction.step().finally(() => {
       this.reclaiming = undefined;
@@ -201,7 +204,7 @@ export class DiskDevice implements DeviceStore {
     return this.reclaiming;
   }
 
-  /** Throws when files of the device are lost. */
+  /** Throws if files of the device are lost. */
   checkFiles(): Promise<void> {
     return this.parts.guard.check();
   }
@@ -244,9 +247,9 @@ export class DiskDevice implements DeviceStore {
   async prepareRow(key: RowKey, ballot: Version): Promise<PrepareOutcome> {
     checkRowKey(key);
     checkVersion(ballot);
-    // A promise that was forgotten with an older disk cannot be kept.
+    // Promises that were lost with the previous disk cannot be honored.
     this.parts.refill.check();
-    // A promise may use the reserve: a conditional delete begins with one.
+    // A promise may use the reserve, because a conditional delete starts with one.
     if (!this.parts.space.isOpen(0)) await this.admit(0, 'deletion');
     if (!this.parts.format.allows(ballot)) await this.parts.format.upgrade();
     this.parts.committer.checkSpace();
@@ -322,9 +325,9 @@ export class DiskDevice implements DeviceStore {
       append: async (chunks, onReleased) => {
         if (refusal !== undefined) throw refusal;
         const append = () => writer.append(chunks, onReleased);
-        // The announced length reserves nothing, and may be missing.
+        // The announced length reserves no space, and may be absent.
         await this.writeBlobBytes(totalLength(chunks), options, append).catch((error: unknown) => {
-          // Invariant: a blob that lacks a part is never committed.
+          // A blob that lacks a part must never be committed.
           refusal = error;
           throw error;
         });
@@ -339,7 +342,7 @@ export class DiskDevice implements DeviceStore {
     };
   }
 
-  /** A failure met outside the log: a full or read-only disk is one for the whole device. */
+  /** A full or read-only disk affects the whole device, even if only a blob file hit it. */
   private noted(error: unknown): unknown {
     const known = asDeviceFailure(error);
     if (known !== error) this.parts.space.noteError(error);
@@ -399,7 +402,7 @@ export class DiskDevice implements DeviceStore {
     return this.statusNow();
   }
 
-  /** The same without asking the disk for its free space. */
+  /** The status without a fresh poll of the free space. */
   statusNow(): DeviceStatus {
     const { space, log, ledger, slots } = this.parts;
     const logBytes = log.sizeBytes;
@@ -431,10 +434,10 @@ export class DiskDevice implements DeviceStore {
     }
   }
 
-  /** Work for which nobody waits, beside compaction. */
+  /** Runs background work in turns with compaction. */
   private inTurn<T>(work: () => Promise<T>): Promise<T> {
     const run = () => {
-      // The turn may have come with the device's end.
+      // The device may have closed during the wait.
       this.checkReadable();
       return work();
     };
@@ -465,7 +468,7 @@ export class DiskDevice implements DeviceStore {
     });
   }
 
-  /** Closes it without a word to its index, which is thrown away. */
+  /** Closes without a checkpoint, for an index that will be discarded. */
   abandon(): Promise<void> {
     return this.end(async () => {});
   }
@@ -482,7 +485,7 @@ export class DiskDevice implements DeviceStore {
     try {
       await last();
     } finally {
-      // Without a checkpoint the next start only takes longer; but nothing may stay open.
+      // A failed checkpoint only slows the next start, but everything must still be closed.
       await slots.close().finally(async () => {
         await log.close().finally(() => index.close());
       });

@@ -1,6 +1,6 @@
 /**
- * A disk that is full or fails for a while, in any call, also while the device is looked after: it says so, loses nothing, and when the disk is well takes
- * writes again.
+ * A disk that is temporarily full or failing, in any call: the device reports it, loses nothing,
+ * and recovers.
  */
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -36,7 +36,7 @@ async function giveBack(device: DeviceStore, keys: readonly RowKey[]): Promise<v
   }
 }
 
-/** Rows that the model does not know come and go, as on a device that stands in for another. */
+/** Writes and purges rows outside the model, as on a handoff device. */
 async function standIn(device: DeviceStore, random: Random): Promise<void> {
   const keys = guests.filter(() => random.below(8) === 0);
   const row = { deleted: false, meta: Buffer.alloc(500), bytes: 0, body: Buffer.alloc(0) };
@@ -70,7 +70,7 @@ async function story(seed: number): Promise<void> {
         }
         await world.clock.advance(random.below(3000));
       }
-      // Sometimes the process ends before the disk is well.
+      // Sometimes the process exits before the disk recovers.
       if (spell === 3 && random.below(2) === 0) break;
       world.calm();
       await world.clock.advance(2000);
@@ -86,12 +86,13 @@ async function story(seed: number): Promise<void> {
   await world.expectCountedRight(device, random);
 }
 
-test.each(seedsOf({ usual: 15, all: 60 }))('trouble with the disk loses nothing, seed %i', (seed) =>
-  story(seed),
+test.each(seedsOf({ usual: 15, all: 60 }))(
+  'disk faults lose no acknowledged write, seed %i',
+  (seed) => story(seed),
 );
 
 test.each([0, 1, 2, 3, 5, 8])(
-  'an index that fails after %i reads of a compaction fails that, and not the process',
+  'an index failure after %i reads fails the compaction, not the process',
   async (reads) => {
     const unhandled = vi.fn();
     process.on('unhandledRejection', unhandled);
@@ -109,7 +110,7 @@ test.each([0, 1, 2, 3, 5, 8])(
       await device.acceptRow({ key, version, ...content });
       return { key, version };
     };
-    // Rows that stay keep the first file, so that records of forgotten rows are carried along.
+    // Live rows keep the first file, so that purge records are carried forward.
     for (let at = 0; at < 100; at++) {
       const row = await write(at);
       if (at >= 30 && at % 5 > 0) await device.survey({ what: 'forget', rows: [row] });
@@ -130,7 +131,7 @@ test.each([0, 1, 2, 3, 5, 8])(
 );
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'the log goes on at the end of a whole record when the disk had no room for its last %i bytes',
+  'the log resumes after a complete record when a full disk cut off the last %i bytes',
   async (lacking) => {
     const random = seededRandom(1);
     const more = { logAheadBytes: 0, directLog: false };

@@ -17,7 +17,7 @@ interface FenceState {
   offset: number;
 }
 
-/** More than the object service and the busy volumes use. */
+/** More scopes than the object service and the active volumes use. */
 const cachedScopesMax = 4_096;
 const nothing = Buffer.alloc(0);
 
@@ -41,7 +41,7 @@ function lengthOf(scope: string): number {
   return padded(headBytesOf({ table: '', partition: scope, sort: '' }));
 }
 
-/** Where the record of an index entry is. */
+/** The log position and length of the record behind an index entry. */
 export function fenceRecord(
   scope: string,
   text: string,
@@ -54,7 +54,7 @@ export class Fences {
   private readonly index: GatheredIndex;
   private readonly ledger: Ledger;
   private readonly pending = new Map<string, FenceChange>();
-  /** Epochs in force of the scopes that requests carry, which saves an index lookup for each. */
+  /** Caches the current epochs, which saves an index lookup for each fenced request. */
   private readonly epochs = new Map<string, number>();
   private forgotten: number | undefined;
 
@@ -86,14 +86,14 @@ export class Fences {
     return keys;
   }
 
-  /** Refuses a write of an older epoch; a fence on its way counts already. */
+  /** Rejects a blob write of an older epoch. A fence that is not durable yet already counts. */
   check(options: BlobWriteOptions): void {
     if (options.fence === undefined) return;
     const inForce = this.inForce(options.fence.scope);
     if (options.fence.epoch < inForce) throw fenced(options.fence, inForce);
   }
 
-  /** The same for a read or write of rows. */
+  /** Rejects a row read or write of an older epoch. */
   checkRow(fence: Fence | undefined): void {
     if (fence === undefined) return;
     const inForce = this.inForce(fence.scope);
@@ -130,7 +130,7 @@ export class Fences {
     return change.done;
   }
 
-  /** A change to `epoch`; for recovery, which has the record already. */
+  /** Creates the pending change. Recovery calls this directly, since the record exists. */
   change(scope: string, epoch: number): FenceChange {
     const before = this.current(scope);
     // Invariant: a fence never decreases, or a fenced writer would be admitted again.
@@ -146,12 +146,12 @@ export class Fences {
     );
     this.pending.set(scope, change);
     this.epochs.delete(scope);
-    // Should it be refused by the disk, what is held in memory is only stricter.
+    // If the write fails, the cached value is only stricter than necessary.
     if (scope === forgottenScope) this.forgotten = Math.max(epoch, this.forgotten ?? 0);
     return change;
   }
 
-  /** The time of the newest tombstone that was forgotten, 0 for none; asked with every row that is new here. */
+  /** The timestamp of the newest purged tombstone, or 0. Read for every row write. */
   get forgottenUs(): number {
     this.forgotten ??= this.current(forgottenScope)?.epoch ?? 0;
     return this.forgotten;
@@ -161,7 +161,7 @@ export class Fences {
     return this.current(scope)?.epoch ?? -1;
   }
 
-  /** Writes the fence of an index entry again when its record went bad; false when it had. */
+  /** Rewrites a fence whose log record is corrupt. Returns false in that case. */
   async verify(
     scope: string,
     text: string,

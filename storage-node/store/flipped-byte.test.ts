@@ -1,4 +1,4 @@
-/** One byte flips in each kind of file of a device, while it runs and before it opens. */
+/** Flips one byte in each kind of device file, both while it runs and while it is closed. */
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import { join } from 'node:path';
@@ -27,17 +27,17 @@ const settings = {
   indexWriteBufferBytes: 64 * 1024,
   ownFileBytesMin: 20_000,
   reserveBytes: 0,
-  // What is in memory would hide what is on disk.
+  // A cache would hide the damage on disk.
   rowCacheBytes: 0,
   blobCacheMax: 1,
 };
 
-/** A device's background work: its upkeep and the check of its index. */
+/** The device's background workers: maintenance and the index check. */
 const workerCount = 2;
 
 /**
- * Stands still while background work is at it. Workers rest in proportion to what a step took: were time to go on while a busy host reads a file, the index
- * would not be looked through for hours.
+ * Stops during background steps. Workers pause in proportion to a step's duration, so a slow read
+ * on a busy host would otherwise postpone the index check for hours.
  */
 class PatientClock extends VirtualClock {
   private sleeping = 0;
@@ -90,7 +90,7 @@ function open(folder: string): Promise<DeviceStore> {
 }
 
 async function store(device: DeviceStore): Promise<void> {
-  // As the replicator brings them: a device that is being refilled takes no other row of this age.
+  // Marked as replication: a device that is being refilled rejects other rows of this age.
   const copyOf = (i: number) => ({ ...writeOf(i), copied: true });
   await Promise.all(Array.from({ length: rowCount }, (_, i) => device.acceptRow(copyOf(i))));
   for (const i of blobSizes.keys()) await device.putBlob(blobOf(i), [contentOf(i)], {});
@@ -103,7 +103,7 @@ async function fill(device: DeviceStore): Promise<void> {
   for (let i = 0; i < 5; i++) await device.prepareRow(keyOf(rowCount + i), ballot);
 }
 
-/** True when the device refuses to say, false when it says what is right; anything else fails. */
+/** True if the read is rejected, false if it is correct. A wrong result fails the test. */
 async function refuses<T>(work: Promise<T>, isRight: (found: T) => boolean): Promise<boolean> {
   try {
     expect(isRight(await work)).toBe(true);
@@ -135,7 +135,7 @@ async function inspect(device: DeviceStore): Promise<number> {
   return refused;
 }
 
-/** What the replicator does with a device: has it checked, and brings what it lacks from others. */
+/** Acts as the replicator: scrubs the device and restores what it lacks. */
 async function keepWhole(device: DeviceStore): Promise<void> {
   try {
     let after: string | undefined;
@@ -190,11 +190,11 @@ function flip(folder: string, kind: RegExp, random: ReturnType<typeof seededRand
   return `${name} at ${at}`;
 }
 
-// One byte on disk while the device runs, one before it opens.
+// Each round flips one byte while the device runs and one before it opens.
 const rounds = casesOf({ usual: 2, all: 20 });
 
 test.each(Object.entries(kinds))(
-  'a byte that flips in %s',
+  'a flipped byte in %s',
   {
     timeout: 600_000,
   },
@@ -217,7 +217,7 @@ test.each(Object.entries(kinds))(
         await settle(device);
         expect(await inspect(device), `${where}, ${isRunning ? 'running' : 'opened'}`).toBe(0);
         await device.close();
-        // Whatever the index knew, the log knows as well.
+        // The log alone must restore everything that the index held.
         fs.rmSync(join(folder, 'index'), { recursive: true });
         device = await open(folder);
         await settle(device);

@@ -1,6 +1,6 @@
 /**
- * Rows written, deleted, forgotten and brought back as they were, between compactions, power losses and new indexes: the device says what its
- * memory twin says, whichever of its records are still in the log.
+ * Writes, deletes, purges and restores rows between compactions, power losses and index rebuilds.
+ * The store must match the in-memory device, whichever records remain in the log.
  */
 import { expect, test } from 'vitest';
 import {
@@ -54,12 +54,12 @@ class Life {
     return this.device;
   }
 
-  /** What is synced and no more; the index is gone, so everything is read from the log. */
+  /** Only synced data survives. The index is lost, so the whole log is replayed. */
   powerLost(): Life {
     return new Life(this.random, this.disk.crash(this.random));
   }
 
-  /** Of the groups that it wrote until then the last one is there, or not, or torn. */
+  /** The last group is complete, absent or torn. */
   async powerLostInCompaction(): Promise<Life> {
     let found = this.powerLost();
     this.disk.faults.before = (operation) => {
@@ -70,7 +70,7 @@ class Life {
   }
 }
 
-test.each([1, 2, 3, 4, 5, 6, 7, 55])('what was forgotten stays so, seed %i', async (seed) => {
+test.each([1, 2, 3, 4, 5, 6, 7, 55])('purged rows never reappear, seed %i', async (seed) => {
   const random = seededRandom(seed);
   const twin = createMemoryDevice();
   let life = new Life(random);
@@ -80,7 +80,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 55])('what was forgotten stays so, seed %i', asy
     const said = await device.acceptRow(write);
     expect(said).toEqual(await twin.acceptRow(write));
   };
-  // Rows that stay keep the first files, and in them rows that are forgotten later, from being compacted.
+  // Live rows keep the first files, which also hold rows that are purged later.
   for (let at = 0; at < 30; at++) {
     const version = { timeUs: ++timeUs, coordinator: 1 };
     const row = { version, deleted: false, meta: random.bytes(300), bytes: 0, body: nothing };
@@ -98,7 +98,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 55])('what was forgotten stays so, seed %i', asy
     } else if (choice < 15 && row !== undefined) {
       const ask = { what: 'forget', rows: [{ key, version: row.version }] } as const;
       expect((await device.survey(ask)).records).toBe((await twin.survey(ask)).records);
-      // What a handoff gave back may come to it once more, in the version it had.
+      // A handoff may receive a purged row again, with the same version.
       const { version, deleted, meta, bytes } = row;
       if (choice < 13)
         await writeTo({ key, version, deleted, meta, bytes, body: nothing, copied: true });

@@ -1,7 +1,9 @@
 /**
  * Purges tombstones that all primaries have, and handoff rows that have been replicated.
- * 1. `decideForget` checks each against the current state.
- * 2. The newest tombstone's time is durably raised as a fence, so that a delayed write cannot resurrect a purged row.
+ *
+ * 1. Each row is checked against its current state.
+ * 2. The newest tombstone's time is durably raised as a fence, so that a delayed write cannot
+ *    resurrect a purged row.
  * 3. Only then is a purge record written for each row.
  */
 
@@ -31,7 +33,7 @@ export class Forgetting {
     this.parts = parts;
   }
 
-  /** Returns how many there were to forget. */
+  /** Returns the number of purged rows. */
   async forget(rows: readonly ForgottenRow[]): Promise<number> {
     const { fences, committer } = this.parts;
     committer.checkSpace();
@@ -41,7 +43,7 @@ export class Forgetting {
     return await this.decideOn(rows, async () => {
       committer.checkSpace();
       const done = rows.flatMap((row) => {
-        // Decided again, as something may have come while the fence was written; no wait from here to the append.
+        // Check again, as the row may have changed during the fence's write. No await follows.
         const timeUs = this.decide(row);
         if (timeUs === undefined || timeUs > fences.forgottenUs) return [];
         return [this.append(row, timeUs)];
@@ -60,7 +62,7 @@ export class Forgetting {
 
   private decide({ key, version }: ForgottenRow): number | undefined {
     const { row, promise } = this.parts.registers.current(named(key));
-    // A bad copy waits for a good one first.
+    // A quarantined row must be repaired first.
     if (row === undefined || row.lost) return undefined;
     const state = { accepted: row.version, promised: promise?.ballot };
     return decideForget(state, version, row.deleted);
@@ -77,13 +79,13 @@ export class Forgetting {
     return done;
   }
 
-  /** For compaction: an older file may hold what was forgotten. */
+  /** Carries a purge record forward in compaction, while an older file may hold the row. */
   async carry(at: NamedKey, head: RecordHead): Promise<void> {
     // Each repetition follows a write of a version that is older than the purged one.
     while (!(await this.tryToCarry(at, head)));
   }
 
-  /** False when the row changed while its content was read. */
+  /** False if the row changed while its content was read. */
   private async tryToCarry(at: NamedKey, head: RecordHead): Promise<boolean> {
     const { registers, committer, rows } = this.parts;
     const row = await registers.decide('upkeep', at, async () => {
@@ -91,8 +93,9 @@ export class Forgetting {
       await registers.pending.get(at.name)?.done;
       return current.row;
     });
-    // A row that is back, as it was or newer, outlives what the older file holds. To carry the record behind it would need the row once more
-    // behind that, and a group torn between the two would have lost it.
+    // A row of the same or a newer version supersedes the older file anyway. Carrying the purge
+    // record would require rewriting the row after it, and a group torn between the two would lose
+    // the row.
     if (row !== undefined && compareVersions(row.version, head.version) >= 0) return true;
     const content = row && (await rows.records.contentOf(row));
     return await registers.decide('upkeep', at, async () => {
@@ -100,7 +103,7 @@ export class Forgetting {
       if (now?.file !== row?.file || now?.offset !== row?.offset) return false;
       const record = new ForgottenRecord(registers.parts.ledger, at.key);
       const carried = committer.append(fieldsOf(at.key, head.version, head.bytes), () => record);
-      // An older version that somebody brought since must come after the record that says it went.
+      // An older version that was written since must follow the purge record in the log.
       await Promise.all([carried, row && content && rows.copyNow(at, row, content)]);
       return true;
     });

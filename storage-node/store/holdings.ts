@@ -1,4 +1,4 @@
-/** The committed and pending state of blobs across log, index and cache; the counterpart of `Registers`. */
+/** The committed and pending state of blobs, across log, index and cache. */
 import { InFlightMap } from '#common';
 import type { BlobKey } from '#wire';
 import { blobHeaderBytes } from '../blobs/blob-file.ts';
@@ -15,7 +15,7 @@ export interface HoldingsParts {
   readonly index: GatheredIndex;
   readonly ledger: Ledger;
   readonly onIndexDamage: () => void;
-  /** The blob in this slot is gone, durably. */
+  /** Called when the deletion of the slot's blob is durable. */
   readonly onSlotFreed: (slot: number, bytes: number) => void;
   readonly cacheMax: number;
 }
@@ -71,13 +71,13 @@ export class Holdings {
     return change;
   }
 
-  /** Oldest entries go first; a table of a 64 MiB blob is 4 KiB. */
+  /** Evicts the oldest entries. The checksum table of a 64 MiB blob takes 4 KiB. */
   remember(name: string, state: BlobState | undefined): void {
     this.cache.delete(name);
     if (state === undefined) return;
     this.cache.set(name, state);
     if (this.cache.size <= this.parts.cacheMax) return;
-    // Some at a time: finding the oldest costs a walk over the places of all that were deleted lately.
+    // Evict in bulk: finding a Map's oldest entry walks over all recently deleted ones.
     let left = this.parts.cacheMax / 16;
     for (const oldest of this.cache.keys()) {
       if (left-- <= 0) break;
@@ -89,7 +89,7 @@ export class Holdings {
 interface Step {
   readonly before: BlobState | undefined;
   readonly after: BlobState | undefined;
-  /** Of the record that makes the change; 0 for a change of the index alone. */
+  /** The length of the change's log record, or 0 for an index-only change. */
   readonly recordLength: number;
 }
 
@@ -100,7 +100,7 @@ export class BlobChange implements Effect {
   private readonly overtaken: BlobChange | undefined;
   private settled = false;
   done: Promise<void> | undefined;
-  /** Its group could not be written. */
+  /** Set if its group could not be written. */
   isDiscarded = false;
 
   constructor(holdings: Holdings, name: string, step: Step) {

@@ -1,4 +1,4 @@
-/** `device.json`: whose device this folder is. */
+/** `device.json`: the device and cluster that a folder belongs to, and its format version. */
 import {
   type Disk,
   Failure,
@@ -14,37 +14,37 @@ import { refusalOf } from '../failures.ts';
 import { asDeviceFailure } from './space.ts';
 
 const firstFormat = 1;
-/** The log and the index may hold row versions with an epoch. */
+/** Adds row versions with an epoch to the log and the index. */
 const epochsFormat = 2;
-/** `slices.json` says which store holds each slice. */
+/** Adds `slices.json`. */
 export const deviceFormat = 3;
 
 export interface DeviceIdentity {
-  /** When the device was opened. */
+  /** The format at the time when the device was opened. */
   readonly format: number;
   /** 32 hexadecimal digits. */
   readonly device: string;
-  /** The cluster's id, empty until one was given. */
+  /** The cluster's ID, or empty if none was given. */
   readonly cluster: string;
-  /** Tells one disk in this device's place from the next; empty where none was given. */
+  /** Distinguishes a disk from its replacement. Empty if none was given. */
   readonly mark: string;
 }
 
 export interface ExpectedIdentity {
   readonly device?: string;
   readonly cluster?: string;
-  /** Another disk is one that was replaced: what it knows is out of date. */
+  /** A disk with another mark has been replaced, so its data is stale. */
   readonly mark?: string;
 }
 
-/** Reads the identity, or gives one to an empty folder. */
+/** Reads the identity, or creates one in an empty folder. */
 export async function ensureIdentity(
   disk: Disk,
   folder: string,
   how: {
     readonly expected: ExpectedIdentity;
     readonly random: Random;
-    /** For an empty folder. */
+    /** The mark for an empty folder. */
     readonly newMark?: string | undefined;
   },
 ): Promise<DeviceIdentity> {
@@ -81,7 +81,7 @@ async function writeIdentity(
   await replaceWhole(disk, joinPath(folder, 'device.json'), Buffer.from(`${text}\n`));
 }
 
-/** Raises the format before the first row epoch is stored, so that a release that would ignore epochs refuses the device. */
+/** Raises the format before the first row epoch, so that older releases refuse the device. */
 export class DeviceFormat {
   private readonly write: () => Promise<void>;
   private hasEpochs: boolean;
@@ -109,10 +109,10 @@ export class DeviceFormat {
   }
 }
 
-/** The first epoch and the first slice may arrive together. */
+/** The first epoch and the first slice may raise the format concurrently. */
 const raising = new WeakMap<Disk, KeyedLocks>();
 
-/** Never lowers it. */
+/** Never lowers the format. */
 export function raiseFormat(disk: Disk, folder: string, raised: DeviceIdentity): Promise<void> {
   const locks = raising.get(disk) ?? new KeyedLocks();
   raising.set(disk, locks);
@@ -126,7 +126,7 @@ export function raiseFormat(disk: Disk, folder: string, raised: DeviceIdentity):
   });
 }
 
-/** Whether the folder holds this device's disk now. */
+/** Whether this device's disk is still mounted at the folder. */
 export async function hasIdentity(
   disk: Disk,
   folder: string,

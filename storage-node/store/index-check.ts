@@ -26,7 +26,7 @@ export class IndexCheck implements BackgroundWork {
       this.checked = next.done === true ? undefined : next.value;
       if (next.done !== true) return 'busy';
     } catch (error) {
-      // The next step begins a new pass: the end of this one is no success.
+      // The failed generator is finished, which must not count as a successful pass.
       this.pass = undefined;
       if (!isFailure(error, 'corrupt')) throw error;
       this.onDamage(String(error.facts.path ?? error.message));

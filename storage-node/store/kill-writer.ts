@@ -1,4 +1,4 @@
-/** The process that `kill.test.ts` kills: writes rows and blobs without end and reports each acknowledgement. */
+/** The child of `kill.test.ts`: writes rows and blobs forever, and reports each acknowledgement. */
 import {
   createMetrics,
   defaultsOf,
@@ -28,7 +28,7 @@ export function blobKey(i: number): BlobKey {
   return { id: i.toString(16).padStart(32, '0'), hash: i };
 }
 
-/** Every other one is large enough for a file of its own. */
+/** Every second blob is large enough for its own file. */
 export function blobContent(i: number): Buffer {
   return Buffer.alloc(i % 40 === 0 ? 1024 * 1024 : 5000, seededRandom(i).bytes(97));
 }

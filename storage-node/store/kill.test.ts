@@ -1,4 +1,4 @@
-/** A real process on a real disk, killed while it writes; what it said was written is there. */
+/** Kills a real process on a real disk while it writes. Acknowledged writes must survive. */
 import { fork } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -25,7 +25,7 @@ function openAt(folder: string) {
   return openDevice({ folder, settings, ...around, metrics: createMetrics() });
 }
 
-/** Lets the writer go on from `start` until it acknowledged some, then kills it; returns what it acknowledged. */
+/** Runs the writer from `start`, kills it, and returns the writes that it acknowledged. */
 async function writeAndKill(folder: string, start: number): Promise<Set<number>> {
   const acked = new Set<number>();
   const script = new URL('./kill-writer.ts', import.meta.url).pathname;
@@ -72,7 +72,7 @@ test('two processes cannot have one device open', async () => {
   await rm(folder, { recursive: true });
 });
 
-test('LevelDB deleted by hand is rebuilt', async () => {
+test('a deleted LevelDB folder is rebuilt', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pileus-index-'));
   let device = await openAt(folder);
   await Promise.all(Array.from({ length: 200 }, (_, i) => device.acceptRow(rowWrite(i))));

@@ -1,4 +1,7 @@
-/** Device statistics: live bytes per log file, rows and blobs. They are updated in the index's batches, so they are correct after a restart. */
+/**
+ * Store statistics: live bytes per log file, and counts of rows and blobs. They are written in the
+ * same index batches as the changes, so they are consistent after a crash.
+ */
 import type { Sums } from '../digest.ts';
 import { decodeAggregate, encodeAggregate } from '../index/aggregate-entry.ts';
 import { fileKey } from '../index/keys.ts';
@@ -9,32 +12,32 @@ import type { LogPosition } from '../log/log.ts';
 export interface Counters {
   rows: number;
   blobs: number;
-  /** Bytes of blob files that a blob refers to. */
+  /** Bytes of referenced blob files. */
   blobFileBytes: number;
   promises: number;
   quarantined: number;
 }
 
-/** In the index: no blob entry names a slot of this number or above. */
+/** The index key of the slot high-water mark: no blob refers to this slot or a higher one. */
 export const nextSlotKey = 's';
 
 export class Ledger {
   counters: Counters = { rows: 0, blobs: 0, blobFileBytes: 0, promises: 0, quarantined: 0 };
-  /** Bad records that a good one has replaced since the start. */
+  /** Quarantined records that were repaired since startup. */
   healed = 0;
   /** As of the last `write`. */
   readonly files = new FileUsage();
   readonly dead = new DeadRecords();
-  /** Files that changed since the last `write`, and what they are now. */
+  /** Files that changed since the last `write`. Undefined marks a removed file. */
   private touched = new Map<number, FileStats | undefined>();
-  /** Those that changed since the last `write`, by their names in the index. */
+  /** Aggregates that changed since the last `write`, by index key. */
   private aggregates = new Map<string, Sums>();
-  /** Undefined while it is not known. It is written with the first batch that could name such a slot. */
+  /** Undefined while unknown. Written with the first batch that could refer to a new slot. */
   nextSlot: number | undefined;
   private writtenNextSlot: number | undefined;
   private written = { counters: { ...this.counters }, healed: 0 };
 
-  /** For the caller to change. */
+  /** Returns a mutable entry, which the next `write` stores. */
   statsOf(file: number): FileStats {
     let stats = this.touched.get(file);
     if (stats === undefined) {
@@ -44,12 +47,12 @@ export class Ledger {
     return stats;
   }
 
-  /** With the changes since the last `write`. */
+  /** Includes the changes since the last `write`. */
   find(file: number): Readonly<FileStats> | undefined {
     return this.touched.has(file) ? this.touched.get(file) : this.files.find(file);
   }
 
-  /** For the caller to change. */
+  /** Returns a mutable entry, which the next `write` stores. */
   aggregateOf(name: string, index: { get(key: string): string | undefined }): Sums {
     let sums = this.aggregates.get(name);
     if (sums === undefined) {
@@ -59,13 +62,13 @@ export class Ledger {
     return sums;
   }
 
-  /** As it was left. */
+  /** Restores the counters from the index. */
   start(counters: Counters): void {
     this.counters = counters;
     this.written = { counters: { ...counters }, healed: 0 };
   }
 
-  /** Takes back everything since the last `write`. */
+  /** Reverts all changes since the last `write`. */
   undo(): void {
     this.touched = new Map();
     this.aggregates = new Map();
@@ -73,20 +76,19 @@ export class Ledger {
     this.healed = this.written.healed;
   }
 
-  /** The record there is referred to. */
   addLive(position: LogPosition, bytes: number): void {
     this.statsOf(position.file).live += bytes;
     this.dead.delete(position);
   }
 
-  /** Files that are gone already have nothing to be taken off. */
+  /** Ignores files that were already removed. */
   dropLive(position: LogPosition, bytes: number): void {
     if (this.find(position.file) === undefined) return;
     this.statsOf(position.file).live -= bytes;
     this.dead.add(position);
   }
 
-  /** All of it was recounted, but for the tombstones. */
+  /** Installs the result of a recount, which does not cover tombstones. */
   recounted(counters: Counters, live: ReadonlyMap<number, number>): void {
     this.counters = counters;
     for (const file of this.files.numbers()) {
@@ -106,7 +108,7 @@ export class Ledger {
     stats.end = Math.max(stats.end, position.offset);
   }
 
-  /** Puts what changed since the last call into a batch. */
+  /** Adds the changes since the last call to a batch. */
   write(batch: Map<string, string | undefined>): void {
     for (const [file, stats] of this.touched) {
       if (stats === undefined) this.files.delete(file);
@@ -133,7 +135,7 @@ export class Ledger {
   }
 }
 
-/** A link of the chain of batches: up to where the log is indexed, and the counters at that point. */
+/** An entry of the batch chain: the indexed log position, and the counters at that point. */
 export interface Link extends Counters, LogPosition {
   readonly group: number;
 }

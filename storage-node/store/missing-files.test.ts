@@ -1,4 +1,4 @@
-/** Files that are not there, or not as the log left them: somebody removed them, or a process ended at a bad moment. */
+/** Files that are missing or inconsistent with the log, after a deletion or a crash. */
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import {
@@ -74,7 +74,7 @@ async function expectWhole(device: DeviceStore): Promise<void> {
 test.each([
   ['a reader', (device: DeviceStore) => device.readBlob(key, 0, 10)],
   ['who asks for nothing of it', (device: DeviceStore) => device.readBlob(key, 0, 0)],
-])('a blob whose file is gone is corrupt for %s, and stored again', async (_, read) => {
+])('a blob without its file is corrupt for %s, and can be stored again', async (_, read) => {
   const device = await withoutBlobFiles();
   await expect(read(device)).rejects.toMatchObject({ kind: 'corrupt', code: 'blob-corrupt' });
   expect(await device.listQuarantined(10)).toEqual([{ name: `b00000005${key.id}`, what: 'blob' }]);
@@ -103,14 +103,14 @@ test('a failure to record a quarantine is logged, and the read still fails as co
   await device.close();
 });
 
-test('a blob whose file is gone is found by the scrub', async () => {
+test('the scrub detects a blob without its file', async () => {
   const device = await withoutBlobFiles();
   const found = await device.survey({ what: 'scrub', after: 'b', bytesMax: 1e6 });
   expect(found).toMatchObject({ records: 1, bad: 1 });
   await device.close();
 });
 
-test('the scrub goes on from a cursor that was saved for a replaced disk', async () => {
+test('the scrub resumes from a cursor that was saved for a replaced disk', async () => {
   const device = await new World().open();
   await device.putBlob(key, [content], {});
   const whole = await device.survey({ what: 'scrub', bytesMax: 1e6 });
@@ -119,17 +119,17 @@ test('the scrub goes on from a cursor that was saved for a replaced disk', async
   await expectWhole(device);
 });
 
-test('a blob is not said to be there already when its file is gone', async () => {
+test('a repeated write restores a blob whose file is missing', async () => {
   const device = await withoutBlobFiles();
   await device.putBlob(key, [content], {});
   await expectWhole(device);
 });
 
-/** The record is in the log, but its sync failed, so the blob was refused. */
+/** The record reached the log, but its sync failed, so the write was rejected. */
 async function refusedBlob(): Promise<{ world: World; device: DeviceStore }> {
   const world = new World();
   const device = await world.open();
-  // There is a log file already.
+  // Creates the log file before the fault is injected.
   await device.raiseFence({ scope: 'any', epoch: 1 });
   world.disk.faults.before = (operation, path) => {
     if (operation === 'sync' && path.endsWith('.log'))
@@ -139,7 +139,7 @@ async function refusedBlob(): Promise<{ world: World; device: DeviceStore }> {
   return { world, device };
 }
 
-test('a refused blob that is found at the next start is whole', async () => {
+test('a rejected blob that recovery finds in the log is complete', async () => {
   const { world, device } = await refusedBlob();
   world.disk.faults.before = () => {
     throw new Error('the process has ended');
@@ -152,7 +152,7 @@ test('a refused blob that is found at the next start is whole', async () => {
   await expectWhole(next);
 });
 
-test('the file of a refused blob goes once the log is cut back', async () => {
+test('the file of a rejected blob is removed once the log is truncated', async () => {
   const { world, device } = await refusedBlob();
   const files = await world.files('/device/blobs');
   world.disk.faults.before = () => {};
@@ -172,7 +172,7 @@ test('a log file that is sealed after the disk was full ends with its last recor
   const world = new World();
   const device = await world.open();
   for (let at = 0; at < 25; at++) {
-    // There is space for the next record's blocks, and not for all the zeroes behind it.
+    // The next record fits, but not the whole zero-fill after it.
     const { totalBytes, freeBytes } = await world.disk.space();
     world.disk.faults.capacityBytes = totalBytes - freeBytes + 4096 + 700;
     await putSmall(device, at, 500);
@@ -187,7 +187,7 @@ test('a log file that is sealed after the disk was full ends with its last recor
   expect(bytes.subarray(-16).some((byte) => byte !== 0)).toBe(true);
 });
 
-test('zeroes at the end of a sealed log file, as earlier versions left them, are no loss', async () => {
+test('trailing zeroes that earlier versions left in a sealed log file are not data loss', async () => {
   const world = new World();
   let device = await world.open();
   for (let at = 0; at < 30; at++) await putSmall(device, at, 3000);

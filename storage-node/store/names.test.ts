@@ -1,4 +1,6 @@
-/** Whatever a row is called, it is found after a restart: by name, in listings, by those who write it and by those who keep copies whole. */
+/**
+ * Rows with any name survive a restart, and are found by reads, writes, listings and replication.
+ */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +20,10 @@ import { storageNodeSettings } from '../settings.ts';
 import type { DeviceStore } from './device-store.ts';
 import { openDevice } from './open-device.ts';
 
-/** First and last character of a script: one to four bytes of UTF-8, joined letters, marks that combine, both sides of the surrogates. */
+/**
+ * Code point ranges: one to four bytes of UTF-8, joiners, combining marks, and both sides of the
+ * surrogates.
+ */
 const scripts: readonly (readonly [number, number])[] = [
   [0x20, 0x7e],
   [0xc0, 0x17f],
@@ -35,7 +40,7 @@ const scripts: readonly (readonly [number, number])[] = [
   [0x10fff0, 0x10ffff],
 ];
 
-/** Text of exactly so many bytes. */
+/** Returns text of exactly `bytes` bytes of UTF-8. */
 function textOf(random: Random, bytes: number): string {
   const [first, last] = scripts[random.below(scripts.length)] ?? [0x20, 0x7e];
   let text = '';
@@ -44,7 +49,7 @@ function textOf(random: Random, bytes: number): string {
     const point = isPlain ? 0x61 : first + random.below(last - first + 1);
     const character = String.fromCodePoint(point);
     const size = Buffer.byteLength(character);
-    // What is left at the end is filled with shorter ones.
+    // Pad the remainder with single-byte characters.
     text += size <= left ? character : 'x';
     left -= size <= left ? size : 1;
   }
@@ -111,7 +116,7 @@ test.each([1, 2, 3])(
         const both = [device, twin];
         for (const key of life === 0 ? [] : shuffled(keys, random))
           await expectSame(both, (one) => one.readRow(key, { body: true }));
-        // Half are rewritten, and so must be known; to half of the others something is promised.
+        // Overwrite half of the rows, which needs a lookup, and prepare half of the others.
         timeUs += 10;
         const older = { timeUs: timeUs - 11, coordinator: 0 };
         const some = life === 0 ? keys : keys.filter(() => random.below(2) === 0);

@@ -1,6 +1,6 @@
 /**
- * Opens a device: identity, index (which locks the folder against other processes), log, recovery of what the index
- * has not seen, blob files, and then the background upkeep.
+ * Opens a store: its identity, its index (which locks the folder), its log, log replay, its blob
+ * files, and then the background workers.
  */
 
 import {
@@ -57,9 +57,9 @@ import { Space } from './space.ts';
 import { Surveys } from './survey.ts';
 import type { Turns } from './turns.ts';
 
-/** Open blob files of a store that is given no share. */
+/** The limit on open blob files without `openFilesShare`. */
 const unsharedFilesMax = 128;
-/** Opening one again costs little beside the read that follows. */
+/** Reopening a log file is cheap compared with the read that follows. */
 const openLogFilesMax = 64;
 
 export interface OpenDeviceOptions extends OpeningWatch {
@@ -70,25 +70,28 @@ export interface OpenDeviceOptions extends OpeningWatch {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Refuse the folder when it belongs to another device or cluster; an empty folder takes these. */
+  /** A folder of another device or cluster is rejected. An empty folder gets these IDs. */
   readonly deviceId?: string;
   readonly clusterId?: string;
-  /** The disk that was last in this device's place; a folder with another mark is refused. */
+  /** The mark of the device's current disk. A folder with another mark is rejected. */
   readonly mark?: string;
-  /** What an empty folder is marked with. */
+  /** The mark for an empty folder. */
   readonly newMark?: string;
-  /** An empty folder stands in the place of one that was filled: it answers no reader until it is refilled. */
+  /** An empty folder replaces a used device, and serves no reads until it is refilled. */
   readonly replaced?: boolean;
-  /** Others hold copies of all that is here: when it finds out that it has forgotten something, it answers no reader until it is refilled. A function where that can change. */
+  /**
+   * Whether other replicas exist. If so, a store that detects lost data serves no reads until it is
+   * refilled.
+   */
   readonly hasPeers?: boolean | (() => boolean);
-  /** Where the index is kept; LevelDB in the folder unless told otherwise. */
+  /** Defaults to LevelDB in the store's folder. */
   readonly index?: IndexPlace;
   readonly indexSite?: IndexSite | undefined;
   /** Shared by the stores that a thread has on one disk. */
   readonly turns?: Turns | undefined;
   /** Shared by the stores of a thread. */
   readonly readCache?: ReadCache | undefined;
-  /** How many blob files the process's limit on descriptors allows this store now. It may keep half as many log files open. */
+  /** This store's share of descriptors for blob files. It may open half as many log files. */
   readonly openFilesShare?: (() => number) | undefined;
 }
 
@@ -122,7 +125,7 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
 }
 
 interface OpenOnceOptions extends OpenDeviceOptions {
-  /** Throw the index away first. */
+  /** Deletes the index first, which forces a rebuild. */
   readonly wipesIndex: boolean;
   readonly guard: FileGuard;
   readonly hasPeers: boolean;
@@ -195,7 +198,7 @@ interface Opened {
 const liveFractionOfFull = 0.95;
 const tailDeadBytesMin = 4096;
 
-/** What the head checksums of this device's records begin with. */
+/** The initial CRC value of this device's record headers. */
 export function seedOf(identity: DeviceIdentity): number {
   return crc32c(Buffer.from(`pileus device ${identity.device}`));
 }
@@ -208,7 +211,8 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   await space.refresh();
   const seed = seedOf(identity);
   const onIndexDamage = () => {
-    // Should the process end before it is rebuilt. Failing to note it is no worse than not having met it; the entry stays refused.
+    // Invalidate the index in case of a crash before the rebuild. If this fails, the entry still
+    // fails its checksum.
     index.apply(new Map([[formatKey, undefined]])).catch(() => {});
     options.onIndexDamage('an entry failed its checksum');
   };
@@ -217,7 +221,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const registers = new Registers({ index, ledger, cache, feed, onIndexDamage });
   let slots: Slots | undefined;
   const onSlotFreed = (slot: number, bytes: number) => {
-    // Before the slots are opened nothing needs telling: they look at what the index names.
+    // During replay `slots` is not open yet. The stray scan removes those files later.
     slots?.release({ slot, bytes }, space.state === 'ok').catch((error: unknown) => {
       options.log.warn({ err: error, slot }, 'a blob file could not be removed');
     });
@@ -269,7 +273,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const heads = new RecordHeads(log, seed);
   const { diskCallsMax, scansMax, waitingMax } = settings;
   const readMemory = new ReadMemory(settings.readBufferBytes);
-  // A gate of their own, so that they do not queue behind large blob writes.
+  // A separate gate, so that row reads do not queue behind large blob writes.
   const rowReads = new Gate({ name: 'row-reads', inFlightMax: diskCallsMax, waitingMax });
   const rows = new Rows({
     logger: options.log,
@@ -314,12 +318,12 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     seed,
     clock,
     logger: options.log,
-    // The less room there is, the smaller a gain is worth the work.
+    // The less free space there is, the fuller the files that are compacted.
     liveFractionMax: () => {
       const { compactBelowFraction: least } = settings;
       return least + Math.max(0, liveFractionOfFull - least) * space.pressure;
     },
-    // Ending it is worth the work when that would at least double the free space.
+    // Sealing the tail early is worthwhile if it at least doubles the free space.
     tailDeadBytesMin: () =>
       Math.max(settings.logFileBytes / 256, tailDeadBytesMin, space.freeBytes),
   });
@@ -388,7 +392,7 @@ async function replayLog(
   const { index, ledger, link } = opened;
   const { folder, settings, log: logger } = options;
   const isNew = opened.batch === 0;
-  // An index that is being rebuilt is valid as far as it has come, so a restart continues it.
+  // A partly rebuilt index is valid up to its log position, so a restart resumes it.
   if (isNew && !opened.isMiscounted) await index.apply(new Map([[formatKey, indexFormat]]));
   ledger.nextSlot = isNew ? 1 : await findNextSlot(index);
   let hasGap = false;
@@ -424,7 +428,7 @@ async function replayLog(
   return recovered;
 }
 
-/** False when the index has to be rebuilt. */
+/** Recounts the statistics. False if the index must be rebuilt. */
 async function correct(
   { index, ledger }: OpenedIndex,
   committer: Committer,
@@ -434,14 +438,14 @@ async function correct(
   const counted = await recount(index, ledger);
   if (counted === undefined) return false;
   await committer.note(counted);
-  // The new format must not survive a power loss that takes what it stands for.
+  // The new format marker must not become durable before the recount.
   await index.flush();
   return true;
 }
 
 /**
- * Gives sealed files their sizes from the ledger, and drops ledger entries without a file. Returns the files that compaction had struck from the
- * ledger but not yet unlinked.
+ * Sets the sizes of sealed files from the ledger, and drops ledger entries without a file. Returns
+ * the files that compaction had removed from the ledger but not yet unlinked.
  */
 async function matchFiles({ opened, log }: Opened): Promise<number[]> {
   const { ledger, link } = opened;

@@ -1,4 +1,4 @@
-/** Opens the index and determines how much of it is valid. An invalid index is deleted and rebuilt. */
+/** Opens and validates the index. An invalid index is deleted, so that log replay rebuilds it. */
 import { isFailure, type Logger } from '#common';
 import { GatheredIndex } from '../index/gathered-index.ts';
 import type { IndexPlace, IndexStore } from '../index/index-store.ts';
@@ -17,12 +17,12 @@ import { Ledger, type Link, readLink, writeLink } from './ledger.ts';
 export interface OpenedIndex {
   readonly index: GatheredIndex;
   readonly ledger: Ledger;
-  /** The last batch in it, and how far into the log that is. */
+  /** The last batch in the index, and its log position. */
   readonly batch: number;
   readonly link: Link;
-  /** What a clean close left. */
+  /** The record of a clean close, if any. */
   readonly clean: string | undefined;
-  /** What it counts may be wrong. */
+  /** The statistics need a recount. */
   readonly isMiscounted: boolean;
 }
 
@@ -39,11 +39,11 @@ const noLink: Link = {
 
 export interface IndexOptions {
   readonly logger: Logger;
-  /** Throw it away first. */
+  /** Deletes the index first, which forces a rebuild. */
   readonly wipesIndex: boolean;
-  /** The device has a log, so that an index without anything in it is one that was lost. */
+  /** If the device has a log, an empty index is a lost one. */
   readonly hasLog: boolean;
-  /** Entries that are gathered into one batch. */
+  /** The number of entries that are merged into one batch. */
   readonly batchEntries: number;
 }
 
@@ -83,7 +83,7 @@ async function begin(index: GatheredIndex, logger: Logger): Promise<OpenedIndex>
   };
 }
 
-/** The index is whole when the numbers of its batches since the checkpoint have no gap. */
+/** The index is valid if its batch numbers since the checkpoint are consecutive. */
 async function validate(index: GatheredIndex, logger: Logger): Promise<OpenedIndex | undefined> {
   const [checkpoint, format, clean] = await index.lookUp([checkpointKey, formatKey, cleanKey]);
   const isMiscounted = format === miscountedFormat;
@@ -91,7 +91,7 @@ async function validate(index: GatheredIndex, logger: Logger): Promise<OpenedInd
   const space = checkpoint.indexOf(' ');
   let batch = Number(checkpoint.slice(0, space));
   const text = checkpoint.slice(space + 1);
-  // The last link of a checkpoint stays. Where it is gone, so is what came before it.
+  // A checkpoint's last chain entry is never deleted. If it is missing, so is earlier data.
   const [lastLink] = await index.lookUp([chainKey(batch)]);
   if (batch > 0 && lastLink !== text) return undefined;
   let link = readLink(text);
@@ -119,7 +119,7 @@ async function readLedger(index: IndexStore, link: Link): Promise<Ledger> {
   return ledger;
 }
 
-/** Makes everything up to `batch` believable without its chain, which is then cut. */
+/** Makes all batches up to `batch` durable, and then deletes their chain entries. */
 export async function checkpoint(index: IndexStore, batch: number): Promise<void> {
   const [link] = await index.lookUp([chainKey(batch)]);
   if (link === undefined) return;
@@ -128,7 +128,7 @@ export async function checkpoint(index: IndexStore, batch: number): Promise<void
   await cutChain(index, batch);
 }
 
-/** The last link stays: without it, a cut that survived while its checkpoint did not would look like a short chain. */
+/** Keeps the last entry, to detect a crash that kept the deletions but lost the checkpoint. */
 async function cutChain(index: IndexStore, batch: number): Promise<void> {
   for (;;) {
     const range = { from: 'n', until: chainKey(batch), limit: 1000 };

@@ -10,7 +10,7 @@ const slotsOn = (disk: MemoryDisk) =>
     { clean: undefined, batch: 0 },
   );
 
-test('a slot that a killed process was making outlives a power loss once it is taken', async () => {
+test('a slot that a killed process was creating survives a power loss once it is taken', async () => {
   const disk = new MemoryDisk();
   let left: MemoryDisk | undefined;
   disk.faults.before = (operation) => {
@@ -25,7 +25,7 @@ test('a slot that a killed process was making outlives a power loss once it is t
     expect(await left.crash(seededRandom(seed)).exists(path)).toBe(true);
 });
 
-test('a folder goes with its last file, unless slots are still created in it', async () => {
+test('a folder is removed with its last file, unless slots are still created in it', async () => {
   const disk = new MemoryDisk();
   const slots = await slotsOn(disk);
   const taken = [];

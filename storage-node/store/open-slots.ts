@@ -1,6 +1,6 @@
 /**
- * Which slots a start may hand out. After a clean close they are those that it listed. After a crash they are only new ones, above all that were ever
- * used; the older files that no blob names are removed in the background (`lost-files/stray-slots.ts`).
+ * Determines the usable slots at startup. A clean close lists the free ones. After a crash only new
+ * slots are used, and `lost-files/stray-slots.ts` removes unreferenced files in the background.
  */
 import {
   type FreeSlot,
@@ -28,7 +28,7 @@ export function writeClean(slots: Slots, batch: number): string {
 function readClean(text: string, batch: number): Clean | undefined {
   const parsed: unknown = JSON.parse(text);
   if (typeof parsed !== 'object' || parsed === null) return undefined;
-  // An earlier close's, which LevelDB forgot to have forgotten.
+  // The record of an earlier close, whose deletion LevelDB lost.
   if (!('batch' in parsed) || parsed.batch !== batch) return undefined;
   if (!('nextSlot' in parsed) || !('free' in parsed)) return undefined;
   const { nextSlot, free } = parsed;
@@ -54,7 +54,7 @@ export async function openSlots(
   { clean, batch }: { readonly clean: string | undefined; readonly batch: number },
 ): Promise<Slots> {
   const rest = clean === undefined ? undefined : readClean(clean, batch);
-  // Invariant: no blob names this slot or a higher one, even a blob whose file is lost.
+  // No blob refers to this slot or a higher one, not even a blob whose file is lost.
   const unnamed = (await findNextSlot(index)) ?? rest?.nextSlot ?? (await scanForNextSlot(index));
   await options.disk.makeDirectory(options.folder);
   const nextSlot = await skipFiles(options, Math.max(unnamed, rest?.nextSlot ?? 1));
@@ -63,7 +63,7 @@ export async function openSlots(
   return new Slots(options, { nextSlot, free: [], strayBelow: nextSlot > 1 ? nextSlot : 0 });
 }
 
-/** Needed once, where an earlier release did not close cleanly. */
+/** Needed once, if an earlier release did not close cleanly. */
 async function scanForNextSlot(index: IndexStore): Promise<number> {
   let highest = 0;
   for await (const page of pagesOf(index, { from: 'b', until: 'c' }))
@@ -72,7 +72,7 @@ async function scanForNextSlot(index: IndexStore): Promise<number> {
   return highest + 1;
 }
 
-/** Passes over the files that were created after the last index batch. */
+/** Skips the files that were created after the last index batch. */
 async function skipFiles(options: SlotsOptions, from: number): Promise<number> {
   let next = from;
   for (let folder = folderNumberOf(from); ; folder++) {

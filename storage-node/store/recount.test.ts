@@ -1,7 +1,4 @@
-/**
- * A device that was written to while entries with long names were missed, as version 2 of the index did: opened again it counts right, and what
- * nothing refers to can go.
- */
+/** Index format 2 missed lookups of long keys. Reopening must correct its statistics. */
 import { expect, test } from 'vitest';
 import {
   createMetrics,
@@ -23,16 +20,16 @@ import { openDevice } from './open-device.ts';
 const settings = {
   ...defaultsOf(storageNodeSettings),
   logFileBytes: 16 * 1024,
-  // Neither zeroes nor padding, which a restart cuts off.
+  // No zero-fill or padding, which a restart would truncate.
   logAheadBytes: 0,
   directLog: false,
   groupBytesMax: 8192,
   reserveBytes: 0,
-  // Nothing is remembered, so that all is looked up.
+  // No cache, so that every key is looked up.
   rowCacheBytes: 0,
 };
 
-/** Looks up as `getSync` of the LevelDB binding does with text: in a buffer that grows only when it was filled to the last byte. */
+/** Truncates keys like the binding's `getSync`, whose buffer grows only when exactly full. */
 class CuttingIndex extends MemoryIndex {
   private room: Buffer | undefined;
 
@@ -72,7 +69,7 @@ async function copyOf(from: MemoryIndex, to: MemoryIndex, format: string): Promi
   return to;
 }
 
-/** What the index counts, links aside. */
+/** The index's statistics, without the batch chain. */
 async function countsIn(index: MemoryIndex) {
   const { entries } = await index.scan({ from: 'a', until: 'r', limit: 1e6 });
   return entries.filter(([name]) => /^[afpq]/.test(name));
@@ -110,7 +107,7 @@ async function expectRight(device: DeviceStore): Promise<void> {
   expect((await device.status()).rows).toBe((await twin.status()).rows);
 }
 
-test.each([1, 2, 3, 4])('what was counted wrong is counted anew, seed %i', async (seed) => {
+test.each([1, 2, 3, 4])('wrong statistics are recounted, seed %i', async (seed) => {
   const random = seededRandom(seed);
   const disk = new MemoryDisk();
   let index = new MemoryIndex();
@@ -129,7 +126,7 @@ test.each([1, 2, 3, 4])('what was counted wrong is counted anew, seed %i', async
   await expectRight(device);
   await live(device, random, 100_000);
   await expectRight(device);
-  // Every record but the newest of each row can go, and so can every log file that held them.
+  // All overwritten records can now be reclaimed, with their log files.
   await device.compactNow();
   const { usedBytes, deadBytes } = await device.status();
   expect(deadBytes).toBeLessThan(usedBytes / 2 + settings.logFileBytes);
@@ -137,7 +134,7 @@ test.each([1, 2, 3, 4])('what was counted wrong is counted anew, seed %i', async
   await device.close();
 });
 
-test('what was counted right stays as it is', async () => {
+test('correct statistics are unchanged by a recount', async () => {
   const random = seededRandom(9);
   const disk = new MemoryDisk();
   const index = new MemoryIndex();

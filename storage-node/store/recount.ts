@@ -1,9 +1,9 @@
 /**
- * Recomputes the statistics of a format 2 index. Its writer failed to look up long non-ASCII keys, so an overwritten row was counted twice
- * and its old record as live, which blocked compaction.
+ * Recomputes the statistics of a format 2 index. Its writer failed to look up long non-ASCII keys,
+ * so an overwritten row was counted twice and its old record as live, which blocked compaction.
  *
- * Everything is derived from the existing rows, blobs, fences and promises. Entries are corrected in place, and totals with the next batch.
- * An interrupted recount is repeated at the next start.
+ * Everything is derived from the existing rows, blobs, fences and promises. Entries are corrected
+ * in place, and totals with the next batch. An interrupted recount is repeated at the next start.
  */
 import { compareUtf8 } from '#common';
 import { compareVersions } from '#wire';
@@ -23,7 +23,7 @@ import { recordLength } from './rows/row-state.ts';
 
 const changesMax = 1000;
 
-/** Repairs the index and returns what is left to commit; undefined when an entry is damaged and the index has to be rebuilt. */
+/** Corrects the index and returns the effect to commit. Undefined if it needs a rebuild. */
 export async function recount(index: IndexStore, ledger: Ledger): Promise<Effect | undefined> {
   const counting = new Recount(index);
   if (!(await counting.rows()) || !(await counting.blobs())) return undefined;
@@ -47,7 +47,7 @@ class Recount {
     promises: 0,
     quarantined: 0,
   };
-  /** Bytes of live records, by log file; tombstones, which no entry tells of, are not among them. */
+  /** Live bytes by log file, without tombstones, which have no index entry. */
   readonly live = new Map<number, number>();
   private readonly index: IndexStore;
   private readonly changes = new Map<string, string | undefined>();
@@ -70,7 +70,7 @@ class Recount {
     this.changes.clear();
   }
 
-  /** Of each partition key the rows, which are neighbours, and its aggregate; false at a damaged entry. */
+  /** Recomputes each partition key's aggregate. False at a damaged entry. */
   async rows(): Promise<boolean> {
     const aggregates = new Aggregates(this.index, (name, text) => this.change(name, text));
     let prefix = '';
@@ -119,7 +119,7 @@ class Recount {
     }
   }
 
-  /** A row that was accepted ends the promises before it; one that was missed then is still there. */
+  /** An accept clears older promises, but a missed lookup left them in the index. */
   async promises(): Promise<void> {
     for await (const page of pagesOf(this.index, { from: 'p', until: 'q' })) {
       const rows = await this.index.lookUp(page.map(([name]) => name.slice(1)));
@@ -136,7 +136,7 @@ class Recount {
     }
   }
 
-  /** A good copy ends the quarantine of a bad one, likewise. */
+  /** A repair clears the quarantine entry, but a missed lookup left it in the index. */
   async quarantined(): Promise<void> {
     for await (const page of pagesOf(this.index, { from: 'q', until: 'r' })) {
       const texts = await this.index.lookUp(page.map(([name]) => name.slice(1)));
@@ -151,7 +151,7 @@ class Recount {
   }
 }
 
-/** The aggregates that are there, walked beside the rows, which come in the same order. */
+/** A merge join of the stored aggregates with the rows, which have the same order. */
 class Aggregates {
   private readonly entries: AsyncGenerator<IndexEntry>;
   private readonly change: (name: string, text: string | undefined) => Promise<void>;
@@ -173,7 +173,7 @@ class Aggregates {
     if (stored !== text) await this.change(name, text);
   }
 
-  /** What is left has no rows any more. */
+  /** Deletes the remaining aggregates, which have no rows. */
   async end(): Promise<void> {
     await this.skipTo(undefined);
   }

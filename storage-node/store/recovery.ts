@@ -1,12 +1,13 @@
 /**
- * Brings the index up to the log, from where the index ends (or from the beginning).
+ * Replays the log into the index, from the index's last position.
  *
- * 1. Every file but the last was synced whole before its successor existed: a record in it that fails its checksum
- *    has gone bad since, and the row or blob is marked corrupt.
- * 2. In the last file only the last group can be torn, since a group is written after the sync of the one before.
- *    The log ends where that group first fails; whatever fails before it has gone bad.
- * 3. Records before that end go through the same changes that wrote them, a thousand to an index batch.
- * 4. A long replay makes checkpoints, so that the next start continues it. A gap is recorded before the index passes it.
+ * 1. Every file but the last was synced before its successor existed. A checksum failure there is
+ *    corruption, and the row or blob is quarantined.
+ * 2. In the last file only the last group can be torn, since each group waits for the previous
+ *    sync. The log ends at that group's first failure, and earlier failures are corruption.
+ * 3. Records are applied with the same code as normal writes, a thousand per index batch.
+ * 4. A long replay makes checkpoints, so that a restart resumes it. A gap is recorded before the
+ *    index passes it.
  */
 import type { Logger } from '#common';
 import { refusalOf } from '../failures.ts';
@@ -23,7 +24,7 @@ import { decodeDescriptor } from './blobs/blob-state.ts';
 import type { Replayed } from './committer.ts';
 import { effectsOf, type FoundRecord, type ReplayParts } from './replay.ts';
 
-/** How much of the log the index covers. The total is an estimate, since files are not opened ahead. */
+/** The total is an estimate, since files are not opened in advance. */
 export interface ReplayProgress {
   readonly doneBytes: number;
   readonly totalBytes: number;
@@ -43,23 +44,23 @@ export interface RecoveryOptions {
   readonly fileBytes: number;
   readonly checkpointBytes: number;
   readonly checkpoint: () => Promise<void>;
-  /** Records were in a stretch that cannot be read: nobody knows which. */
+  /** Called for an unreadable region, which held unknown records. */
   readonly onGap: () => Promise<void>;
-  /** A record names this slot. */
+  /** Called for each slot that a record refers to. */
   readonly onSlot: (slot: number) => void;
   readonly onProgress: (progress: ReplayProgress) => void;
   readonly signal: AbortSignal | undefined;
 }
 
 export interface Recovered {
-  /** Where the last file's records end. */
+  /** The end offset of the last file's records. */
   readonly end: number;
   readonly records: number;
 }
 
 type WalkedRecord = Extract<Found, { kind: 'record' }>;
 
-/** Meta and body of a found record, as far as their checksums hold. */
+/** A record's metadata and body. A part that fails its checksum is undefined. */
 export function partsOf(record: WalkedRecord): {
   meta: Buffer | undefined;
   body: Buffer | undefined;
@@ -73,7 +74,7 @@ export function partsOf(record: WalkedRecord): {
   return { meta: metaIsGood ? meta : undefined, body: bodyIsGood ? body : undefined };
 }
 
-/** The log knows the sizes of the files before `from`, and learns the others here. */
+/** Expects the sizes of the files before `from` to be set, and sets the others. */
 export async function recover(options: RecoveryOptions, from: LogPosition): Promise<Recovered> {
   const { log, fileBytes } = options;
   let filesLeft = 0;
@@ -131,7 +132,7 @@ async function endOfLast(
   let end = range.from;
   let group = groupBefore;
   let gapAt: number | undefined;
-  /** First failure in the newest group seen so far. */
+  /** The first failure in the newest group so far. */
   let failedAt: number | undefined;
   for await (const entry of walkLog(file.file, range, options.seed)) {
     checkNotAborted(options);
@@ -142,22 +143,22 @@ async function endOfLast(
     const { head, offset } = entry;
     if (head.group > group) {
       failedAt = undefined;
-      // What the gap swallowed is of this group only when this is not its first record.
+      // The gap belongs to this group unless this is the group's first record.
       if (gapAt !== undefined && head.ordinal > 0) failedAt = gapAt;
       group = head.group;
     } else if (gapAt !== undefined) failedAt ??= gapAt;
     gapAt = undefined;
     const { meta, body } = partsOf(entry);
     end = offset + head.length;
-    // Also when only its padding is missing: the next record would begin where no walk looks for one.
+    // Missing padding counts too: the next record would start at an unaligned offset.
     if (meta === undefined || body === undefined || end > range.end) failedAt ??= offset;
   }
   return failedAt ?? end;
 }
 
 /**
- * Earlier versions sealed a file with zeroes at its end when the disk was full while they were written ahead. A record cannot have been there: something of it
- * would be left.
+ * Earlier versions could seal a file with trailing zeroes if the disk filled during a zero-fill.
+ * Such a gap held no record, which would have left some nonzero bytes.
  */
 async function isZero(
   { file }: LogFile,
@@ -172,13 +173,13 @@ async function isZero(
 }
 
 const batchRecords = 1000;
-/** Of log. It bounds the memory of a batch, and the work that a stop loses. */
+/** Log bytes per batch. Bounds its memory, and the work that an interruption loses. */
 const batchBytes = 4 * 1024 * 1024;
 
 interface ReplayRange {
   readonly from: number;
   readonly end: number;
-  /** The last one before it. */
+  /** The last group before the range. */
   readonly group: number;
   readonly onOffset: (offset: number) => void;
 }
@@ -221,7 +222,7 @@ async function replayFile(
     const end = offset + head.length;
     if (batch.length >= batchRecords || end - applied >= batchBytes) await apply(end);
   }
-  // Also without a record, since compaction knows only the files that are in the ledger.
+  // Even without a record, since compaction sees only the files in the ledger.
   if (range.end > applied) await apply(range.end);
   return { records, lastGroup };
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { MemoryDisk, seededRandom } from '#common';
 import { RefillMark } from './refill-mark.ts';
 
-test('a mark that was taken away does not come back with a power loss', async () => {
+test('a deleted refill marker does not reappear after a power loss', async () => {
   const disk = new MemoryDisk();
   await disk.makeDirectory('/device');
   const mark = await RefillMark.open(disk, '/device', true);

@@ -1,4 +1,6 @@
-/** The marker file of a replaced device. It is written before `device.json` and deleted when the refill is complete. */
+/**
+ * The refill marker of a replaced device: written before `device.json`, deleted after the refill.
+ */
 import { type Clock, type Disk, joinPath, readWhole, replaceWhole } from '#common';
 import type { RowWrite } from '#wire';
 import { refilling } from '../failures.ts';
@@ -6,7 +8,7 @@ import { refilling } from '../failures.ts';
 const fileName = 'refilling';
 const text = 'This device has lost data. It serves no reads until it is refilled.\n';
 const inheritedText = 'This store is refilled with its device.\n';
-/** Longer than any write waits for its answer, and far shorter than tombstones are kept. */
+/** Longer than any write's timeout, and far shorter than the retention of tombstones. */
 const lateUs = 3_600_000_000;
 
 export class RefillMark {
@@ -22,7 +24,7 @@ export class RefillMark {
     this.active = active;
   }
 
-  /** `replaced`: an empty folder stands in the place of one that was filled. */
+  /** `replaced`: an empty folder replaces a device that was in use. */
   static async open(disk: Disk, folder: string, replaced: boolean): Promise<RefillMark> {
     const path = joinPath(folder, fileName);
     const isNew = !(await disk.exists(joinPath(folder, 'device.json')));
@@ -32,7 +34,7 @@ export class RefillMark {
     return new RefillMark(disk, folder, await disk.exists(path));
   }
 
-  /** The device found out that it has forgotten something. */
+  /** Call when the device has detected lost data. */
   async begin(): Promise<void> {
     await replaceWhole(this.disk, this.path, Buffer.from(text));
     this.active = true;
@@ -44,12 +46,12 @@ export class RefillMark {
     this.active = true;
   }
 
-  /** For questions whose answer may have been forgotten. */
+  /** Rejects a request whose result could depend on lost data. */
   check(): void {
     if (this.active) throw refilling();
   }
 
-  /** Nor does it know which tombstones were forgotten: a write that comes late may be older than one of them, and repair would spread it. */
+  /** The purge fence is lost too, so a late write could resurrect a purged row through repair. */
   checkWrite({ copied, version }: RowWrite, clock: Clock): void {
     if (this.active && copied !== true && version.timeUs < clock.nowUs() - lateUs)
       throw refilling();
@@ -58,13 +60,16 @@ export class RefillMark {
   async end(): Promise<void> {
     if (!this.active) return;
     await this.disk.remove(this.path);
-    // Come back with a power loss, it would make one more device that cannot say what it holds.
+    // A marker that reappeared after a power loss would take another replica out of read quorums.
     await this.disk.syncDirectory(this.folder);
     this.active = false;
   }
 }
 
-/** An operator accepts a loss by deleting the device's marker. That covers the markers which its stores inherited, but no store's own. */
+/**
+ * An operator accepts a loss by deleting the device's marker. That also clears the markers that its
+ * stores inherited, but not a store's own.
+ */
 export async function dropInheritedMark(
   disk: Disk,
   folders: { readonly store: string; readonly device: string },

@@ -24,7 +24,7 @@ function open(disk: MemoryDisk, index: MemoryIndex, replaced: boolean): Promise<
 
 const refused = { kind: 'busy', code: 'device-refilling' };
 
-test('an empty device in the place of one that was in use takes writes and answers no reader, until it is refilled', async () => {
+test('a replacement device accepts writes and serves no reads until it is refilled', async () => {
   const disk = new MemoryDisk();
   const index = new MemoryIndex();
   const first = await open(disk, index, true);
@@ -33,7 +33,7 @@ test('an empty device in the place of one that was in use takes writes and answe
   const taken = await first.acceptRow({ ...write, bytes: 0, body: empty });
   expect(taken).toEqual({ outcome: 'ok', previous: undefined, refilling: true });
   await first.close();
-  // The mark outlives a restart, and is not made again once it went.
+  // The marker survives a restart, and is not recreated once it is deleted.
   const device = await open(disk, index, true);
   expect((await device.status()).refilling).toBe(true);
   await expect(device.readRow(key, { body: false })).rejects.toMatchObject(refused);
@@ -60,7 +60,7 @@ test('an empty device in the place of one that was in use takes writes and answe
   await after.close();
 });
 
-test('while it is refilled it refuses a write that was on its way for hours, and takes copies of any age', async () => {
+test('during a refill, a write delayed by hours is rejected, and copies of any age are accepted', async () => {
   const device = await open(new MemoryDisk(), new MemoryIndex(), true);
   const version = { timeUs: systemClock.nowUs() - 2 * 3_600_000_000, coordinator: 1 };
   const write = { key, version, deleted: false, meta: empty, bytes: 0, body: empty };
@@ -71,7 +71,7 @@ test('while it is refilled it refuses a write that was on its way for hours, and
   await device.close();
 });
 
-test('an empty device that never was in use is simply new', async () => {
+test('a new device that replaces none needs no refill', async () => {
   const device = await open(new MemoryDisk(), new MemoryIndex(), false);
   expect(await device.readRow(key, { body: false })).toBeUndefined();
   await device.close();

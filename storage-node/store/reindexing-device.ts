@@ -1,11 +1,13 @@
 /**
- * A device that rebuilds a damaged index online:
+ * Rebuilds a damaged index online.
  *
- * 1. It closes, and requests fail as `busy` device-reindexing.
- * 2. The index is deleted and the device reopens, which replays the whole log. After a failure or a restart the replay continues.
+ * 1. The store closes, and requests fail as `busy` device-reindexing.
+ * 2. The index is deleted and the store reopens, which replays the whole log. The replay resumes
+ *    after a failure or a restart.
  * 3. `status` keeps reporting the damage and its time.
  *
- * A device that lost files closes and rejects all requests, including reads: a copy in a deleted file must not count as a replica.
+ * A store that lost files closes and rejects all requests, including reads: a copy in a deleted
+ * file must not count as a replica.
  */
 import { type Clock, Failure, isFailure, type Logger } from '#common';
 import type { DeviceService, DeviceStatus } from '#wire';
@@ -13,9 +15,9 @@ import type { DeviceStore, DiskDevice } from './device-store.ts';
 import type { DeviceIdentity } from './identity.ts';
 import type { ReplayProgress } from './recovery.ts';
 
-/** For an opening that may take hours. */
+/** Progress and cancellation of a log replay, which may take hours. */
 export interface OpeningWatch {
-  /** Ends the replay of the log, which the next opening continues. */
+  /** Stops the replay. The next open resumes it. */
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((progress: ReplayProgress) => void) | undefined;
 }
@@ -25,13 +27,12 @@ export function percentOf({ doneBytes, totalBytes }: ReplayProgress): number {
 }
 
 export interface ReindexingParts {
-  /** `wipesIndex`: throw the index away first. */
   readonly open: (wipesIndex: boolean, watch: OpeningWatch) => Promise<DiskDevice>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** One that is damaged again and again must not keep the device from its work. */
+/** The minimum interval between rebuilds, so that recurring damage cannot stop all service. */
 const betweenMs = 60_000;
 const retryMs = 1000;
 
@@ -59,7 +60,7 @@ export class ReindexingDevice implements DeviceStore {
     this.lastStatus = opened.statusNow();
   }
 
-  /** To be told of everything in the index that cannot be right. */
+  /** Starts a rebuild, unless one is running. */
   damaged(reason: string): void {
     if (this.stop.signal.aborted || this.rebuilding !== undefined) return;
     this.parts.logger.error({ reason }, 'the index is damaged; rebuilding it from the log');
@@ -74,7 +75,7 @@ export class ReindexingDevice implements DeviceStore {
       });
   }
 
-  /** Takes the device out of service. `record` notes on the disk what the next start must know. */
+  /** Takes the store out of service. `record` persists the loss for the next start. */
   lost(loss: Failure, record: (identity: DeviceIdentity) => Promise<void>): void {
     const { now } = this;
     if (now === undefined || this.stop.signal.aborted) return;
@@ -123,7 +124,7 @@ export class ReindexingDevice implements DeviceStore {
     logger.info({}, 'the index was rebuilt');
   }
 
-  /** What was under way when the device was closed is told why. */
+  /** Requests in flight when the store closed fail with the reason for the closure. */
   private forward<T>(work: (device: DiskDevice) => Promise<T>): Promise<T> {
     const device = this.now;
     if (device === undefined) return Promise.reject(this.loss ?? reindexing());

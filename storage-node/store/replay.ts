@@ -1,4 +1,4 @@
-/** Turns a record that was found in the log into the change that it made, or into none when a newer one is known. */
+/** Converts replayed log records into their effects. A superseded record has none. */
 
 import { compareVersions } from '#wire';
 import { blobKeyText, fenceKey } from '../index/keys.ts';
@@ -25,7 +25,7 @@ export interface ReplayParts {
 
 export interface FoundRecord {
   readonly head: RecordHead;
-  /** Undefined when its checksum does not hold. */
+  /** Undefined if it fails its checksum. */
   readonly meta: Buffer | undefined;
   readonly bodyIsGood: boolean;
 }
@@ -37,7 +37,7 @@ const blobTypes: ReadonlySet<number> = new Set([
   recordTypes.blobDelete,
 ]);
 
-/** In the order of the log. */
+/** In log order. */
 export async function effectsOf(
   parts: ReplayParts,
   records: readonly FoundRecord[],
@@ -94,7 +94,7 @@ function acceptOf(registers: Registers, record: FoundRecord): Effect | undefined
   const row = rowStateOf(record);
   if (current !== undefined) {
     const order = compareVersions(row.version, current.version);
-    // Of two copies of one version the later is the one that compaction or a repair left, unless it went bad.
+    // Of two copies of one version, the later (from compaction or repair) wins unless corrupt.
     if (order < 0 || (order === 0 && row.lost && !current.lost)) return undefined;
   }
   const overtaken = promise !== undefined && compareVersions(row.version, promise.ballot) >= 0;

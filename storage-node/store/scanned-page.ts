@@ -1,19 +1,19 @@
-/** The rows of one scan, decoded as the index hands them over, up to what a page may hold. */
+/** Decodes the index entries of one scan into a page of rows, up to the page's limits. */
 import type { Row } from '#wire';
 import { scanBytesMax } from '../checks.ts';
 import type { IndexEntry } from '../index/index-store.ts';
 import { RowEntries, sumOfKey } from './rows/row-entry.ts';
 import type { RowState } from './rows/row-state.ts';
 
-/** Few, because who keeps one of the rows keeps the bytes of all. */
+/** Small, because retaining one row retains the buffer of its whole group. */
 const decodedAtOnce = 256;
 
-/** Finds a row that its entry does not hold: a meta in the log, or an entry that is bad (undefined). */
+/** Loads a row whose metadata is in the log. `row` is undefined for a corrupt entry. */
 export type RowBehind = (sort: string, row: RowState | undefined) => Promise<Row>;
 
 export class ScannedPage {
   readonly rows: Row[] = [];
-  /** There was more than fits. */
+  /** More rows exist than fit in the page. */
   full = false;
   private readonly limit: number;
   private readonly prefixLength: number;
@@ -59,12 +59,12 @@ export class ScannedPage {
     const read = row.then((loaded) => {
       this.rows[at] = loaded;
     });
-    // Its failure is met in `complete`, unless the scan has failed by then.
+    // Awaited in `complete`, unless the scan fails first.
     read.catch(() => {});
     this.reads.push(read);
   }
 
-  /** Until this resolves, `rows` lacks those whose meta is in the log. */
+  /** Until this resolves, `rows` has holes for the rows whose metadata is in the log. */
   async complete(): Promise<void> {
     await Promise.all(this.reads);
   }

@@ -1,14 +1,14 @@
 /**
- * Reads what is stored, past every cache, and checks it:
+ * Verifies all stored data, bypassing every cache. A pass reads:
  *
- * 1. the files of the log from front to back, in large pieces: each record has checksums of its own;
- * 2. blobs with files of their own, in the order of the index;
- * 3. where something in the log was bad, all that the index has near it. Content that is bad is quarantined, as if a reader had come upon it; what is bad around it is
- *    rewritten.
+ * 1. the log files, sequentially, since each record has its own checksums;
+ * 2. the blob files, in index order;
+ * 3. the indexed records near any damage in the log. Corrupt content is quarantined, and corrupt
+ *    headers are rewritten.
  *
- * A sector that cannot be read counts as bad, as long as the disk reads others. It must not stop the pass.
- *
- * The cursor is a place in the log, or the name of the last entry that was checked. Log files that were begun during a pass are left to the next one.
+ * An unreadable sector counts as damage and does not stop the pass, as long as the disk reads
+ * others. The cursor is a log position or the last index key. Log files created during a pass are
+ * left to the next.
  */
 import { alignedPool, directBlockBytes, giveBack, isFailure, type Logger } from '#common';
 import { blobReadBytesMax, emptySurvey, type SurveyReply } from '#wire';
@@ -45,17 +45,17 @@ export interface ScrubParts {
   readonly heads: RecordHeads;
   readonly slots: Slots;
   readonly logger: Logger;
-  /** Repair can replace what cannot be read. The only replica is never given up, since a later read may succeed. */
+  /** Without peers, unreadable data is not quarantined, since a later read may succeed. */
   readonly hasPeers: boolean;
   readonly onIndexDamage: () => void;
-  /** Part of the file cannot be read, and nothing lives there. */
+  /** Called for a file whose damage affects no live record. */
   readonly onDeadDamage: (file: number) => void;
 }
 
 const entriesMax = 500;
-/** The log; then blobs, rows, fences, promises, by the first letter of their names in the index. */
+/** The log, and then the index prefixes of blobs, rows, fences and promises. */
 const sections = 'lbrep';
-/** Requests wait while a piece of the log is checked. */
+/** Requests wait while a piece of the log is verified. */
 const pieceBytes = 256 * 1024;
 
 interface Checked {
@@ -70,7 +70,7 @@ export class Scrub {
   private readonly suspects: Suspects;
   /** The last log file of this pass. */
   private lastFile: number | undefined;
-  /** Follows what a step gets through, so that large blobs do not cost a full page of entries each. */
+  /** Adapts to a step's progress, so that large blobs do not each cost a full page of entries. */
   private pageEntries = entriesMax;
 
   constructor(parts: ScrubParts) {
@@ -106,21 +106,21 @@ export class Scrub {
       passed += 1;
     }
     this.pageEntries = passed === 0 ? entriesMax : Math.min(entriesMax, 2 * passed);
-    // The letter alone comes before every name that begins with it.
+    // The prefix alone sorts before every key that starts with it.
     const next = last ?? (sections.charAt(at + 1) || undefined);
     if (next === undefined)
       for (const file of await this.suspects.settle()) this.parts.onDeadDamage(file);
     return { ...emptySurvey, next, records, bytes, bad };
   }
 
-  /** What it finds bad is counted when the index has said whether it lives. */
+  /** Damage is only recorded here. It is counted once the index shows that it is live. */
   private async readLog(from: LogPosition, bytesMax: number): Promise<SurveyReply> {
     const { log, ledger, seed } = this.parts;
     this.lastFile ??= log.lastNumber;
     const number = log.next(from.file);
     const file = number === undefined || number > this.lastFile ? undefined : log.pin(number);
     if (number === undefined || file === undefined) return { ...emptySurvey, next: 'b' };
-    // A saved cursor may be that of the disk which this one has replaced.
+    // A saved cursor may belong to the disk that this one has replaced.
     const isResumed = number === from.file && from.offset <= log.endOf(number);
     const start = Math.max(logHeaderBytes, isResumed ? from.offset : 0);
     const isDead = (offset: number) => ledger.dead.has(number, offset);
@@ -135,7 +135,7 @@ export class Scrub {
     try {
       for await (const entry of walkLog(file.file, range, seed)) {
         const length = entry.kind === 'gap' ? entry.length : entry.head.length;
-        // The header of a dead record matters too: an index rebuild must be able to identify it.
+        // A dead record's header matters too: an index rebuild must be able to identify it.
         if (entry.kind === 'gap' || (!isDead(entry.offset) && !isGood(entry)))
           await this.suspects.add({ file: number, offset: entry.offset }, length);
         records += 1;
@@ -145,7 +145,7 @@ export class Scrub {
       }
     } catch (error) {
       await this.checkIsLocal(error);
-      // The failed read began before this place.
+      // The failed read started before this offset.
       const until = wholeBlocks(start + bytesMax + pieceBytes);
       await this.suspects.add({ file: number, offset: end }, until - end);
       const next = until < range.end ? `l${number}/${until}` : `l${number + 1}`;
@@ -158,7 +158,7 @@ export class Scrub {
     return { ...emptySurvey, next: `l${number + 1}`, records, bytes };
   }
 
-  /** Throws unless it is an I/O error of a disk that can read its newest log file. */
+  /** Rethrows, unless it is an I/O error on a disk that can still read its newest log file. */
   private async checkIsLocal(error: unknown): Promise<void> {
     const { log, logger } = this.parts;
     if (!isFailure(error) || error.code !== 'disk-error') throw error;
@@ -174,7 +174,7 @@ export class Scrub {
     logger.error({ err: error }, 'the scrub met a sector that cannot be read');
   }
 
-  /** For content that could not be read a moment ago, or by the pass over the log. */
+  /** Verifies suspect content again, and quarantines it if it is unreadable. */
   private async recheck(
     verify: () => Promise<boolean>,
     quarantine: (() => Promise<void>) | undefined,
@@ -246,7 +246,7 @@ export class Scrub {
     return { bytes: blob.length, good };
   }
 
-  /** One read of the file. What is wrong, and whether the blob still exists, is left to `isWhole`. */
+  /** Reads the file once. `isWhole` determines what is wrong and whether the blob still exists. */
   private async passesQuickCheck(
     name: string,
     { slot, length, table }: BlobState,
@@ -269,14 +269,14 @@ export class Scrub {
         );
       return await this.parts.blobs.verifyHeads(key, blob);
     } catch (error) {
-      // Deleted meanwhile is as good as checked.
+      // A blob that was deleted meanwhile passes.
       if (!isFailure(error, 'corrupt') && !isFailure(error, 'missing')) throw error;
       return isFailure(error, 'missing');
     }
   }
 }
 
-/** `l`, the file's number, and a slash with the place where the last record ended, if it was not the file's last. */
+/** Parses a log cursor: `l`, the file number, and optionally `/` and the next offset. */
 function positionOf(cursor: string | undefined): LogPosition {
   const [, file = '0', offset = '0'] = /^l(\d+)(?:\/(\d+))?$/.exec(cursor ?? '') ?? [];
   return { file: Number(file), offset: Number(offset) };

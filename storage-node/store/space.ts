@@ -1,4 +1,4 @@
-/** Decides synchronously whether the device accepts a write, from free space that is polled and estimated in between. Deletions may use the reserve. */
+/** Admission control for writes, from free space that is polled and estimated in between. */
 import { assert, type Clock, type Disk, type DiskSpace, type Failure, isFailure } from '#common';
 import type { DeviceState } from '#wire';
 import { refusalOf } from '../failures.ts';
@@ -12,21 +12,21 @@ export interface SpaceOptions {
 }
 
 const freshMs = 1000;
-/** Other stores and devices may fill the same file system, so each asks it again when it has used this share of the free space. */
+/** Other stores may fill the same file system, so each polls after using this share of it. */
 const unpolledShare = 1 / 256;
 const unpolledBytesMin = 1024 * 1024;
-/** Of the disk: as long as so much is free, nothing is done for the sake of space. */
+/** Above this fraction of free disk space, compaction is under no pressure. */
 const plentyShare = 1 / 16;
 
-/** After so long, a poll of the free space overrules a write that found none. */
+/** After this long, a poll of the free space overrides an earlier rejection as full. */
 const refusalRememberedMs = 10_000;
 
 export class Space {
   private readonly options: SpaceOptions;
   private known: DiskSpace = { totalBytes: 0, freeBytes: 0 };
-  /** Written since the disk was last asked. */
+  /** Bytes written since the last poll. */
   private chargedBytes = 0;
-  /** Admitted and not written yet. */
+  /** Bytes admitted but not yet written. */
   private heldBytes = 0;
   private knownAtMs = 0;
   private polling: Promise<void> | undefined;
@@ -41,7 +41,7 @@ export class Space {
     return this.known.totalBytes;
   }
 
-  /** What clients may still fill. */
+  /** The space available to clients, without the reserve. */
   get freeBytes(): number {
     return Math.max(0, this.leftBytes - this.options.reserveBytes);
   }
@@ -53,7 +53,7 @@ export class Space {
   get state(): DeviceState {
     if (this.closed) return 'closed';
     const { trouble } = this;
-    // Repair sends nothing to a full device, so no write may come to show that there is space again.
+    // Repair sends nothing to a full device, so no write may come to clear this state.
     const isOutdated =
       trouble?.state === 'full' && this.knownAtMs - trouble.atMs > refusalRememberedMs;
     if (trouble !== undefined && !isOutdated) return trouble.state;
@@ -70,12 +70,12 @@ export class Space {
     this.chargedBytes += bytes;
   }
 
-  /** Counts a write from its admission on, so that concurrent ones cannot all be promised the same space. */
+  /** Reserves space from admission on, so that concurrent writes cannot overcommit it. */
   hold(bytes: number): void {
     this.heldBytes += bytes;
   }
 
-  /** The write that was held has ended. */
+  /** Converts a hold into a charge, when its write has ended. */
   release(bytes: number): void {
     // Invariant: every release matches an earlier hold.
     assert(bytes <= this.heldBytes, 'only held space is released');
@@ -83,7 +83,7 @@ export class Space {
     this.charge(bytes);
   }
 
-  /** True when a write may go ahead without asking the disk first. */
+  /** True if a write may proceed without polling the disk first. */
   isOpen(bytes: number): boolean {
     const age = this.options.clock.monotonicMs() - this.knownAtMs;
     const unpolledBytesMax = Math.max(unpolledBytesMin, this.known.freeBytes * unpolledShare);
@@ -91,7 +91,9 @@ export class Space {
     return !this.closed && this.trouble === undefined && this.freeBytes > bytes;
   }
 
-  /** Asks the disk, then refuses when there is really no space. After trouble, one try in a while is let through. */
+  /**
+   * Polls the disk, and throws if the write does not fit. After a fault, probes pass each second.
+   */
   async ensureOpen(bytes: number, writeClass: WriteClass, holdBytes = 0): Promise<void> {
     if (this.closed) throw refusalOf('closed');
     await this.refresh();
@@ -107,16 +109,16 @@ export class Space {
     const { trouble } = this;
     if (trouble === undefined) return;
     if (trouble.state === 'full') {
-      // Space came back, or there may be enough of it for what makes more.
+      // Space has returned, or the write's class may use the reserve.
       if (this.freeBytes > bytes) this.trouble = undefined;
       if (this.trouble === undefined || fits) return;
     }
-    // Now and then one is let through to see whether the disk takes writes again.
+    // After `freshMs`, a write is admitted to probe whether the disk has recovered.
     const { clock } = this.options;
     if (clock.monotonicMs() - trouble.atMs < freshMs) throw refusalOf(trouble.state);
   }
 
-  /** What became of a write: failures of the disk put the device out of service until one succeeds. */
+  /** Records a write's outcome. A disk failure rejects writes until a probe succeeds. */
   note(failure: Failure | undefined): void {
     if (failure === undefined) {
       this.trouble = undefined;
@@ -132,7 +134,7 @@ export class Space {
 
   private pollSoon(): void {
     if (this.polling !== undefined) return;
-    // The next write that needs to know asks again and is told of the failure.
+    // The next write that depends on the result polls again and receives the failure.
     this.refresh().catch(() => {});
   }
 
@@ -158,7 +160,7 @@ function troubleOf(failure: Failure): 'full' | 'read-only' | 'failed' | undefine
   return isFailure(failure, 'unreachable') || isFailure(failure, 'bug') ? 'failed' : undefined;
 }
 
-/** Failures of the disk as a device's callers know them. */
+/** Translates disk failures into the device failures that callers expect. */
 export function asDeviceFailure(error: unknown): unknown {
   if (!isFailure(error)) return error;
   if (error.code === 'disk-full') return refusalOf('full');

@@ -1,4 +1,7 @@
-/** Answers surveys from the index, in pages so that they do not block requests. Digests cost one index entry per partition key and blob. */
+/**
+ * Answers the replicator's queries from the index, in pages so that they do not block requests.
+ * Digests cost one index entry per partition key and blob.
+ */
 
 import { afterPrefix, type Gate } from '#common';
 import {
@@ -41,7 +44,7 @@ export interface SurveyParts {
   readonly feed: DeviceFeed;
   readonly forgetting: Forgetting;
   readonly onIndexDamage: () => void;
-  /** The device answers readers from now on. */
+  /** Ends the refill, after which the store serves reads. */
   readonly refilled: () => Promise<void>;
 }
 
@@ -49,7 +52,7 @@ interface Range {
   readonly from: string;
   readonly afterFrom?: boolean;
   readonly until: string;
-  /** Entries read at a time. */
+  /** Entries per page. */
   readonly limit?: number;
 }
 
@@ -60,10 +63,10 @@ interface RowsRange {
 }
 
 const pageEntries = 2000;
-/** Of rows that come with their content a few fill a page. */
+/** Fewer entries per page when rows include their content. */
 const contentEntries = 200;
 
-/** A short answer reads no more entries than it holds. */
+/** A small query reads no more entries than it returns. */
 const pageFor = (limit: number): number => Math.max(1, Math.min(limit, pageEntries));
 
 export class Surveys {
@@ -204,7 +207,7 @@ export class Surveys {
     };
   }
 
-  /** `take` ends it with false. */
+  /** Stops when `take` returns false. */
   private async eachRow(
     { of: { table, partition, hash }, after, entries: limit }: RowsRange,
     take: (row: ListedRow) => boolean,
@@ -218,7 +221,7 @@ export class Surveys {
       return entries.every(([name], at) => {
         const sort = name.slice(prefix.length);
         const state = values.state(at, sumOfKey(sort, prefixSum));
-        // An entry that is bad is as good as not there: the others' copies will be offered.
+        // A corrupt entry is omitted, so that the replicator sends another replica's copy.
         if (state === undefined) this.parts.onIndexDamage();
         return state === undefined || take({ sort, state });
       });

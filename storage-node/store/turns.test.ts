@@ -18,9 +18,9 @@ test('devices of a process take turns, and wait only seconds for one that hangs'
   const all = [work('a', 10), work('b', 20), work('hung', 60_000), work('c', 10), work('d', 5)];
   await clock.advance(6_000);
   expect(seen).toEqual([
-    // Nobody else works while it rests, but its caller has what it asked for.
+    // No other work runs during its pause, but its caller already has the result.
     ...['a from 0', 'a until 10', 'b from 40', 'b until 60', 'hung from 120'],
-    // Who has waited too long waits for nobody.
+    // After the maximum wait, each starts regardless of the others.
     ...['c from 5000', 'd from 5000', 'd until 5005', 'c until 5010'],
   ]);
   await clock.advance(60_000);
@@ -28,7 +28,7 @@ test('devices of a process take turns, and wait only seconds for one that hangs'
   expect(turnsOf(createMetrics())).not.toBe(turnsOf(metrics));
 });
 
-test('whoever is to stop waits and rests no longer', async () => {
+test('an aborted turn neither waits nor pauses', async () => {
   const clock = new VirtualClock();
   const turns = turnsOf(createMetrics());
   const stop = new AbortController();
@@ -41,7 +41,7 @@ test('whoever is to stop waits and rests no longer', async () => {
   expect(await second).toBe(60);
 });
 
-test('it is known whether clients were served since the last turn', async () => {
+test('client load since the last turn is detected', async () => {
   const clock = new VirtualClock();
   const turns = turnsOf(createMetrics());
   const { signal } = new AbortController();

@@ -1,34 +1,34 @@
 /**
- * Serializes the background work of the stores that a thread has on one disk. A turn includes the pause after its work, which the caller does not await.
- * Disks work side by side, and share only the thread's time.
+ * Serializes the background work of a thread's stores on one disk. A turn includes the pause after
+ * its work, which the caller does not await. Different disks share only the thread's time.
  */
 import { type Clock, isFailure, type Metrics } from '#common';
 
 export interface Turn<T> {
   readonly clock: Clock;
-  /** Milliseconds of rest per millisecond of work; none after a failure. */
+  /** The pause as a multiple of the working time. A failed turn has none. */
   readonly restRatio: (result: T) => number;
-  /** Ends waiting and resting. */
+  /** Cancels the wait and the pause. */
   readonly signal: AbortSignal;
 }
 
-/** What the disks of a thread share. */
+/** The state that the disks of a thread share. */
 export interface ThreadTime {
-  /** The time in which the thread was not idle. */
+  /** The thread's cumulative busy time. */
   readonly busyMs: () => number;
   /** No turn starts earlier. */
   notBeforeMs: number;
 }
 
-/** A store that hangs does not keep the others from their turns for longer. */
+/** The longest that a hung store can delay the others. */
 const waitMsMax = 5_000;
 const restMsMax = 60_000;
 const threadMsMax = 10;
-/** From so many requests a second on, a process has better things to do. */
+/** Requests per second from which the stores count as under client load. */
 const servingRate = 100;
 
 export class Turns {
-  /** Whether clients were served between the last two turns. */
+  /** Whether there was client load between the last two turns. */
   isServing = false;
   private last: Promise<void> = Promise.resolve();
   private requests = 0;
@@ -39,7 +39,7 @@ export class Turns {
     this.thread = thread;
   }
 
-  /** To be told of each request of a client. */
+  /** Call for each client request. */
   served(): void {
     this.requests += 1;
   }
@@ -62,7 +62,7 @@ export class Turns {
       const result = await work();
       const [endedMs, restRatio] = [turn.clock.monotonicMs(), turn.restRatio(result)];
       restMs = (endedMs - startedMs) * restRatio;
-      // A long step has mostly waited for its disk, while the thread served others.
+      // A long step has mostly waited for its disk, while the thread served other requests.
       const workedMs = Math.min(thread.busyMs() - busyMs, threadMsMax);
       if (workedMs * restRatio > 0)
         thread.notBeforeMs = Math.max(thread.notBeforeMs, endedMs) + workedMs * restRatio;
@@ -101,7 +101,7 @@ async function rest(ms: number, { clock, signal }: Pick<Turn<never>, 'clock' | '
   }
 }
 
-// As with their gauges, what devices have in common goes by the metrics of their process.
+// Keyed by the metrics registry, which identifies a process, also in simulations.
 const ofProcess = new WeakMap<Metrics, Turns>();
 
 /** For stores whose disk is not known. */

@@ -1,4 +1,4 @@
-/** One life of a device: random operations until its world crashes or it is closed. */
+/** Runs random operations on a device until it crashes or is closed. */
 import { expect } from 'vitest';
 import { isFailure, type Random } from '#common';
 import type { DeviceWorld } from './device-world.ts';
@@ -8,7 +8,7 @@ interface Life {
   readonly world: DeviceWorld;
   readonly model: Model;
   readonly random: Random;
-  /** At times. */
+  /** The disk intermittently refuses direct I/O. */
   readonly refusesDirect: boolean;
 }
 
@@ -22,7 +22,7 @@ export async function actUntilCrash(
     for (const result of await Promise.allSettled(acts)) {
       if (result.status === 'rejected' && world.left === undefined) throw result.reason;
     }
-    // Checkpoints and compaction go on beside it.
+    // Lets checkpoints and compaction run concurrently.
     if (random.below(4) === 0) await world.clock.advance(settings.upkeepIdleMs);
     if (random.below(40) === 0) await device.close().catch(expectNoBug);
     if ((await device.status().catch(expectNoBug))?.state === 'closed') break;

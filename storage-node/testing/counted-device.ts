@@ -1,4 +1,4 @@
-/** A device in memory with many small files, whose calls to the disk are counted. */
+/** A store on a simulated disk with many small files, whose disk calls are counted. */
 import {
   createMetrics,
   Failure,
@@ -13,7 +13,7 @@ import type { DeviceStore } from '../store/device-store.ts';
 import { type OpenDeviceOptions, openDevice } from '../store/open-device.ts';
 import { settings } from './history.ts';
 
-/** One such blob fills a log file; the other gets a file of its own. */
+/** Blob sizes: the first fills a log file, and the second gets its own file. */
 export const [inLogBytes, inFileBytes] = [3000, 4096];
 
 export const countedSettings = {
@@ -36,7 +36,7 @@ export class CountedDevice {
   readonly clock = new VirtualClock();
   readonly disk: MemoryDisk;
   readonly index: MemoryIndex;
-  /** The paths that were given to each call. */
+  /** The paths passed to each kind of call. */
   readonly calls = { open: [] as string[], read: [] as string[], list: [] as string[] };
   openFiles = 0;
   /** Reads of these files fail. */
@@ -91,7 +91,7 @@ export class CountedDevice {
     for (const paths of Object.values(this.calls)) paths.length = 0;
   }
 
-  /** What `kill -9` leaves. */
+  /** The state after `kill -9`. */
   async killed(): Promise<CountedDevice> {
     const index = new MemoryIndex();
     const { entries } = await this.index.scan({ from: '', until: '\u007f', limit: 1e9 });
@@ -104,7 +104,7 @@ export async function putBlobs(device: DeviceStore, numbers: Iterable<number>, b
   for (const at of numbers) await device.putBlob(keyOf(at), [contentOf(at, bytes)], {});
 }
 
-/** Those of the blobs that do not read as they were written. */
+/** Returns the blobs that do not read back as written. */
 export async function wrongBlobs(device: DeviceStore, numbers: Iterable<number>, bytes: number) {
   const wrong: number[] = [];
   for (const at of numbers)

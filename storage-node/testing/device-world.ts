@@ -1,4 +1,4 @@
-/** A device's surroundings, which lose power at any call, or trouble it for a while. */
+/** A simulated disk and index that can lose power at any call, or fail temporarily. */
 import { expect } from 'vitest';
 import {
   createMetrics,
@@ -22,7 +22,7 @@ import { openWithWorkers, type WorkersDevice, type WorkersOptions } from './open
 class FaultyIndex extends MemoryIndex {
   onApply: () => void = () => {};
   onGet: () => void = () => {};
-  /** So small that it is filled, saturated and filled again within a history. */
+  /** Small enough to be filled, saturated and rebuilt within one test. */
   override filterBytes = 64;
   private lookups = 0;
 
@@ -31,7 +31,7 @@ class FaultyIndex extends MemoryIndex {
     return super.get(key);
   }
 
-  /** Reads at once and answers after a varying time, so that batches and other lookups overtake it. */
+  /** Reads immediately but returns after a varying delay, so that other calls overtake it. */
   override async lookUp(keys: readonly string[]): Promise<(string | undefined)[]> {
     const values = await super.lookUp(keys);
     for (let turns = (++this.lookups * 7) % 41; turns > 0; turns--) await undefined;
@@ -47,12 +47,12 @@ class FaultyIndex extends MemoryIndex {
 interface Left {
   readonly disk: MemoryDisk;
   readonly index: FaultyIndex;
-  /** Of the stores after the first. */
+  /** The indexes of the stores after the first. */
   readonly more?: Map<number, FaultyIndex>;
 }
 
 export class DeviceWorld {
-  /** What the power loss or the kill left, once there was one. */
+  /** The state that survived the power loss or kill, if there was one. */
   left: Left | undefined;
   readonly clock = new VirtualClock();
   readonly disk: MemoryDisk;
@@ -69,7 +69,7 @@ export class DeviceWorld {
     return openDevice({ ...this.around(random), settings: { ...settings, ...more } });
   }
 
-  /** Messages between the workers overtake each other. */
+  /** Messages between the workers are reordered. */
   openWorkers(
     random: Random,
     count: number,
@@ -90,7 +90,7 @@ export class DeviceWorld {
     return index;
   }
 
-  /** Its index goes with it. */
+  /** Also deletes the store's index. */
   async loseStore(store: number): Promise<void> {
     this.more.delete(store);
     await loseFolder(this.disk, `/device/stores/${store}`);
@@ -107,12 +107,12 @@ export class DeviceWorld {
       metrics: createMetrics(),
       index: this.index,
       readCache: new ReadCache({ bytesMax: 2 ** 26, clock: this.clock, readBytesMin: 10_000 }),
-      // So that one that believes to have forgotten something answers no reader.
+      // Makes a store that detects lost data reject reads.
       hasPeers: true,
     } satisfies OpenDeviceOptions;
   }
 
-  /** The same folder for the next process. */
+  /** The same folder, as the next process finds it. */
   next(): DeviceWorld {
     const world = new DeviceWorld(
       this.left ?? { disk: this.disk, index: this.index, more: this.more },
@@ -121,27 +121,27 @@ export class DeviceWorld {
     return world;
   }
 
-  /** Closes the device, and has all that it counted recounted: nothing may change by that. */
+  /** Closes the device and recounts its statistics, which must not change. */
   async expectCountedRight(device: DeviceStore, random: Random): Promise<void> {
-    // Files that went before a power loss are struck out with the next write.
+    // Files removed before a power loss leave the ledger with the next write.
     await device.raiseFence({ scope: 'counted', epoch: 1 });
     await device.compactNow();
     await device.close();
     const counted = await this.counts();
     await this.index.apply(new Map([[formatKey, miscountedFormat]]));
-    // Nothing is compacted meanwhile.
+    // Disables compaction.
     const again = await this.open(random, { compactBelowFraction: -1 });
     expect(await this.counts()).toEqual(counted);
     await again.close();
   }
 
-  /** Aggregates, log files, promises and what is quarantined. */
+  /** The index entries of aggregates, log files, promises and quarantines. */
   private async counts(): Promise<readonly IndexEntry[]> {
     const { entries } = await this.index.scan({ from: 'a', until: 'r', limit: 1e6 });
     return entries.filter(([name]) => /^[afpq]/.test(name));
   }
 
-  /** At that call of disk or index the power goes off, or the process is killed. */
+  /** Cuts the power or kills the process at that disk or index call. */
   crashAfter(calls: number, random: Random): void {
     let count = 0;
     const tick = (): void => {
@@ -162,7 +162,7 @@ export class DeviceWorld {
     this.left = { disk: this.disk.crash(random), ...indexes };
   }
 
-  /** All that was written is there for the next process, and what was not synced still is not. */
+  /** Written data survives for the next process, but unsynced data stays unsynced. */
   kill(): void {
     this.left = { disk: this.disk.survivors(), ...this.indexesLeft((index) => index) };
   }
@@ -173,7 +173,7 @@ export class DeviceWorld {
     return { index: copy(this.index), more };
   }
 
-  /** Until it is calm again, the disk is about full, or does not sync the log, or one call in a few fails. */
+  /** Starts a fault: a nearly full disk, failing log syncs, or random I/O errors. */
   async trouble(random: Random): Promise<void> {
     const { disk, index } = this;
     const kind = random.below(4);
@@ -197,12 +197,12 @@ export class DeviceWorld {
     return totalBytes - freeBytes;
   }
 
-  /** The disk is full when it holds so much. */
+  /** Sets the disk's capacity. */
   fillAt(usedBytes: number): void {
     this.disk.faults.capacityBytes = usedBytes;
   }
 
-  /** Both ways of writing must be safe, and so must a change between them. */
+  /** Direct and buffered writes must both be safe, and so must a switch between them. */
   refuseDirectAtTimes(random: Random): void {
     this.disk.faults.refusesDirect = random.below(4) === 0;
   }
@@ -224,7 +224,7 @@ export class DeviceWorld {
     return this.index.wipe();
   }
 
-  /** After so many more reads the index answers none, as while it is opened again. */
+  /** After this many reads the index fails, as it does while it is reopened. */
   closeIndexAfter(reads: number): void {
     let left = reads;
     this.index.onGet = () => {

@@ -1,4 +1,4 @@
-/** A machine with a store on each of several simulated disks, which can hang, fail and slow down. */
+/** A machine with one store on each of several simulated disks that can hang, fail or slow down. */
 import {
   createMetrics,
   type Disk,
@@ -19,7 +19,7 @@ import type { DeviceStore } from '../store/device-store.ts';
 import { openDevice } from '../store/open-device.ts';
 import { settings } from './history.ts';
 
-/** The faults lie below the limit and the measurements, where the thread pool would be. */
+/** Faults are injected below the limit and the measurements, in place of the thread pool. */
 export class FaultyCalls extends DiskCalls {
   latencyMs = 0;
   isFailing = false;

@@ -1,6 +1,6 @@
 /**
- * Random operations on a device beside a plain model of what was acknowledged: that is there, what was cut short may be there whole, and nothing
- * else is.
+ * Checks random operations against a model: acknowledged writes survive, interrupted ones are
+ * complete or absent, and nothing else exists.
  */
 import { expect } from 'vitest';
 import { alignedPool, defaultsOf, giveBack, type Random, seededRandom } from '#common';
@@ -37,7 +37,7 @@ export type ModelledDevice = DeviceService & Pick<DeviceStore, 'compactNow' | 'c
 interface BlobModel {
   /** Content seed and length, or undefined for none. */
   acked: string | undefined;
-  /** What it may be as well, because an operation on it was cut short. */
+  /** Other allowed values, from interrupted operations. */
   maybe: (string | undefined)[];
   busy: boolean;
 }
@@ -50,7 +50,7 @@ export class Model {
   readonly blobs = new Map<BlobKey, BlobModel>();
   fence = 0;
 
-  /** The keys take turns with the slices. */
+  /** Keys are assigned to the slices round-robin. */
   constructor(slices: readonly number[] = [0]) {
     const sliceOf = (i: number) => slices[i % slices.length] ?? 0;
     this.keys = Array.from({ length: 12 }, (_, i) => ({
@@ -71,7 +71,7 @@ function contentOf(name: string): Buffer {
   return seededRandom(seed).bytes(length);
 }
 
-/** Writes are dated a little before it. */
+/** Writes get timestamps slightly before this. */
 let clockUs = 10;
 
 export async function act(device: ModelledDevice, model: Model, random: Random): Promise<void> {
@@ -109,7 +109,7 @@ async function accept(
       deleted ? 0 : random.below(3) * random.below(random.below(10) === 0 ? 32_768 : 3000),
     ),
   };
-  // No coordinator gives one version to two contents.
+  // A coordinator never uses one version for two values.
   if (model.issued.has(nameOf(key, version))) return;
   model.issued.set(nameOf(key, version), write);
   const outcome = await device.acceptRow(write);
@@ -169,7 +169,7 @@ function isNewer(a: Version, b: Version): boolean {
   return a.timeUs > b.timeUs || (a.timeUs === b.timeUs && a.coordinator > b.coordinator);
 }
 
-/** Reads everything; what it finds counts as acknowledged from then on. */
+/** Reads everything, and treats the results as acknowledged from then on. */
 export async function check(device: ModelledDevice, model: Model): Promise<void> {
   const twin = createMemoryDevice();
   for (const key of model.keys) {

@@ -13,7 +13,7 @@ import { type OpenDeviceOptions, openDevice } from '../store/open-device.ts';
 export interface WorkersOptions extends Omit<OpenDeviceOptions, 'index' | 'hasPeers'> {
   readonly threads: readonly ThreadCalls[];
   readonly hasPeers: boolean;
-  /** LevelDB where it returns nothing. */
+  /** Undefined selects LevelDB. */
   indexOf(store: number): IndexPlace | undefined;
 }
 
@@ -22,7 +22,7 @@ export interface WorkersDevice {
   readonly views: readonly DeviceService[];
   /** By store number. */
   readonly stores: ReadonlyMap<number, DeviceStore>;
-  /** Reads the stores without a message between threads, for checks of one instant. */
+  /** Reads the stores without messages between threads, for consistent checks. */
   readonly direct: DeviceService;
   readonly close: WholeDevice['close'];
 }
@@ -51,7 +51,7 @@ export async function openWithWorkers(options: WorkersOptions): Promise<WorkersD
   return { views: workers.map(({ devices }) => present(devices.get(0))), stores, direct, close };
 }
 
-/** Each call arrives at the worker that `choose` names. */
+/** Routes each call to the worker that `choose` returns. */
 export function throughAny<View extends DeviceService>(choose: () => View): View {
   return new Proxy(choose(), { get: (_, name) => Reflect.get(choose(), name) });
 }

@@ -1,4 +1,4 @@
-/** The messages between a store and its index process: one JSON array to a line, over a Unix socket. Both ends run the same program. */
+/** Messages between a store and its index process: one JSON array per line, over a Unix socket. */
 import type { Socket } from 'node:net';
 import type { Onread } from '#common/net';
 import type { IndexEntry, IndexRange } from '../index-store.ts';

@@ -1,4 +1,4 @@
-/** LevelDB in an index process, as a store sees it. The process takes the calls of one connection in their order. */
+/** The client of an index process, which starts the calls of one connection in order. */
 import { connect, type Socket } from 'node:net';
 import type { IndexRange, TakeEntries } from '../index-store.ts';
 import {
@@ -10,7 +10,7 @@ import {
 } from '../level-engine.ts';
 import { type Call, messageReader, type Reply, sendMessage, type Value } from './messages.ts';
 
-/** Returns the path of the socket of a running index process. */
+/** Returns the socket path of a running index process. */
 export type EnsureProcess = () => Promise<string>;
 
 interface Waiting {
@@ -99,7 +99,7 @@ class Connection {
 
   private receive(reply: Reply): void {
     const call = this.waiting.get(reply[0]);
-    // The rest of a scan whose taker has failed.
+    // The remaining pages of a scan whose `take` has thrown.
     if (call === undefined) return;
     try {
       if (reply[1] === 'page') {
@@ -120,7 +120,7 @@ class Connection {
     try {
       await this.call(['close']);
     } catch (error) {
-      // A process that has ended holds nothing open.
+      // A process that has exited holds nothing open.
       if (error !== this.ended) throw error;
     } finally {
       this.socket.destroy();

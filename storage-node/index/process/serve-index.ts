@@ -1,4 +1,4 @@
-/** In an index process: runs LevelDB for the store at the other end of a connection. */
+/** The index process's side of a connection: runs LevelDB for one store. */
 import type { Socket } from 'node:net';
 import type { Clock } from '#common/clock';
 import { receiveInto } from '#common/net';
@@ -8,15 +8,15 @@ import { type Call, messageReader, type Request, sendMessage } from './messages.
 
 /** A lookup that takes longer has probably waited for the disk. */
 const cachedMsMax = 2;
-/** After so many such lookups in a second, the next second's go through threads. */
+/** After this many slow lookups in a second, lookups use the thread pool for a second. */
 const slowLookupsMax = 4;
 const windowMs = 1000;
-/** Threads that share the keys of one lookup. */
+/** The number of threads that share the keys of one lookup. */
 const partsMax = 4;
 
 /**
- * Lookups on this thread are the cheapest, but a cold index needs several reads in the disk's queue at once, and must not delay
- * the other stores of the disk.
+ * Lookups on this thread are the cheapest, but a cold index needs several reads in the disk's queue
+ * at once, and must not delay the other stores of the disk.
  */
 export class LookupPolicy {
   private readonly clock: Clock;
@@ -52,14 +52,14 @@ async function inThreads(engine: LocalEngine, keys: readonly string[]): Promise<
 }
 
 export interface PinnedFolder {
-  /** Leads to the same folder whatever is mounted or linked in its place. */
+  /** Refers to the same folder even if its original path is remounted or replaced. */
   readonly path: string;
   release(): Promise<void>;
 }
 
 export interface ServeParts {
   readonly policy: LookupPolicy;
-  /** LevelDB works by path. When a hung disk wakes up after its replacement, it must not touch the new disk's index. */
+  /** LevelDB uses paths. A hung disk that resumes must not touch its replacement's index. */
   readonly pin: (path: string) => Promise<PinnedFolder>;
 }
 
@@ -106,7 +106,7 @@ export async function serveIndex(accepted: Socket, { policy, pin }: ServeParts):
     }
   };
   const socket: Socket = receiveInto(accepted, messageReader(answer));
-  // An error means that the store is gone, and is followed by `close`.
+  // An error means that the store has disconnected, and `close` follows.
   socket.on('error', () => {});
   await new Promise((resolve) => socket.once('close', resolve));
   await close();

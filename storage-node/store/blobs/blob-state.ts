@@ -1,4 +1,4 @@
-/** A blob as the store knows it, and its text in the index. */
+/** The state of a stored blob, and its encoding in the index. */
 import { crc32c } from '#common';
 import { blockBytes } from '../../blobs/block-sums.ts';
 import { append, begin, finish, numberAt } from '../../index/text-numbers.ts';
@@ -6,12 +6,12 @@ import { append, begin, finish, numberAt } from '../../index/text-numbers.ts';
 export interface BlobState {
   readonly length: number;
   readonly lost: boolean;
-  /** The file that holds it, or 0 when it is stored in its log record. */
+  /** The blob's file, or 0 if the blob is inline in its log record. */
   readonly slot: number;
   readonly recordLength: number;
-  /** From the record's start to the bytes of an inline blob. */
+  /** The offset of an inline blob's data within its record. */
   readonly bodyAt: number;
-  /** CRC32C of each block, four bytes little-endian. It is cached, so it should not pin a slab of Node's buffer pool. */
+  /** The blocks' CRC32Cs. It is cached, so it should not pin a slab of Node's buffer pool. */
   readonly table: Buffer;
   file: number;
   offset: number;
@@ -36,7 +36,7 @@ export function encodeBlobState(key: string, state: BlobState): string {
   return finish() + value;
 }
 
-/** Undefined when the entry's checksum does not hold. */
+/** Undefined if the entry fails its checksum. */
 export function decodeBlobState(key: string, text: string): BlobState | undefined {
   const value = text.slice(crcUnits);
   if (value.length < fixedUnits || numberAt(text, 0, crcUnits) !== crc32c(key + value))
@@ -57,17 +57,17 @@ export function decodeBlobState(key: string, text: string): BlobState | undefine
   };
 }
 
-/** The length alone, for listings. */
+/** Decodes only the length, for listings. */
 export function lengthOf(text: string): number {
   return numberAt(text, crcUnits, 4);
 }
 
-/** Whether the copy waits for repair, for digests. */
+/** Decodes only the quarantine flag, for digests. */
 export function isLostText(text: string): boolean {
   return numberAt(text, crcUnits + 4, 1) !== 0;
 }
 
-/** The meta of a blob's record: block size, length, slot, and the table. */
+/** The metadata of a blob's log record: block size, length, slot and checksum table. */
 export function encodeDescriptor(length: number, slot: number, table: Buffer): Buffer {
   const bytes = Buffer.allocUnsafe(16 + table.length);
   bytes.writeUInt32LE(blockBytes, 0);

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { DeviceWorld } from '../../testing/device-world.ts';
 
-// Whoever gives up on a slow device calls its writer off, and may use the bytes for something else once that has returned.
+// A caller aborts the writer of a slow device, and may reuse the chunks once that returns.
 test.each([100, 13_398, 300_000])(
-  'a blob of %i bytes that is called off at any moment of its commit is whole, or not there',
+  'a blob of %i bytes that is aborted at any point of its commit is complete or absent',
   async (length) => {
     const device = await new DeviceWorld().open(seededRandom(1));
     let stored = 0;

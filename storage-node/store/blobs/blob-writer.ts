@@ -1,4 +1,6 @@
-/** A blob being streamed in: gathered into large writes, one of them in flight while the next is gathered. */
+/**
+ * Writes a streamed blob with double buffering: one large write is in flight while the next fills.
+ */
 import { assert, type DiskFile, directBlockBytes } from '#common';
 import { type BlobKey, type BlobWriteOptions, type BlobWriter, blobBytesMax } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
@@ -8,7 +10,6 @@ import type { FreeSlot } from '../../blobs/slots.ts';
 import { badRequest } from '../../failures.ts';
 import type { BlobContent } from './blobs.ts';
 
-/** Where a streamed blob goes. */
 export interface BlobSink {
   takeSlot(length: number): Promise<FreeSlot>;
   returnSlot(slot: FreeSlot): Promise<void>;
@@ -29,7 +30,7 @@ export class StreamedBlob implements BlobWriter {
   private readonly how: StreamedOptions;
   private readonly sums: BlockSums;
   private gathered: Buffer[] = [];
-  /** What to call when the gathered chunks are written. */
+  /** Callbacks for when the buffered chunks are written. */
   private releases: (() => void)[] = [];
   private gatheredBytes = 0;
   private written = 0;
@@ -37,7 +38,7 @@ export class StreamedBlob implements BlobWriter {
   private inFlight: Promise<void> = Promise.resolve();
   private committing: Promise<void> | undefined;
   private state: 'open' | 'ended' = 'open';
-  /** Why a write behind the caller's back failed; whatever is asked next is told. */
+  /** The failure of a background write, which the next call throws. */
   private failure: unknown;
 
   constructor(sink: BlobSink, key: BlobKey, how: StreamedOptions) {
@@ -60,7 +61,7 @@ export class StreamedBlob implements BlobWriter {
     const { gatherBytes, ownFileBytesMin, options } = this.how;
     const small = Math.max(this.sums.length, options.lengthHint ?? 0) < ownFileBytesMin;
     if (small || this.gatheredBytes < gatherBytes) return;
-    // Waits for the write before, never for this one: the next chunks can be on their way meanwhile.
+    // Wait only for the previous write, so that the next chunks arrive during this one.
     await this.inFlight;
     this.checkOpen();
     this.inFlight = this.writeGathered();
@@ -70,7 +71,7 @@ export class StreamedBlob implements BlobWriter {
     });
   }
 
-  /** Whole blocks of the file; what is over waits for the next time. */
+  /** Writes whole blocks, and keeps the remainder for the next write. */
   private async writeGathered(): Promise<void> {
     const { gathered: chunks, releases, sums, how } = this;
     const position = blobHeaderBytes + this.written;
@@ -119,7 +120,7 @@ export class StreamedBlob implements BlobWriter {
       throw error;
     }
     const { slot } = this;
-    // Whatever becomes of it, the slot is not this writer's any more.
+    // `name` takes ownership of the slot, whether it succeeds or not.
     this.slot = undefined;
     const content = { length, table, chunks: this.gathered, slot };
     await this.sink.name(this.key, content, this.how.options);
@@ -130,7 +131,7 @@ export class StreamedBlob implements BlobWriter {
   private async finishSlot(length: number, table: Buffer): Promise<void> {
     const header = () => encodeBlobHeader({ ...this.key, length, table });
     const rest = this.gathered;
-    // They go into the slot, not into the record.
+    // The chunks go into the slot, not into the log record.
     this.gathered = [];
     const name = `${this.key.id} ${length} ${table.toString('base64')}`;
     const start = { header, position: 0, blobBytes: length };
@@ -147,11 +148,11 @@ export class StreamedBlob implements BlobWriter {
   }
 
   async abort(): Promise<void> {
-    // A commit that has begun needs the chunks and the slot to its end. Its failure is told to who asked for it.
+    // A running commit needs the chunks and the slot until it ends. Its caller gets its failure.
     if (this.committing !== undefined) return await this.committing.catch(() => {});
     this.state = 'ended';
     this.gathered = [];
-    // Only its end matters here, that nothing writes to the slot any more: `checkOpen` tells of its failure.
+    // Wait until nothing writes to the slot. `checkOpen` reports the write's failure.
     await this.inFlight.catch(() => {});
     await this.dropSlot();
   }
@@ -159,7 +160,7 @@ export class StreamedBlob implements BlobWriter {
   private async dropSlot(): Promise<void> {
     const { slot } = this;
     this.slot = undefined;
-    // A slot that could not be removed is found free at the next start.
+    // A slot that could not be removed only wastes space, until the next stray scan.
     if (slot !== undefined) await this.sink.returnSlot(slot).catch(() => {});
   }
 
@@ -170,7 +171,7 @@ export class StreamedBlob implements BlobWriter {
   }
 }
 
-/** Takes the last bytes off the chunks; returns a copy of them, since the chunks go back to their owner. */
+/** Removes the last bytes from the chunks. Returns a copy, as the chunks go back to their owner. */
 function takeEnd(chunks: Buffer[], bytes: number): Buffer {
   const end = Buffer.allocUnsafe(bytes);
   for (let left = bytes; left > 0; ) {

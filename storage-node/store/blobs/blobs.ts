@@ -1,4 +1,4 @@
-/** The blob half of a device. */
+/** A store's blob operations: write, read, quarantine, delete, and copy for compaction. */
 import { type DiskFile, type Gate, giveBack, isFailure, type Logger } from '#common';
 import type { BlobInfo, BlobKey, BlobListRequest, BlobWriteOptions, BlobWriter } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
@@ -31,14 +31,14 @@ export interface BlobsOptions {
   readonly heads: RecordHeads;
   readonly slots: Slots;
   readonly direct: DirectWrites;
-  /** Bounds what is asked of the file system at once. */
+  /** Limits concurrent disk calls. */
   readonly gate: Gate;
   readonly batcher: RecordBatcher;
   readonly readMemory: ReadMemory;
   readonly readCache: ReadCache | undefined;
-  /** Tells this store's entries in that cache from those of others. */
+  /** Distinguishes this store's entries in the shared read cache. */
   readonly folder: string;
-  /** From this length a blob gets a file of its own. */
+  /** The minimum length of a blob that gets its own file. */
   readonly ownFileBytesMin: number;
   readonly gatherBytes: number;
 }
@@ -72,7 +72,7 @@ function fieldsOf(
   };
 }
 
-/** A whole blob ready to be named: its sums, and its bytes or the slot they are in. */
+/** A complete blob that awaits its log record. The data is in `chunks` or in `slot`. */
 export interface BlobContent {
   readonly length: number;
   readonly table: Buffer;
@@ -89,7 +89,7 @@ export class Blobs implements BlobSink {
     this.reader = new BlockReader(options.gate);
   }
 
-  /** A new small blob joins a group as soon as it is looked up, so a deletion that arrives after it is also ordered after it. */
+  /** A new small blob joins a group right after its lookup, so a later deletion stays later. */
   put(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
     const { ownFileBytesMin, committer, holdings } = this.options;
     const length = totalLength(chunks);
@@ -102,7 +102,9 @@ export class Blobs implements BlobSink {
     });
   }
 
-  /** No wait between the check of the fence and the decision: a fence raised from then on comes after the blob. */
+  /**
+   * No await between the fence check and the decision, so a later fence is logged after the blob.
+   */
   private decideWrite<T>(key: BlobKey, options: BlobWriteOptions, decision: () => T): Decided<T> {
     const { holdings, fences } = this.options;
     const keysOf = () => fences.addKeys(holdings.keysOf(key), options.fence);
@@ -152,7 +154,7 @@ export class Blobs implements BlobSink {
     return new StreamedBlob(this, key, { options, gatherBytes, ownFileBytesMin, direct });
   }
 
-  /** True when the same content is there; throws when other content is. */
+  /** True if the same content is stored. Throws if other content is. */
   private isStored(key: BlobKey, length: number, table: Buffer): Promise<boolean> {
     const { holdings } = this.options;
     return holdings.decide('client', key, async () => {
@@ -164,7 +166,7 @@ export class Blobs implements BlobSink {
     });
   }
 
-  /** False when the blob's own file is gone or too short, which is then noted. */
+  /** False if the blob's file is missing or truncated. The blob is then quarantined. */
   private async hasBytes(key: BlobKey, state: BlobState): Promise<boolean> {
     if (state.slot === 0) return true;
     const size = await this.useIfThere(state.slot, (file) => file.size());
@@ -173,7 +175,7 @@ export class Blobs implements BlobSink {
     return false;
   }
 
-  /** Undefined when there is no such file. */
+  /** Undefined if the file does not exist. */
   private async useIfThere<T>(slot: number, work: (file: DiskFile) => Promise<T>) {
     try {
       return await this.options.slots.use(slot, work);
@@ -183,7 +185,7 @@ export class Blobs implements BlobSink {
     }
   }
 
-  /** Has a log record name what was written; from here on the blob exists. */
+  /** Appends the log record that makes the blob exist. Takes ownership of its slot. */
   async name(key: BlobKey, content: BlobContent, options: BlobWriteOptions): Promise<void> {
     const { committer, holdings, log } = this.options;
     const { length, table, slot } = content;
@@ -198,9 +200,9 @@ export class Blobs implements BlobSink {
       });
     } finally {
       if (slot !== undefined && change === undefined) await this.returnSlot(slot);
-      // A process that ends before the log is cut back may find the record at its next start, and then the file must be there.
+      // Until the log is truncated, recovery could find the record and would need the file.
       else if (slot !== undefined && change?.isDiscarded === true)
-        // One that could not be removed is found free at the next start.
+        // A slot that could not be removed only wastes space, until the next stray scan.
         log.onceCut(() => void this.returnSlot(slot).catch(() => {}));
     }
   }
@@ -238,7 +240,7 @@ export class Blobs implements BlobSink {
   }
 
   async returnSlot(slot: FreeSlot): Promise<void> {
-    // Its size is not known any more, so it is not kept.
+    // Its size is unknown, so it is not kept for reuse.
     await this.options.slots.release(slot, false);
   }
 
@@ -252,7 +254,7 @@ export class Blobs implements BlobSink {
     }
   }
 
-  /** With `isDirect` it reads past all caches. */
+  /** With `isDirect`, bypasses all caches. */
   async read(key: BlobKey, range: BlobRange): Promise<Buffer> {
     const queue = range.isDirect === true ? 'upkeep' : 'client';
     return await this.options.holdings.decide(queue, key, () => this.readNow(key, range));
@@ -277,7 +279,7 @@ export class Blobs implements BlobSink {
     const name = cache === undefined ? '' : `${key.id} ${first} ${bytes} ${folder}`;
     const cached = cache?.borrow(name);
     if (cached !== undefined) {
-      // Before the check, so that the bytes are sent while the processor still caches them.
+      // Yield before the check, so that the bytes are sent while still in the CPU cache.
       await this.reader.pace(bytes);
       if (blocksMatch(state.table, first, cached))
         return narrowLoan(cached, offset - from, end - from);
@@ -297,7 +299,7 @@ export class Blobs implements BlobSink {
     return narrowLoan(target, offset - from, end - from);
   }
 
-  /** Fills `target` from block `first` on; false when the bytes are not there, or not what they were. */
+  /** Fills `target` from block `first` on. False if the data is missing or corrupt. */
   private async fetch(
     state: BlobState,
     target: Buffer,
@@ -311,7 +313,7 @@ export class Blobs implements BlobSink {
         { table: state.table, first, position: start + from, isDirect },
         target,
       );
-    // Taking hold of the file before any wait keeps it from being given to another blob meanwhile.
+    // Pinning the file before any await keeps another blob from reusing it meanwhile.
     if (state.slot !== 0)
       return (await this.useIfThere(state.slot, (file) => read(file, blobHeaderBytes))) === true;
     const file = log.pin(state.file);
@@ -323,7 +325,7 @@ export class Blobs implements BlobSink {
     }
   }
 
-  /** Repairs the header before a blob's data, which reads never verify; false if it was damaged. */
+  /** Verifies and repairs a blob's headers, which reads skip. False if one was damaged. */
   async verifyHeads(key: BlobKey, state: BlobState): Promise<boolean> {
     const { heads } = this.options;
     const inLog = await heads.isGood(state, state.bodyAt);
@@ -345,7 +347,7 @@ export class Blobs implements BlobSink {
       if (isGood) return;
       const { holdings } = this.options;
       const now = await holdings.decide('upkeep', key, () => holdings.committed(key));
-      // Another blob's by now?
+      // Another blob may own the slot by now.
       if (now?.slot !== state.slot) return;
       await file.write([header], 0);
       await file.sync();
@@ -354,13 +356,13 @@ export class Blobs implements BlobSink {
   }
 
   private markLost(key: BlobKey, state: BlobState): void {
-    // The reader is told `corrupt` whether or not this could be noted.
+    // The read fails as `corrupt` even if the quarantine cannot be recorded.
     this.quarantine(key, state).catch((error: unknown) => {
       this.options.logger.warn({ err: error, id: key.id }, 'could not quarantine a corrupt blob');
     });
   }
 
-  /** The copy is corrupt until the blob is stored again or deleted. */
+  /** The blob reads as corrupt until it is stored again or deleted. */
   async quarantine(key: BlobKey, state: BlobState): Promise<void> {
     const { committer, holdings } = this.options;
     const mark = async () => {
@@ -410,7 +412,9 @@ export class Blobs implements BlobSink {
     return page.entries.map(([name, text]) => ({ ...blobKeyOf(name), length: lengthOf(text) }));
   }
 
-  /** Copies a blob's record to the log's end, if it is live. The caller may reuse `body` at once. */
+  /**
+   * Copies a blob's record to the log's end, if it is live. The caller may reuse `body` at once.
+   */
   copy(key: BlobKey, position: LogPosition, body: Buffer | undefined): Promise<void> | undefined {
     const own = body && Buffer.from(body);
     return this.options.holdings.decide('upkeep', key, () => this.copyNow(key, position, own));
@@ -435,7 +439,7 @@ export class Blobs implements BlobSink {
   /** Copies a tombstone that an older file may still need. */
   copyTombstone(key: BlobKey): Promise<void> | undefined {
     const { committer, holdings } = this.options;
-    // A blob stored again since has a later record than any that this deletes.
+    // If the blob was stored again, its new record already supersedes the older ones.
     const copy = () =>
       holdings.current(key) === undefined ? this.appendTombstone(key, committer) : undefined;
     return holdings.decide('upkeep', key, copy);

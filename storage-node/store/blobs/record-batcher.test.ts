@@ -33,7 +33,7 @@ it('stops waiting when the other files hang', async () => {
   expect(await finish(0, batchWaitMsMax)).toBe(1);
 });
 
-it('passes a failure on, and counts that file as finished', async () => {
+it('propagates a failure, and counts that file as finished', async () => {
   const { files, ended, finish } = writing(5);
   expect(await finish(1)).toBe(0);
   files.shift()?.reject('disk error');

@@ -1,6 +1,6 @@
 /**
- * Blob files are finished one by one, so each one's log record would take a sync of its own. While further files queue for the disk,
- * finished ones wait for each other and join one group commit. A store without such a queue never waits.
+ * Batches the log records of blob files, which finish one by one and would each take a sync. While
+ * more files queue for the disk, finished ones wait to join one group commit.
  */
 import type { Clock, Timer } from '#common';
 
@@ -19,7 +19,7 @@ export class RecordBatcher {
     this.diskCallsMax = diskCallsMax;
   }
 
-  /** Ends as `writing` does, when the file's record should be appended. */
+  /** Settles like `writing`, at the moment when the file's record should be appended. */
   async after<T>(writing: Promise<T>): Promise<T> {
     this.unfinished += 1;
     try {

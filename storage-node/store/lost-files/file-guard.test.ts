@@ -1,4 +1,4 @@
-/** Files that vanish or are swapped under a running device, on a real file system. */
+/** Files that are deleted or swapped under a running device, on a real file system. */
 
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -113,7 +113,7 @@ test.each([
   expect(await device.readBlob(keyOf(0), 0, large.length)).toEqual(large);
 });
 
-test('a single deleted blob file is a corrupt blob, and the device serves on', async () => {
+test('a single deleted blob file is a corrupt blob, and the device keeps serving', async () => {
   const files = fs.globSync('blobs/*/*', { cwd: folder });
   remove(...files.filter((path) => fs.statSync(join(folder, path)).size > 0));
   expect((await device.status()).state).toBe('ok');
@@ -123,7 +123,7 @@ test('a single deleted blob file is a corrupt blob, and the device serves on', a
   for (const at of [0, 50]) expect(await device.readBlob(keyOf(at), 0, 1e6)).toEqual(large);
 });
 
-test('a loss is found although nobody asks for the status', async () => {
+test('a loss is detected without a status request', async () => {
   remove('index');
   const state = async () => {
     await clock.advance(settings.upkeepIdleMs);

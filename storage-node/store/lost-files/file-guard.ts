@@ -1,12 +1,14 @@
 /**
- * Detects that a device's files were deleted, moved or replaced while it runs. An open file keeps accepting writes after its name is gone, and
- * those writes are lost at the next start.
+ * Detects files that are deleted, moved or replaced under a running device. An unlinked file still
+ * accepts writes, which are lost at the next start.
  *
- * 1. After each sync of a log or blob file, its path must still name that file. Otherwise the write fails and is not acknowledged.
- * 2. `check` looks at the device's fixed paths and, in rotation, at the files that are open, which covers an idle device.
- * 3. A log file that is not open is lost when it cannot be opened. `checkSealed` looks for them in rotation.
+ * 1. After each sync of a log or blob file, its path must still refer to it. Otherwise the write
+ *    fails.
+ * 2. `check` covers an idle device: its fixed paths and, in rotation, its open files.
+ * 3. `checkSealed` covers the log files that are not open, in rotation.
  *
- * A loss is final until the device is opened again. The exception is a single deleted blob file: reads of it fail, so repair replaces that blob.
+ * A loss is final until the device is reopened. The exception is a single deleted blob file: its
+ * reads fail, so repair replaces that blob.
  */
 import { dirname } from 'node:path';
 import { type Disk, type DiskFile, Failure, isFailure, joinPath, type OpenMode } from '#common';
@@ -22,11 +24,10 @@ export interface FileGuardOptions {
 interface Watched {
   readonly path: string;
   readonly id: string | undefined;
-  /** A blob file that was deleted while the others stayed. */
+  /** Set for a single deleted blob file. */
   isDeleted?: boolean;
 }
 
-/** Open files that one `check` looks at. */
 const filesPerCheck = 32;
 
 export class FileGuard {
@@ -35,7 +36,7 @@ export class FileGuard {
   /** The device has closed its files, which may since have been replaced. */
   isClosed = false;
   private readonly options: FileGuardOptions;
-  /** The least recently checked comes first. */
+  /** Least recently checked first. */
   private readonly files = new Map<string, Watched>();
   private fixed: readonly Watched[] = [];
   private loss: Failure | undefined;
@@ -48,7 +49,7 @@ export class FileGuard {
     this.disk = {
       open: (path, mode) => this.open(path, mode),
       remove: (path) => {
-        // A removal by the device itself is no loss.
+        // A removal by the device itself is not a loss.
         this.files.delete(path);
         return disk.remove(path);
       },
@@ -87,12 +88,12 @@ export class FileGuard {
       .filter(({ id }) => id !== undefined);
   }
 
-  /** Throws when files are lost. */
+  /** Throws if files are lost. */
   async check(): Promise<void> {
     if (this.loss !== undefined) throw this.loss;
     const { disk, folder } = this.options;
     const identity = joinPath(folder, 'device.json');
-    // No open file keeps these two in the kernel's cache, so a thread looks them up first.
+    // No open file keeps these in the dentry cache, so load them without blocking first.
     await Promise.all([identity, joinPath(folder, 'blobs')].map((path) => disk.exists(path)));
     if (this.isClosed) return;
     if (disk.identify(identity) === undefined) throw this.lose(identity);
@@ -104,7 +105,7 @@ export class FileGuard {
     }
   }
 
-  /** Looks for one more file of the log, and throws when it is lost. */
+  /** Checks the next log file in rotation, and throws if it is lost. */
   async checkSealed(log: Log): Promise<void> {
     const number = log.next(this.nextSealed) ?? log.next();
     if (number === undefined) return;

@@ -1,4 +1,7 @@
-/** A device whose log is gone or was set back has forgotten writes that it acknowledged. It must not answer readers until it is refilled. */
+/**
+ * Detects a missing or rolled-back log. Such a device has lost acknowledged writes, and must serve
+ * no reads until it is refilled.
+ */
 import { type Disk, Failure, type Logger } from '#common';
 import type { Log } from '../../log/log.ts';
 import { type DeviceIdentity, hasIdentity } from '../identity.ts';
@@ -18,15 +21,16 @@ interface LogContext {
 }
 
 /**
- * Compares the log with what the index says of it. Unless they match, the log is closed and the index has to be rebuilt. Without other replicas
- * the device does not open: a rebuild would delete the blob files, which are still of use when the log is put back.
+ * Compares the log with the index. On a mismatch it closes the log, and the index must be rebuilt.
+ * Without other replicas the device does not open: a rebuild would delete the blob files, which are
+ * still useful if the log is restored.
  */
 export async function checkLog(
   { opened: { link, ledger }, log, refill }: OpenedParts,
   { folder, hasPeers, log: logger }: LogContext,
 ): Promise<'matches' | 'index-is-stale'> {
   const isShort = link.file > log.lastNumber;
-  // Compaction may have removed a file whose entry is still there, but not one with live records.
+  // Compaction may have removed a file that is still listed, but not one with live records.
   let lost: number | undefined;
   for (const number of ledger.files.numbers()) {
     const stats = log.has(number) ? undefined : ledger.find(number);
@@ -47,7 +51,10 @@ export async function checkLog(
   return 'index-is-stale';
 }
 
-/** For a loss seen while the device runs: the next start cannot tell an older copy of the folder from the folder itself. Another disk is left alone. */
+/**
+ * Records a loss detected at run time, since the next start cannot recognize an older copy of the
+ * folder. Does nothing if another disk is mounted there.
+ */
 export async function markLostLog(disk: Disk, folder: string, own: DeviceIdentity): Promise<void> {
   if (!(await hasIdentity(disk, folder, own))) return;
   await (await RefillMark.open(disk, folder, false)).begin();

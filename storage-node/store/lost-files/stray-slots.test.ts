@@ -1,4 +1,6 @@
-/** Blob files after a crash: a start looks at few of them, none in use is handed out or removed, and the others go. */
+/**
+ * Blob files after a crash: startup is cheap, referenced files are safe, and strays are removed.
+ */
 import { expect, test, vi } from 'vitest';
 import { MemoryDisk, seededRandom } from '#common';
 import { Slots } from '../../blobs/slots.ts';
@@ -20,7 +22,7 @@ const kept = range(10, 30);
 const folder = '/device/blobs/000000';
 const filesIn = async ({ disk }: CountedDevice) => (await disk.list(folder)).length;
 
-/** Killed with ten free slots that were used, and some that never were. */
+/** Returns a killed device with ten freed slots and some unused ones. */
 async function killed(): Promise<CountedDevice> {
   const world = new CountedDevice();
   const device = await world.open();
@@ -34,7 +36,7 @@ async function rest({ clock }: CountedDevice): Promise<void> {
   for (let step = 0; step < 10; step++) await clock.advance(1000);
 }
 
-test('a start reads neither the blob entries nor the files, and the strays go later', async () => {
+test('startup reads neither blob entries nor files, and stray files are removed later', async () => {
   const world = await killed();
   const scan = vi.spyOn(world.index, 'scan');
   const device = await world.open();
@@ -46,7 +48,7 @@ test('a start reads neither the blob entries nor the files, and the strays go la
   expect(await wrongBlobs(device, kept, inFileBytes)).toEqual([]);
 });
 
-test('a clean close does not forget the strays', async () => {
+test('the search for stray files resumes after a clean close', async () => {
   const world = await killed();
   await (await world.open()).close();
   expect(await filesIn(world)).toBeGreaterThan(kept.length);
@@ -56,7 +58,7 @@ test('a clean close does not forget the strays', async () => {
 });
 
 test.each(['this release', 'an earlier release', 'nobody'])(
-  'the slot of a lost file is not handed out while a blob names it, with an index of %s',
+  'the slot of a lost file is not reused while a blob refers to it, with an index of %s',
   async (writer) => {
     const world = await killed();
     if (writer === 'nobody') await world.index.wipe();
@@ -86,7 +88,7 @@ test('blobs that are deleted and written during the scan keep their files', asyn
   const world = await killed();
   const scan = world.index.scan.bind(world.index);
   const { promise: written, resolve } = Promise.withResolvers<void>();
-  // The scan has its last page, and the removal is next.
+  // Hook in after the scan's last page, just before the removal.
   world.index.scan = async (...values) => {
     const page = await scan(...values);
     if (values[0].from.startsWith('b') && page.entries.length === 0) await written;

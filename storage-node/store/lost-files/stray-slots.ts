@@ -1,12 +1,16 @@
 /**
- * Removes the blob files that a crash left without a blob: free slots, unfinished writes and unfinished removals.
+ * Removes the unreferenced blob files that a crash left: free slots, and unfinished writes and
+ * removals.
  *
- * 1. Until this has ended, no slot below `Slots.strayBelow` is handed out. Such a slot can lose its blob, but never gain one.
- * 2. One scan of the blob entries marks the slots that they name in a bitmap. An entry that exists throughout the scan is seen by it.
- * 3. The bytes of those entries, with the bytes deleted since the start, must cover what the ledger counted. Otherwise the index has lost entries.
+ * 1. Meanwhile no slot below `Slots.strayBelow` is handed out, so it can lose a blob but never gain
+ *    one.
+ * 2. A scan of the blob entries marks their slots in a bitmap. It sees every entry that exists
+ *    throughout.
+ * 3. Their bytes, plus those deleted since startup, must cover the ledger's count. Otherwise the
+ *    index has lost entries.
  * 4. The folders are listed one by one, and unmarked files are removed.
  *
- * With more slot numbers than the bitmap has bits, steps 2 to 4 are repeated for each range.
+ * If the slots exceed the bitmap, steps 2 to 4 are repeated for each range.
  */
 import { Failure, type RoundProgress } from '#common';
 import { folderNumberOf, type Slots, slotsPerFolder } from '../../blobs/slots.ts';
@@ -17,10 +21,10 @@ import { fileBytesOf } from '../holdings.ts';
 export interface StraySlotsParts {
   readonly index: IndexStore;
   readonly slots: Slots;
-  /** What the ledger counted before the device served. */
+  /** The ledger's count at startup. */
   readonly blobFileBytes: number;
   readonly onIndexDamage: () => void;
-  /** Bits of the bitmap, a multiple of `slotsPerFolder`. */
+  /** The bitmap's size in bits, a multiple of `slotsPerFolder`. */
   readonly slotsMax?: number;
 }
 
@@ -35,14 +39,14 @@ interface Range {
   /** The last entry that was read. */
   after: string;
   namedBytes: number;
-  /** The next to be listed; undefined during the scan. */
+  /** The next folder to list. Undefined during the scan. */
   folder: number | undefined;
 }
 
 export class StraySlots {
   private readonly parts: StraySlotsParts;
   private range: Range | undefined;
-  /** Of blobs that were deleted since the start. */
+  /** Bytes of the blobs that were deleted since startup. */
   private retiredBytes = 0;
 
   constructor(parts: StraySlotsParts) {
@@ -50,7 +54,7 @@ export class StraySlots {
     this.begin(0);
     parts.slots.onRetired = ({ slot, bytes }) => {
       this.retiredBytes += bytes;
-      // Counted twice, it would make up for a lost entry.
+      // Counting it twice could mask a lost entry.
       if (this.range !== undefined && isNamed(this.range, slot)) this.range.namedBytes -= bytes;
     };
   }
@@ -70,7 +74,7 @@ export class StraySlots {
     return { done: Math.floor(from + share * (until - from)), total, unit: 'files' };
   }
 
-  /** A step that fails is repeated by the next call. */
+  /** The next call repeats a failed step. */
   async step(): Promise<void> {
     const { range } = this;
     if (range === undefined) return;

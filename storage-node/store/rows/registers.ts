@@ -1,4 +1,4 @@
-/** The committed and pending state of rows and their Paxos promises across log, index and cache. */
+/** The committed and pending state of rows and Paxos promises, across log, index and cache. */
 import { assert, InFlightMap } from '#common';
 import { compareVersions, inEpoch, type RowKey, type Version } from '#wire';
 import { count, type Sums } from '../../digest.ts';
@@ -31,15 +31,15 @@ export interface Register {
 
 export interface NamedKey {
   readonly key: RowKey;
-  /** The key's name in the index, made once per request. */
+  /** The row's index key, built once per request. */
   readonly name: string;
-  /** The name of its partition key's aggregate. */
+  /** The index key of its partition key's aggregate. */
   readonly aggregate: string;
 }
 
 /**
- * Which part of a change its record holds; `none` for a change of the index alone. `forget` takes the row out, and its record counts as
- * long as an older file may hold the row.
+ * What a change's log record holds. `none` is an index-only change. `forget` purges the row, and
+ * its record stays live while an older file may hold the row.
  */
 export type RecordPart = 'row' | 'promise' | 'forget' | 'none';
 
@@ -48,7 +48,7 @@ export interface RegisterParts {
   readonly ledger: Ledger;
   readonly cache: RowCache;
   readonly feed: DeviceFeed;
-  /** An entry of the index failed its checksum: the index must be rebuilt. */
+  /** Called when an index entry fails its checksum, which requires a rebuild. */
   readonly onIndexDamage: () => void;
 }
 
@@ -73,7 +73,7 @@ export class Registers {
     return keys;
   }
 
-  /** The same for a decision on many rows, each of which may push another out of the cache. */
+  /** The keys for a decision on many rows. Ignores the cache, where they may evict each other. */
   keysOfAll(rows: readonly NamedKey[]): string[] {
     const names = rows.map(({ name }) => name);
     return this.hasPromises ? [...names, ...names.map(promiseKey)] : names;
@@ -108,14 +108,14 @@ export class Registers {
     return row;
   }
 
-  /** What the next change is decided upon. */
+  /** The state including pending changes, on which the next change is decided. */
   current(named: NamedKey): Register {
     const pending = this.pending.get(named.name);
     if (pending !== undefined) return pending.after;
     return { row: this.committedRow(named), promise: this.committedPromise(named.name) };
   }
 
-  /** The same for upkeep and plain writes: the cache stays with what clients read. */
+  /** Like `current`, but does not fill the cache, which is reserved for rows that clients read. */
   currentPastCache(named: NamedKey): Register {
     const pending = this.pending.get(named.name);
     if (pending !== undefined) return pending.after;
@@ -133,7 +133,7 @@ export class Registers {
     return decodeAggregate(this.parts.index.get(aggregateKey(prefix)));
   }
 
-  /** A change from what is current; it becomes what later ones are decided upon. */
+  /** Registers a pending change, which later decisions see. */
   change(
     named: NamedKey,
     after: Register,
@@ -161,7 +161,7 @@ export class RegisterChange implements Effect {
   private readonly step: Step;
   private readonly overtaken: RegisterChange | undefined;
   private settled = false;
-  /** Resolves when the change is durable and visible; set when it is appended. */
+  /** Resolves when the change is durable and visible. Set when it is appended. */
   done: Promise<void> | undefined;
 
   constructor(registers: Registers, named: NamedKey, step: Step) {
@@ -253,7 +253,7 @@ export class RegisterChange implements Effect {
     const { cache } = this.registers.parts;
     const { name } = this.named;
     if (after.row === undefined) cache.delete(name);
-    // A row that is only written would push out those that are read.
+    // Rows that are only written would evict those that are read.
     else if (cache.peek(name) !== undefined) cache.set(name, after.row);
     this.settled = true;
     if (this.registers.pending.get(this.named.name) === this)
@@ -270,7 +270,7 @@ export class RegisterChange implements Effect {
   }
 }
 
-/** The record of a row that was forgotten, where it changes nothing: carried along, or older than what came after. */
+/** A purge record that changes no row: it was carried forward, or is superseded. */
 export class ForgottenRecord implements Effect {
   private readonly ledger: Ledger;
   private readonly key: RowKey;

@@ -21,11 +21,11 @@ const row: RowState = {
 
 const names = Array.from({ length: 5_000 }, (_, at) => `row ${at}`);
 
-test('what is used stays, what was used longest ago goes, and half of the room at least is in use', () => {
+test('recently used rows stay, the oldest are evicted, and at least half the cache is in use', () => {
   const cache = new RowCache(1024 * kibibyte);
   for (const name of names) {
     cache.set(name, row);
-    // Somebody reads it all the time.
+    // A hot row.
     cache.get('row 0');
   }
   const kept = names.filter((name) => cache.peek(name) !== undefined);
@@ -34,7 +34,7 @@ test('what is used stays, what was used longest ago goes, and half of the room a
   expect(kept.length * (kibibyte + 500)).toBeGreaterThan(500 * kibibyte);
 });
 
-test('an older state never comes back', () => {
+test('a stale state never reappears', () => {
   const cache = new RowCache(1024 * kibibyte);
   const newer = { ...row, version: { timeUs: 2, coordinator: 1 } };
   for (const [at, name] of names.entries()) {

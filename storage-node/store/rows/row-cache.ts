@@ -1,11 +1,12 @@
 /**
- * A size-limited cache of rows and small bodies, in two generations. When the young generation fills half of the cache it replaces the old one.
- * A hit costs one lookup; a true LRU would delete and reinsert Map entries, which is slow in V8.
+ * A size-limited cache of rows and small bodies, in two generations. When the young generation
+ * fills half of the cache it replaces the old one. A hit costs one lookup; a true LRU would delete
+ * and reinsert Map entries, which is slow in V8.
  */
 import { shrinkWhenIdle } from '#common';
 import type { RowState } from './row-state.ts';
 
-// Key, object and map entry, measured roughly.
+// The approximate overhead of a key, an object and a map entry.
 const overheadBytes = 400;
 
 export class RowCache {
@@ -28,7 +29,7 @@ export class RowCache {
     return old;
   }
 
-  /** The same, without a sign of use. */
+  /** Like `get`, without promoting the entry. */
   peek(key: string): RowState | undefined {
     return this.young.get(key) ?? this.old.get(key);
   }
@@ -45,7 +46,7 @@ export class RowCache {
   set(key: string, state: RowState): void {
     const before = this.young.get(key);
     if (before !== undefined) this.youngBytes -= costOf(key, before);
-    // An older state must not come to light when this one has gone.
+    // The older state must not reappear when this one is evicted.
     this.old.delete(key);
     if (costOf(key, state) > this.generationBytesMax / 8) this.young.delete(key);
     else this.add(key, state);

@@ -1,4 +1,4 @@
-/** Bulk reads of rows with their bodies, for replication: asynchronous, in disk order, with adjacent records coalesced, and bypassing the row cache. */
+/** Bulk row reads for replication: in disk order, coalesced, and bypassing the row cache. */
 import type { Gate } from '#common';
 import type { Row } from '#wire';
 import type { Log } from '../../log/log.ts';
@@ -10,7 +10,7 @@ export interface ListedRow {
   readonly state: RowState;
 }
 
-/** A stretch of one log file in which some of the rows are. */
+/** A range of one log file that is fetched in one read. */
 interface Stretch {
   readonly file: number;
   readonly from: number;
@@ -18,14 +18,14 @@ interface Stretch {
   readonly rows: ListedRow[];
 }
 
-/** Reading so much that nobody wants costs less than one read more. */
+/** Reading a gap of this size is cheaper than another read. */
 const gapBytesMax = 32 * 1024;
 const stretchBytesMax = 1024 * 1024;
 const nothing = Buffer.alloc(0);
 
 export class RowContents {
   private readonly log: Log;
-  /** Bounds what is asked of the file system at once. */
+  /** Limits concurrent disk calls. */
   private readonly gate: Gate;
 
   constructor(log: Log, gate: Gate) {
@@ -33,7 +33,7 @@ export class RowContents {
     this.gate = gate;
   }
 
-  /** By sort key. Left out is what cannot be had like this: bad copies, and records that compaction has moved since. */
+  /** Returns rows by sort key. Omits corrupt rows, and those that compaction has moved since. */
   async read(listed: readonly ListedRow[]): Promise<ReadonlyMap<string, Row>> {
     const contents = new Map<string, Row>();
     const inLog: ListedRow[] = [];

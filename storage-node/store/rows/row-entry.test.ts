@@ -26,12 +26,15 @@ function stateOf(metaBytes: number | undefined, more: Partial<RowState> = {}): R
 
 const key = 'r00000007object\u00000001päth𐀀';
 
-test.each([0, 1, 2, 3, 80, 4096])('a row with %i bytes of meta comes back as it was', (bytes) => {
-  const state = stateOf(bytes, { deleted: bytes === 0, lost: bytes === 1 });
-  expect(decodeRowState(key, encodeRowState(key, state))).toEqual(state);
-});
+test.each([0, 1, 2, 3, 80, 4096])(
+  'a row with %i bytes of metadata survives a round trip',
+  (bytes) => {
+    const state = stateOf(bytes, { deleted: bytes === 0, lost: bytes === 1 });
+    expect(decodeRowState(key, encodeRowState(key, state))).toEqual(state);
+  },
+);
 
-test('a meta above the limit stays in the log', () => {
+test('metadata above the limit stays in the log', () => {
   const state = stateOf(4097);
   const kept = decodeRowState(key, encodeRowState(key, state));
   expect(kept).toEqual({ ...state, meta: undefined });
@@ -40,7 +43,7 @@ test('a meta above the limit stays in the log', () => {
   );
 });
 
-test('a flipped bit, a cut, or the entry of another key is found out', () => {
+test('a flipped bit, a truncation or the entry of another key is detected', () => {
   const text = encodeRowState(key, stateOf(11));
   const bytes = Buffer.from(text, 'base64');
   for (let bit = 0; bit < bytes.length * 8; bit++) {
@@ -53,7 +56,7 @@ test('a flipped bit, a cut, or the entry of another key is found out', () => {
   expect(decodeRowState(`${key}a`, text)).toBeUndefined();
 });
 
-test('of many entries decoded together a bad one spoils no other', () => {
+test('a corrupt entry does not affect others that are decoded with it', () => {
   const states = [3, 40, 0, 17].map((bytes) => stateOf(bytes));
   const texts = states.map((state, at) => encodeRowState(key + at, state));
   const good = texts[1] ?? '';

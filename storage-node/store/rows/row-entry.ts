@@ -1,14 +1,14 @@
 /**
- * A row's value in the index: packed numbers and the meta, as base64. Text, because strings cross out of LevelDB at a fifth of
- * the cost of buffers; base64 in whole groups of three bytes, because the values of many rows, one behind the other,
- * then are base64 as well and decode in one call. `docs/formats/device-index.md` has the byte table.
+ * A row's index value: packed numbers and metadata, in base64 (docs/formats/device-index.md).
+ * Strings leave LevelDB at a fifth of the cost of buffers. Values are padded to multiples of three
+ * bytes, so that many can be concatenated and decoded in one call.
  */
 import { Buffer } from 'node:buffer';
 import { epochOf, inEpoch, type Row } from '#wire';
 import { finishMix, mix, mixText, murmur1, murmur2 } from '../../mixing.ts';
 import type { RowState } from './row-state.ts';
 
-/** Metas above this stay in the log alone: LevelDB rewrites its values many times over. */
+/** Larger metadata stays only in the log, since LevelDB rewrites its values many times. */
 export const indexedMetaBytesMax = 4096;
 
 const flagDeleted = 1;
@@ -39,7 +39,7 @@ function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** The key's part of a checksum, so that an entry can't pass for another's. Texts may be taken in one after the other. */
+/** The checksum covers the key, to detect misplaced entries. `before` continues a prefix's sum. */
 export function sumOfKey(text: string, before = seed): number {
   return mixText(before, text);
 }
@@ -83,12 +83,12 @@ export function encodeRowState(key: string, state: RowState): string {
   return scratch.toString('base64', 0, end);
 }
 
-/** Undefined when the entry's checksum does not hold. */
+/** Undefined if the entry fails its checksum. */
 export function decodeRowState(key: string, text: string): RowState | undefined {
   return new RowEntries([text]).state(0, sumOfKey(key));
 }
 
-/** Decoded values of several rows. Who keeps a meta keeps all their bytes. */
+/** The decoded values of several rows. Retaining one row's metadata retains the whole buffer. */
 export class RowEntries {
   private readonly bytes: Buffer;
   private readonly view: DataView;
@@ -102,12 +102,12 @@ export class RowEntries {
     }
     const joined = texts.length === 1 ? (texts[0] ?? '') : texts.join('');
     const bytes = Buffer.from(joined, 'base64');
-    // Anything that is not base64 shifts what follows it; then each is decoded alone.
+    // Invalid base64 shifts all later values, so each is then decoded separately.
     this.bytes = bytes.length === end ? bytes : Buffer.concat(texts.map(decodeAlone));
     this.view = viewOf(this.bytes);
   }
 
-  /** Undefined when the checksum does not hold. */
+  /** Undefined if the entry fails its checksum. */
   state(index: number, keySum: number): RowState | undefined {
     const { view } = this;
     const start = this.startOf(index);
@@ -130,7 +130,7 @@ export class RowEntries {
     };
   }
 
-  /** The row, when its entry is good and its meta here; what a scan needs and no more. */
+  /** The fast path of scans. Undefined if the entry is corrupt or its metadata is in the log. */
   row(index: number, keySum: number, sort: string): Row | undefined {
     if (!this.isGood(index, keySum)) return undefined;
     const start = this.startOf(index);
@@ -182,7 +182,7 @@ function bytesOf(text: string): number {
   return (text.length >>> 2) * 3;
 }
 
-/** Zeros, which no checksum holds for, where it is no base64. */
+/** Returns zeroes for invalid base64, which then fail the checksum. */
 function decodeAlone(text: string): Buffer {
   const bytes = Buffer.from(text, 'base64');
   const isWhole = text.length % 4 === 0 && bytes.length === bytesOf(text);

@@ -26,7 +26,7 @@ test('no request reads the log with a blocking call', async () => {
 });
 
 test.each([100, 16_384, 16_385, 65_536])(
-  'a body of %i bytes may be given back, and is read again as it was',
+  'a body of %i bytes can be returned to its pool, and reads the same afterwards',
   async (bodyBytes) => {
     const device = await new DeviceWorld().open(seededRandom(1), { rowCacheBytes: 2 ** 24 });
     const write = writeOf(1, bodyBytes);

@@ -1,4 +1,4 @@
-/** Reads the meta or body of a row from the log without blocking: at once if the page cache has it, otherwise through a thread. */
+/** Non-blocking log reads: synchronous from the page cache, or else through the thread pool. */
 import type { Gate } from '#common';
 import type { Log, LogFile, LogPosition } from '../../log/log.ts';
 
@@ -6,7 +6,7 @@ export class RowReader {
   private readonly log: Log;
   private readonly gate: Gate;
 
-  /** `gate` bounds what is asked of the disk at once. */
+  /** `gate` limits concurrent disk reads. */
   constructor(log: Log, gate: Gate) {
     this.log = log;
     this.gate = gate;
@@ -16,7 +16,7 @@ export class RowReader {
   fill(target: Buffer, { file, offset }: LogPosition): boolean | Promise<boolean> {
     const cached = this.log.find(file)?.file.readCached(target, offset);
     if (cached === target.length) return true;
-    // Pinned before any wait, so that compaction does not close it.
+    // Pinned before any await, so that compaction does not close the file.
     const pinned = this.log.pin(file);
     return pinned !== undefined && this.fillFromDisk(target, pinned, offset);
   }

@@ -1,4 +1,4 @@
-/** Reads the meta and body of a row from its log record, and quarantines a row whose record fails its checksum. */
+/** Reads a row's metadata and body from the log, and quarantines it on a checksum failure. */
 import { giveBack, type Logger } from '#common';
 import type { Row, RowKey } from '#wire';
 import type { ReadMemory } from '../../blobs/read-memory.ts';
@@ -19,11 +19,11 @@ export interface RowRecordsOptions {
   readonly logger: Logger;
   readonly reader: RowReader;
   readonly readMemory: ReadMemory;
-  /** Bodies up to this are kept with their cached rows. */
+  /** Bodies up to this size are cached with their rows. */
   readonly cachedBodyBytesMax: number;
 }
 
-/** A part is undefined when it failed its checksum. */
+/** A part is undefined if it failed its checksum. */
 export interface RowContent {
   readonly meta: Buffer | undefined;
   readonly body: Buffer | undefined;
@@ -59,7 +59,7 @@ export class RowRecords {
       ? Buffer.allocUnsafe(row.bodyLength)
       : readMemory.take(row.bodyLength, position.offset);
     const filled = reader.fill(body, position);
-    // Without a wait, the bytes are checked while the processor still caches them.
+    // Avoiding the await verifies the bytes while they are still in the CPU cache.
     if (!(filled === true || (await filled)) || !matches(body, row.bodyCrc)) {
       giveBack(body);
       this.failCorrupt(at, row);
@@ -88,14 +88,13 @@ export class RowRecords {
     return registers.parts.index.decide('client', () => registers.keysOfRow(at), find);
   }
 
-  /** Marks the copy corrupt, in the index as well, and says so. */
   private failCorrupt(at: NamedKey, row: RowState): never {
     this.markLost(at, row);
     throw rowCorrupt(at.key, 'checksum');
   }
 
   markLost(at: NamedKey, row: RowState): void {
-    // The caller is told `corrupt` whether or not this could be noted.
+    // The read fails as `corrupt` even if the quarantine cannot be recorded.
     this.quarantine(at.key, row).catch((error: unknown) => {
       const { table, partition, sort } = at.key;
       this.options.logger.warn(
@@ -105,7 +104,7 @@ export class RowRecords {
     });
   }
 
-  /** The copy is corrupt until a write replaces it. */
+  /** The row reads as corrupt until a write replaces it. */
   async quarantine(key: RowKey, row: RowState): Promise<void> {
     const { registers } = this.options;
     const at = named(key);

@@ -1,4 +1,4 @@
-/** A row as the store knows it between log and caller. */
+/** The in-memory state of a stored row. */
 import type { Row, Version } from '#wire';
 import { padded } from '../../log/record.ts';
 
@@ -11,13 +11,13 @@ export interface RowState {
   readonly bodyLength: number;
   readonly bodyCrc: number;
   readonly headBytes: number;
-  /** The copy failed its checksum and waits for repair. */
+  /** The row failed its checksum and awaits repair. */
   readonly lost: boolean;
-  /** Undefined when it is stored in the log alone. */
+  /** Undefined if it is stored only in the log. */
   readonly meta: Buffer | undefined;
-  /** Undefined when not at hand. */
+  /** Undefined unless cached. */
   readonly body: Buffer | undefined;
-  /** Where its record is; set when its group is on disk. */
+  /** The position of the row's record, set when its group is durable. */
   file: number;
   offset: number;
 }

@@ -1,4 +1,4 @@
-/** The row half of a device: registers decided, written, read and scanned. */
+/** A store's row operations: accept, prepare, read, scan, and copy for compaction. */
 import { afterPrefix, isFailure } from '#common';
 import type {
   AcceptOutcome,
@@ -72,7 +72,7 @@ export class Rows {
 
   accept(write: RowWrite): Promise<AcceptOutcome> {
     const at = named(write.key);
-    // Before any wait, while the other replicas in this thread can share it.
+    // Before any await, so that the other replicas in this thread can share the result.
     const fields = recordOf(write);
     return this.decideWrite(at, () => this.acceptNow(at, write, fields));
   }
@@ -81,7 +81,7 @@ export class Rows {
     const { fences } = this.options;
     const keysOf = () => {
       const keys = fences.addKeys(this.registers.keysOf(at), at.key.fence);
-      // The commit needs the aggregate, which is cheaper in this lookup than in one of its own.
+      // The commit needs the aggregate, which is cheaper in this lookup than in a separate one.
       if (keys.length > 0) keys.push(at.aggregate);
       return fences.addForgottenKey(keys);
     };
@@ -94,7 +94,7 @@ export class Rows {
     fields: RecordFields,
   ): Promise<AcceptOutcome> {
     this.options.committer.checkSpace();
-    // No wait from here to the append: a fence raised later is durable only after this row.
+    // No await from here to the append, so a later fence becomes durable after this row.
     this.options.fences.checkRow(write.key.fence);
     const before = this.registers.currentPastCache(at);
     const pending = this.registers.pending.get(at.name);
@@ -103,7 +103,7 @@ export class Rows {
     if (by !== undefined) return { outcome: 'superseded', by };
     const decision = decideAccept(state, write.version);
     if (decision.decision === 'superseded') {
-      // Whether the newer one gets through or not, this one was refused; but say so only of what is durable.
+      // Report the conflicting version only once it is durable.
       await pending?.done;
       return { outcome: 'superseded', by: decision.by };
     }
@@ -117,7 +117,7 @@ export class Rows {
     return { outcome: 'ok', previous: previous instanceof Promise ? await previous : previous };
   }
 
-  /** Of meta and body; undefined where there is no row, or a tombstone. */
+  /** The size of metadata and body. Undefined for a missing row or a tombstone. */
   async sizeOf(key: RowKey): Promise<number | undefined> {
     const at = named(key);
     const { row } = await this.registers.decide('client', at, () => this.registers.current(at));
@@ -136,11 +136,11 @@ export class Rows {
     if (row.meta !== undefined) return rowOf(at.key.sort, row, row.meta);
     if (row.lost) return undefined;
     const previous = this.records.withMetaFromLog(at, row).catch((error: unknown) => {
-      // Of a copy that went bad there is nothing to tell, and it must not keep its own repair out.
+      // A corrupt previous row must not block the write that repairs it.
       if (isFailure(error, 'corrupt')) return undefined;
       throw error;
     });
-    // Its failure is met after the write, unless that has failed too.
+    // Awaited after the write, unless that fails too.
     previous.catch(() => {});
     return previous;
   }
@@ -153,7 +153,7 @@ export class Rows {
   ): Promise<void> {
     const { version, deleted, bytes, body } = write;
     const { meta } = fields;
-    // Only who was read lately is worth the memory; and the caller's buffer may be a slice of something large.
+    // Cache only bodies that were read recently. Copy, as the buffer may be a slice of a large one.
     const isCached =
       before.row?.body !== undefined && body.length <= this.options.cachedBodyBytesMax;
     return this.appendChange(at, fields, ({ headBytes, metaCrc, bodyCrc }) => {
@@ -247,11 +247,11 @@ export class Rows {
     return this.records.quarantine(key, row);
   }
 
-  /** Reads the record from the log, past the cache; false when it has gone bad, which is then noted. */
+  /** Verifies the row's log record, and quarantines or rewrites it. False if it was corrupt. */
   async verify(key: RowKey, row: RowState): Promise<boolean> {
     const at = named(key);
     const file = this.options.log.pin(row.file);
-    // Compaction, which checks what it copies, has moved it since.
+    // Compaction has moved the record, and verified it in doing so.
     if (file === undefined) return true;
     try {
       const bodyAt = row.headBytes + row.metaLength;
@@ -263,7 +263,7 @@ export class Rows {
         got === stored.length && matches(meta, row.metaCrc) && matches(body, row.bodyCrc);
       if (!good) this.records.markLost(at, row);
       if (!good || this.options.heads.holds(stored)) return good;
-      // What readers want is well, but a new index would not find it.
+      // The content is intact, but an index rebuild would not find it behind a corrupt header.
       await this.copy(key, row, { meta, body });
       return false;
     } finally {
@@ -271,7 +271,7 @@ export class Rows {
     }
   }
 
-  /** Writes the promise of an index entry again when its record went bad; false when it had. */
+  /** Rewrites a promise whose log record is corrupt. Returns false in that case. */
   async verifyPromise(key: RowKey, text: string): Promise<boolean> {
     const promise = decodePromise(text);
     if (await this.options.heads.isGood(promise, promise.length)) return true;
@@ -289,7 +289,7 @@ export class Rows {
     const scanned = await this.registers.parts.index.scan(range, aggregateKey(prefix), (entries) =>
       page.take(entries),
     );
-    // After the scan, whose snapshot may be later than the request.
+    // Check the fence after the scan, whose snapshot may be later than the request.
     const { fences } = this.options;
     const check = () => fences.checkRow(request.fence);
     await this.registers.parts.index.decide(
@@ -302,7 +302,7 @@ export class Rows {
     return { rows: page.rows, more: scanned.cut || page.full, aggregate: aggregateOf(sums) };
   }
 
-  /** A scanned row whose meta is stored in the log, or whose entry is bad. */
+  /** Completes a scanned row whose metadata is in the log. Throws if it is corrupt. */
   private rowBehind(key: RowKey, row: RowState | undefined): Promise<Row> {
     if (row === undefined) {
       this.registers.parts.onIndexDamage();
@@ -328,14 +328,14 @@ export class Rows {
     return await this.registers.parts.index.decide('client', keysOf, read);
   }
 
-  /** Copies a row's record to the log's end, if it is live. The caller may reuse the buffers at once. */
+  /** Copies a row's record to the log's end, if it is live. The caller may reuse the buffers. */
   copy(key: RowKey, position: LogPosition, { meta, body }: RowContent): Promise<void> | undefined {
     const at = named(key);
     const content = { meta: meta && Buffer.from(meta), body: body && Buffer.from(body) };
     return this.registers.decide('upkeep', at, () => this.copyNow(at, position, content));
   }
 
-  /** The same within a decision on the row. */
+  /** Like `copy`, from within a decision on the row. */
   copyNow(at: NamedKey, position: LogPosition, content: RowContent): Promise<void> | undefined {
     const { key } = at;
     const current = this.registers.currentPastCache(at);
@@ -385,7 +385,7 @@ export class Rows {
 function rangeOf(prefix: string, request: ScanRequest): IndexRange {
   const { from, until, inclusive = false, reverse = false, limit } = request;
   const end = afterPrefix(prefix) ?? prefix;
-  // One more than asked for tells whether more follows.
+  // One extra row shows whether more follow.
   const bounds = { limit: limit + 1, bytesMax: scanBytesMax, reverse };
   if (reverse) {
     return {

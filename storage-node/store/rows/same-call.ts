@@ -1,4 +1,4 @@
-/** Memoizes values derived from a request's arguments, since replicas in one process receive the same objects in succession. */
+/** Memoizes values derived from a request, which the replicas in a thread receive in succession. */
 import type { RowKey, RowWrite } from '#wire';
 import { aggregateKey, partitionPrefix } from '../../index/keys.ts';
 import { flagDeleted, type RecordFields, recordTypes, sumOf } from '../../log/record.ts';
@@ -16,7 +16,7 @@ export function named(key: RowKey): NamedKey {
     last?.key.hash === hash && last.key.partition === partition && last.key.table === table;
   if (!isSamePartition) lastPrefix = partitionPrefix(table, partition, hash);
   const aggregate = isSamePartition ? last.aggregate : aggregateKey(lastPrefix);
-  // `join` makes a flat string, which maps compare without a detour.
+  // `join` creates a flat string, which is faster as a Map key.
   lastNamed = { key, name: [lastPrefix, key.sort].join(''), aggregate };
   return lastNamed;
 }
@@ -24,7 +24,7 @@ export function named(key: RowKey): NamedKey {
 export function recordOf(write: RowWrite): RecordFields {
   if (lastWrite?.write === write) return lastWrite.record;
   const { key, body } = write;
-  // The caller's buffer may be a slice of something large.
+  // Copied, as the caller's buffer may be a slice of a large one.
   const meta = Buffer.from(write.meta);
   const record = {
     type: recordTypes.accept,

@@ -19,7 +19,7 @@ function scene() {
   return { clock, pacer, scan, startsMs };
 }
 
-test('beside writes, a scan waits in proportion to the rows of the one before, up to a limit', async () => {
+test("during writes, a scan waits in proportion to the previous scan's rows, up to a limit", async () => {
   const { clock, pacer, scan, startsMs } = scene();
   pacer.beginWrite();
   for (const found of [10_000, 500, 3, 3]) scan(10_000, found);

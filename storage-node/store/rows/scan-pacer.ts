@@ -1,19 +1,19 @@
 /**
- * Makes large scans yield to writes. A write takes several turns of the event loop, and each page that is decoded and rendered lengthens one.
- * So a scan is followed by a pause in proportion to its rows, which ends as soon as the device has no write in flight.
+ * Makes large scans yield to writes. A write takes several event loop iterations, and each decoded
+ * page lengthens one. A scan is therefore followed by a pause in proportion to its rows, which ends
+ * as soon as no write is in flight.
  */
 import { type Clock, Gate } from '#common';
 import type { ScanPage } from '#wire';
 
 export interface ScanPacerOptions {
   readonly clock: Clock;
-  /** The longest pause. */
   readonly pauseMsMax: number;
   readonly scansMax: number;
   readonly waitingMax: number;
 }
 
-/** Scans of at most so many rows neither wait nor cause a pause: writes make such scans themselves. */
+/** Scans up to this size neither wait nor cause a pause, since writes depend on such scans. */
 const smallRowsMax = 256;
 /** A scan of this many rows is followed by the longest pause. */
 const fullRows = 1000;
