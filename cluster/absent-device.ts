@@ -1,4 +1,4 @@
-/** Stands where a device should be: it answers every call with why it cannot. */
+/** A placeholder for an unavailable device, which rejects every call with the given failure. */
 import type { Failure } from '#common';
 import type { DeviceService } from '#wire';
 

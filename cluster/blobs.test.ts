@@ -23,7 +23,7 @@ function mended(world: World, pending: () => number): Promise<void> {
 }
 
 describe('blobs over three devices', () => {
-  it('gives back what was put or streamed, whole, in ranges and as a stream', async () => {
+  it('returns put and streamed blobs whole, in ranges and as a stream', async () => {
     const { blobs } = new World().cluster();
     const data = patterned(2 * mebibyte + 100);
     const put = await blobs.put([data.subarray(0, 10), data.subarray(10)]);
@@ -48,7 +48,7 @@ describe('blobs over three devices', () => {
     }
   });
 
-  it('shows nothing of a blob that was aborted, and refuses to go on with it', async () => {
+  it('an aborted blob is invisible, and its writer rejects further calls', async () => {
     const world = new World();
     const { blobs } = world.cluster();
     const writer = await blobs.open();
@@ -61,7 +61,7 @@ describe('blobs over three devices', () => {
     });
   });
 
-  it('refuses what is too large, and ids and ranges that cannot be', async () => {
+  it('rejects oversized blobs, invalid IDs and invalid ranges', async () => {
     const { blobs } = new World().cluster();
     const chunk = Buffer.alloc(mebibyte);
     const large = Array.from({ length: 65 }, () => chunk);
@@ -92,7 +92,7 @@ describe('blobs over three devices', () => {
     expect(await thrownBy(world.run(blobs.read(id, 0, 1)))).toMatchObject({ kind: 'unreachable' });
   });
 
-  it('does not say missing while a device that may hold the blob is away', async () => {
+  it('does not report a blob as missing while a device that may hold it is down', async () => {
     const world = new World({ devices: 4 });
     const { blobs } = world.cluster();
     const id = 'ab'.repeat(16);
@@ -103,13 +103,13 @@ describe('blobs over three devices', () => {
     expect(await world.run(blobs.stat(id))).toBeUndefined();
   });
 
-  it('passes over a bad copy and repairs it', async () => {
+  it('skips a corrupt replica and repairs it', async () => {
     const world = new World();
     const cluster = world.cluster();
     const data = patterned(mebibyte + 5);
     const { id } = await cluster.blobs.put([data]);
     const key = { id, hash: hasher.ofBlob(id) };
-    // Reads go round from the hash's place, so the good copy is the one met last.
+    // The read order starts at the hash, so the good replica is tried last.
     const good = (key.hash + 2) % 3;
     const damaged = world.devices.filter((_, index) => index !== good);
     for (const { memory } of damaged) memory.damageBlob(key);
@@ -122,7 +122,7 @@ describe('blobs over three devices', () => {
     expect(refused).toMatchObject({ kind: 'corrupt', code: 'blob-corrupt' });
   });
 
-  it('does not say corrupt while a device that may hold a good copy is away', async () => {
+  it('does not report corruption while a device that may hold a good replica is down', async () => {
     const world = new World();
     const { blobs } = world.cluster();
     const data = patterned(100);
@@ -135,7 +135,7 @@ describe('blobs over three devices', () => {
     expect((await world.run(blobs.read(id, 0, 100))).equals(data)).toBe(true);
   });
 
-  it('is not held up by a device that hangs, and holds the writer back before one that is slow', async () => {
+  it('does not wait for a hung device, and applies backpressure for a slow one', async () => {
     const world = new World({ settings: { blobTimeoutMs: 400, blobLagBytesMax: mebibyte } });
     const { blobs } = world.cluster();
     world.device(1).faults.hanging = true;
@@ -145,12 +145,12 @@ describe('blobs over three devices', () => {
       await world.run(writer.append([Buffer.alloc(mebibyte / 2, part)]));
     const { id, length } = await world.run(writer.commit());
     expect(length).toBe(2.5 * mebibyte);
-    // Held back until the hanging device's deadline, once.
+    // The writer waits once, until the hung device's deadline.
     expect(world.clock.monotonicMs() - startMs).toBeLessThan(500);
     expect(await world.run(blobs.read(id, 0, 1))).toHaveLength(1);
   });
 
-  it('limits what all streams together hold for a slow device', async () => {
+  it('limits the memory that all streams together buffer for a slow device', async () => {
     const world = new World({ settings: { blobTimeoutMs: 400, blobLagTotalBytesMax: mebibyte } });
     const { blobs } = world.cluster();
     world.device(1).faults.hanging = true;
@@ -167,7 +167,7 @@ describe('blobs over three devices', () => {
 });
 
 describe('fences', () => {
-  it('refuse writes of an older epoch on a majority of every set of primaries', async () => {
+  it('reject writes of an older epoch on a majority of every set of primaries', async () => {
     const world = new World({ devices: 5 });
     const { blobs } = world.cluster();
     const old = { scope: 'volume-1', epoch: 1 };
@@ -187,7 +187,7 @@ describe('fences', () => {
     await blobs.put([Buffer.from('x')], { fence: { scope: 'volume-1', epoch: 2 } });
   });
 
-  it('fail when too few devices can be told', async () => {
+  it('fail when too few devices are reachable', async () => {
     const world = new World();
     const { blobs } = world.cluster();
     world.device(0).faults.down = true;

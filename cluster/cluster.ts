@@ -1,4 +1,4 @@
-/** Joins the parts of the cluster client: tables and blobs over the devices of a ring. */
+/** Assembles the cluster client: tables and blobs over the devices of a ring. */
 
 import type { Clock, Logger, Metrics, Random } from '#common';
 import type { DeviceService, Row } from '#wire';
@@ -20,15 +20,14 @@ import type { RowRef, Tables } from './tables.ts';
 import { TimerWheel } from './timer-wheel.ts';
 
 export interface ClusterParts {
-  /** A ring, or any other placement. */
   readonly ring: RingLike | Placement;
-  /** Of erasure-coded blobs; as the ring's devices have it by default. */
+  /** The placement of erasure-coded fragments. By default it follows from the ring's devices. */
   readonly placeFragments?: PlaceFragments;
-  /** By the ring's device numbers. */
+  /** By device ID. */
   readonly devices: ReadonlyMap<number, DeviceService>;
   /** The cluster's secret, 16 bytes or more. */
   readonly salt: Buffer;
-  /** 32 bits, different for every process and every start of one: take it at random. */
+  /** 32 bits, unique to each process and each restart. Choose it at random. */
   readonly coordinator: number;
   /** The device slice of new blobs; 0 by default. */
   readonly blobSlice?: () => number;
@@ -49,7 +48,7 @@ export interface DeviceHealth {
 
 export interface ClusterHealth {
   readonly devices: readonly DeviceHealth[];
-  /** Copies that wait to be repaired. */
+  /** Queued and running read repairs. */
   readonly repairsPending: number;
 }
 
@@ -59,16 +58,18 @@ export interface Cluster {
   readonly openFeed: OpenFeed;
   health(): ClusterHealth;
   /**
-   * For a row whose newest version, `held` (with its body), some primary refuses since it promised to take nothing older than a change that never came:
-   * the row as it is, or `held` if that is newer, under a new version, which all take.
+   * Rewrites a row under a new version, using `held` (with its body) if that is the newest. Needed
+   * when a primary rejects repair because of a promise whose accept never arrived.
    */
   renew(ref: RowRef, held: Row): Promise<void>;
   /**
-   * Goes by another ring from now on, over these devices. Of two rings in succession one must be a joint one or they must differ by nothing that is
-   * stored (`#ring` has `JointRing`). Resolves when nothing is under way any more that began by an earlier one.
+   * Switches to another ring. Of two consecutive rings, one must be a `JointRing` unless no replica
+   * moves. Resolves when all operations that started under earlier rings have ended.
    */
   follow(ring: RingLike | Placement, devices: ReadonlyMap<number, DeviceService>): Promise<void>;
-  /** Ends background work; calls in flight end by themselves, at their deadline at the latest. The devices stay open, they are the caller's. */
+  /**
+   * Stops background work. Calls in flight end by their deadlines. The caller closes the devices.
+   */
   close(): Promise<void>;
 }
 
@@ -78,7 +79,7 @@ export function createCluster(parts: ClusterParts): Cluster {
     placement: placementOf(parts.ring),
     devices: parts.devices,
     hasher: new KeyHasher(parts.salt),
-    // The last one is nobody's: it marks rows that have moved.
+    // The highest coordinator ID is reserved for the markers of moved rows.
     versions: new HybridClock(parts.clock, Math.min(parts.coordinator, movedCoordinator - 1)),
     blobSlice: parts.blobSlice ?? (() => 0),
     wheel,

@@ -1,4 +1,4 @@
-/** What the control plane keeps in the store so that it outlives a restore of the database (docs/formats/control-record.md). */
+/** Control plane records that outlive a database restore (docs/formats/control-record.md). */
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
@@ -40,7 +40,10 @@ export class ControlRecords<S extends TSchema> {
     await this.tables.put(this.refOf(id), encode(value), { mode: 'strict' });
   }
 
-  /** Compare-and-set; `change` returns undefined to keep what is there. It may use a full device's reserve: deletions raise the generation too. */
+  /**
+   * Compare-and-set. `change` returns undefined to keep the record. It may use a full device's
+   * reserve, because deletions raise the generation too.
+   */
   async update(
     id: string,
     change: (present: Static<S> | undefined) => Static<S> | undefined,
@@ -52,7 +55,7 @@ export class ControlRecords<S extends TSchema> {
     await this.tables.update(this.refOf(id), next, { body: true, frees: true });
   }
 
-  /** Leaves no tombstone where there was no record. */
+  /** Leaves no tombstone if the record does not exist. */
   async delete(id: string): Promise<void> {
     const ref = this.refOf(id);
     if ((await this.tables.get(ref)) !== undefined)

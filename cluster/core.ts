@@ -1,4 +1,6 @@
-/** Shared state of the cluster client: replicas, the version clock, deadlines, settings and counters. */
+/**
+ * Shared state of the cluster client: replicas, version clock, deadlines, settings and counters.
+ */
 
 import {
   backoffMs,
@@ -40,7 +42,7 @@ const oneMachine = new FailureDomains();
 const conflictBackoff = { firstMs: 1, maxMs: 64 };
 
 export class Core {
-  /** Another one may take its place at any time: what must agree with itself looks once. */
+  /** It may be replaced at any await, so code that needs a consistent view reads it once. */
   placement: Placement;
   readonly epochs = new Epochs();
   readonly hasher: KeyHasher;
@@ -54,7 +56,7 @@ export class Core {
   readonly counters: Counters;
   readonly streamLag: StreamLag;
   private readonly replicas = new Map<number, Replica>();
-  // One array per set of primaries, as the placement hands them out: no allocation on the hot path.
+  // Caches one array per set of primaries, to avoid an allocation on the hot path.
   private readonly sets = new WeakMap<readonly number[], ReplicaSet>();
 
   constructor(parts: CoreParts) {
@@ -81,7 +83,7 @@ export class Core {
     return [...this.replicas.values()];
   }
 
-  /** Resolves when nothing is under way any more that began by an earlier placement. */
+  /** Resolves when all operations that started under an earlier placement have ended. */
   follow(placement: Placement, devices: ReadonlyMap<number, DeviceService>): Promise<void> {
     for (const [device, service] of devices)
       if (this.replicas.get(device)?.isWayTo(service) !== true) this.addReplica(device, service);
@@ -96,10 +98,10 @@ export class Core {
   }
 
   /**
-   * The replicas of which an operation needs a majority. While the leaving or the arriving device
-   * of a move is down, these are the owners that stay: their majority intersects every quorum
-   * before, during and after the move. Otherwise, during a rebuild, every write would wait for the
-   * device that is being filled, and every read and listing would first copy its rows there.
+   * The replicas of which an operation needs a majority. While the leaving or arriving device of a
+   * move is down, these are the primaries that stay, whose majority intersects every quorum before,
+   * during and after the move. Otherwise a rebuild would make every request wait for the new
+   * device.
    */
   primariesOf(hash: number): ReplicaSet {
     const owners = this.ownersOf(hash);
@@ -112,7 +114,7 @@ export class Core {
     return Object.assign(owners.filter(stays), { newcomers: 0, nonVoting });
   }
 
-  /** All primaries, those of both rings while a replica moves. */
+  /** All primaries, including those of both rings while a replica moves. */
   ownersOf(hash: number): ReplicaSet {
     const primaries = this.placement.primariesOf(hash);
     const known = this.sets.get(primaries);
@@ -129,7 +131,7 @@ export class Core {
     for (const device of this.placement.handoffsOf(hash)) yield this.replica(device);
   }
 
-  /** A short random rest before trying again, longer with each attempt, so that rivals don't meet again. */
+  /** Backoff with full jitter, so that conflicting writers do not collide again. */
   rest(attempt: number): Promise<void> {
     return this.clock.sleep(this.random.unit() * backoffMs(attempt, conflictBackoff));
   }
@@ -137,7 +139,7 @@ export class Core {
   replica(device: number): Replica {
     const known = this.replicas.get(device);
     if (known !== undefined) return known;
-    // The ring may name a device that this process has no way to: it is a replica that always fails.
+    // The ring may name a device without a known address. Its replica always fails.
     return this.addReplica(device, absentDevice(noWay(device)));
   }
 
@@ -162,7 +164,6 @@ export class Core {
   }
 }
 
-/** Left out where nothing moves. */
 function movingOf(newcomers: number | undefined): { readonly newcomers?: number } {
   return newcomers === undefined ? {} : { newcomers };
 }

@@ -1,4 +1,7 @@
-/** Counts operations in flight per ring epoch, so that a ring change can wait for them. An operation may span two consecutive rings, but not three. */
+/**
+ * Counts operations in flight per ring epoch, so that a ring change can wait for them. An operation
+ * may span two consecutive rings, but not three.
+ */
 
 interface Epoch {
   underWay: number;
@@ -21,7 +24,7 @@ export class Epochs {
     return running;
   }
 
-  /** A new placement is in force. Resolves when all that began before is over. */
+  /** Starts a new epoch. Resolves when all operations of earlier epochs have ended. */
   async next(): Promise<void> {
     this.earlier.add(this.current);
     this.current = { underWay: 0, left: undefined };

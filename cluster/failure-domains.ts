@@ -1,9 +1,10 @@
 /**
- * Keeps an acknowledged write from depending on one machine or, in a ring with three racks or regions, on one of those. Pure.
- * A rack is a zone, in a ring in which machines share zones.
+ * Keeps an acknowledged write from depending on one machine or, in a ring with three racks or
+ * regions, on one of those. A rack is a zone that several machines share.
  *
- * If no domain holds a majority of a write's targets, every majority of them spans two domains. The ring ensures that for primaries, and a
- * `Dispersion` for handoffs. Where the ring itself gives one machine a majority, that machine alone can acknowledge.
+ * If no domain holds a majority of a write's targets, every majority spans two domains. The ring
+ * ensures that for primaries, and a `Dispersion` for handoffs. If the ring itself gives one machine
+ * a majority, that machine alone can acknowledge.
  */
 import { largestGroup, machineOf, redundantDomainsMin } from '#ring';
 import { type Code, fragmentsToWrite } from './erasure/code.ts';
@@ -21,11 +22,11 @@ export interface Dispersion {
 export class FailureDomains {
   private readonly machineOf: DomainOf;
   private readonly machines: number;
-  /** The kinds of domain of which the ring has enough to lose one, the largest first. */
+  /** The domain types of which the ring has enough to lose one, largest first. */
   private readonly levels: readonly DomainOf[];
   private readonly rackOf: DomainOf;
 
-  /** `devices` are by ID. */
+  /** `devices` is indexed by ID. */
   constructor(devices: readonly (FragmentDevice | undefined)[] = []) {
     const machines = devices.map((device) => device && machineOf(device));
     const regionOf: DomainOf = (device) => devices[device]?.region;
@@ -42,13 +43,13 @@ export class FailureDomains {
     this.levels = levels.filter((one) => count(one) >= redundantDomainsMin);
   }
 
-  /** The domains in which reads search handoffs. Never racks: all releases must search the same devices. */
+  /** The domains in which reads search handoffs. Never racks: all releases must search alike. */
   ofSearches(primaries: readonly number[]): DomainOf | undefined {
     const domainOf = this.ofReplicas(primaries)?.domainOf;
     return domainOf === this.rackOf ? this.machineOf : domainOf;
   }
 
-  /** Undefined on one machine. */
+  /** Undefined on a single machine. */
   ofReplicas(primaries: readonly number[]): Dispersion | undefined {
     if (this.machines < 2) return undefined;
     const { majority } = thresholdsOf(primaries.length);
@@ -61,14 +62,14 @@ export class FailureDomains {
     return { domainOf, limitOf };
   }
 
-  /** Undefined where even a complete set of fragments would not survive the loss of a machine. */
+  /** Undefined if even a complete set of fragments would not survive the loss of a machine. */
   ofFragments({ m }: Code, owners: readonly number[]): Dispersion | undefined {
     const domainOf = this.levels.find((level) => largestGroup(owners.map(level)) <= m);
     return domainOf && { domainOf, limitOf: () => m };
   }
 }
 
-/** Whether fragments on these devices are a write quorum, of which k remain after the loss of any one domain. */
+/** Whether these fragments are a write quorum, of which k survive the loss of any one domain. */
 export function isFragmentQuorum(
   code: Code,
   holders: readonly { readonly device: number }[],

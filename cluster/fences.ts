@@ -1,6 +1,6 @@
 /**
- * Raises fences so that no older writer can reach a majority of any set of primaries: in each set of n devices, at
- * least n − majority + 1 must have heard of it. Fenced blobs never go to handoffs, so sets of primaries are all there are.
+ * Raises a fence on at least n − majority + 1 devices of every set of n primaries, so that no older
+ * writer can reach a majority. Fenced blobs never go to handoffs, so other devices do not matter.
  */
 import { Failure } from '#common';
 import type { Fence } from '#wire';
@@ -58,7 +58,7 @@ export class Fences {
 }
 
 interface Cover {
-  /** How many devices of each set must hear of a fence. */
+  /** How many devices of each set must store a fence. */
   readonly needed: readonly number[];
   /** The sets each device belongs to. */
   readonly setsOf: ReadonlyMap<number, readonly number[]>;

@@ -1,4 +1,6 @@
-/** Two ways to ask replicas: all at once until a quorum is decided, or as few as needed with hedging. */
+/**
+ * Sends requests to replicas: to all until a quorum decides, or to as few as needed with hedging.
+ */
 
 import { isFailure } from '#common';
 import { deviceSuspended, type Spare } from './handoff.ts';
@@ -7,13 +9,13 @@ import { afterGrace, type CallClass, type Replica } from './replica.ts';
 import type { Deadline, TimerWheel } from './timer-wheel.ts';
 
 const slowFactor = 3;
-/** Round trips that differ by less count as equally near. */
+/** Replicas whose round trips differ by less count as equally near. */
 const nearMs = 5;
 
-/** The primaries of a key. While one of its replicas moves: the last `newcomers` of them (none, when one just leaves) are being filled. */
+/** The primaries of a key. During a move, the last `newcomers` of them are being filled. */
 export interface ReplicaSet extends ReadonlyArray<Replica> {
   readonly newcomers?: number;
-  /** Further owners, which are sent what a quorum of these has accepted. Nobody waits for them. */
+  /** Further owners that receive what a quorum has accepted. They are not awaited. */
   readonly nonVoting?: readonly Replica[];
 }
 
@@ -21,21 +23,24 @@ export interface Gathering<T> {
   readonly quorum: Quorum<unknown>;
   readonly replicas: ReplicaSet;
   readonly send: (replica: Replica) => Promise<T>;
-  /** Sorts one reply into the quorum. What it throws counts as the replica's failure. */
+  /** Counts one reply in the quorum. An exception counts as the replica's failure. */
   readonly sort: (replica: Replica, reply: T) => void;
-  /** Gives another device for one that failed, as long as there is one. */
+  /** Returns a replacement for a failed device, if there is one. */
   readonly spare?: Spare | undefined;
   /** Called once, when `send` will not be called again. That may be long after the verdict. */
   readonly onLastSent?: (() => void) | undefined;
 }
 
-/** Whom to ask for a write, and whom to ask when one of those fails. */
+/** The replicas for a write, and the replacements for those that fail. */
 export interface Asked {
   readonly replicas: readonly Replica[];
   readonly spare?: Spare;
 }
 
-/** Suspended and silent replicas are skipped while the others form a quorum, so it is certain that they did nothing. They are asked if another replica fails. */
+/**
+ * Skips suspended and silent replicas while the others form a quorum, so they certainly did
+ * nothing. They are used only if another replica fails.
+ */
 export function awakeFirst(
   replicas: readonly Replica[],
   quorum: Quorum<unknown>,
@@ -49,14 +54,14 @@ export function awakeFirst(
   for (const { device } of aside) quorum.failed(device, deviceSuspended(device));
   return {
     replicas: replicas.filter((replica) => !aside.includes(replica)),
-    // A replica that was away is the one that may have missed the fence.
+    // After a rejection by a fence, do not try a skipped replica: it may have missed the fence.
     spare: (_failed, error) => (isFailure(error, 'denied') ? undefined : aside.pop()),
   };
 }
 
 /**
- * Resolves at the first verdict; stragglers end in the background, bounded by what each replica may have in flight. When a majority has answered
- * without deciding the outcome, the others count as failed after their grace period.
+ * Resolves at the first verdict, and lets stragglers finish in the background. If a majority has
+ * replied without deciding the outcome, the others count as failed after their grace period.
  */
 export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
   const { quorum, send, sort, spare } = gathering;
@@ -73,8 +78,8 @@ export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
     const decide = () => {
       const verdict = quorum.verdict();
       if (verdict === 'enough' && nonVoting !== undefined) {
-        // Not earlier: an attempt that the others refuse is retried as one that nobody accepted.
-        // A failure counts against the device in `Replica`, and repair brings what it missed.
+        // Not earlier: a rejected attempt is retried on the premise that no replica accepted it.
+        // `Replica` counts a failure here, and repair restores the missed write.
         void Promise.allSettled(nonVoting.map(send));
         nonVoting = undefined;
       }
@@ -116,7 +121,7 @@ export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
   });
 }
 
-/** False if it was not in the list. */
+/** False if the replica was not in the list. */
 function remove(replicas: Replica[], replica: Replica): boolean {
   const at = replicas.indexOf(replica);
   if (at >= 0) replicas.copyWithin(at, at + 1).pop();
@@ -126,17 +131,17 @@ function remove(replicas: Replica[], replica: Replica): boolean {
 export interface HedgedRequest<T> {
   readonly wheel: TimerWheel;
   readonly kind: CallClass;
-  /** In the order in which they are asked. */
+  /** In order of preference. */
   readonly candidates: readonly Replica[];
-  /** Answers wanted. */
+  /** The number of replies that are needed. */
   readonly needed: number;
-  /** `whole`: one replica, or its substitute, returns the body too; the others only metadata. */
+  /** `whole`: one replica, or its substitute, also returns the body. */
   readonly send: (replica: Replica, whole: boolean) => Promise<T>;
-  /** Settle for what has come after so long, even if it is nothing. */
+  /** After this long, the round ends with the replies so far, even if there are none. */
   readonly patienceMs?: number;
-  /** Whether these failures already answer the question, so that the remaining candidates get only their grace period. */
+  /** Whether these failures decide the result, so that the rest get only their grace period. */
   readonly isConclusive?: (failures: readonly ReplicaFailure[]) => boolean;
-  /** Given what comes when nobody waits for it any more. */
+  /** Receives replies that arrive after the round has ended. */
   readonly late?: ((value: T) => void) | undefined;
 }
 
@@ -144,11 +149,11 @@ export interface HedgedOutcome<T> {
   readonly enough: boolean;
   readonly answers: readonly Answer<T>[];
   readonly failures: readonly ReplicaFailure[];
-  /** Candidates that were not asked. */
+  /** Candidates that received no request. */
   readonly unasked: readonly Replica[];
 }
 
-// Measured by the quickest of them: a device that is always slow would otherwise be waited for always.
+// The hedge delay of the fastest replica, so that a consistently slow one is still hedged.
 export function shortestLimitMs(candidates: readonly Replica[], kind: CallClass): number {
   let shortestMs = Number.POSITIVE_INFINITY;
   for (const { latency } of candidates) shortestMs = Math.min(shortestMs, latency[kind].limitMs);
@@ -156,8 +161,8 @@ export function shortestLimitMs(candidates: readonly Replica[], kind: CallClass)
 }
 
 /**
- * The order in which to ask for a read: from `start` on round, so that one row is always looked for in the same cache
- * first; devices that are suspect, being filled, far away, or several times slower than the best, come last.
+ * Orders replicas for a read. Rotating from `start` sends one row to the same cache every time.
+ * Devices that are suspect, being filled, distant or much slower than the best come last.
  */
 export function readOrder(
   replicas: ReplicaSet,
@@ -180,13 +185,13 @@ export function readOrder(
   return last.length === 0 ? good : good.concat(last.sort(byProspect));
 }
 
-/** Those that are down last, and otherwise the nearest first. */
+/** Nearest first, but devices that are down come last. */
 function byProspect(one: Replica, other: Replica): number {
   const fartherMs = one.distanceMs - other.distanceMs;
   return Number(one.isDown) - Number(other.isDown) || Math.trunc(fartherMs / nearMs);
 }
 
-/** Asks `needed` candidates, and the next one for each that fails or takes longer than it usually does. */
+/** Queries `needed` candidates, plus the next one for each that fails or is unusually slow. */
 export function askHedged<T>(request: HedgedRequest<T>): Promise<HedgedOutcome<T>> {
   return new Promise((resolve) => new HedgedRound(request, resolve).start());
 }
@@ -196,7 +201,7 @@ class HedgedRound<T> {
   private readonly resolve: (outcome: HedgedOutcome<T>) => void;
   private readonly answers: Answer<T>[] = [];
   private readonly failures: ReplicaFailure[] = [];
-  /** Who has not answered yet, and whether it was asked for the whole. */
+  /** The pending replicas, and whether each was asked for the body. */
   private readonly waiting = new Map<Replica, boolean>();
   private next = 0;
   private hedge: Deadline | undefined;
@@ -245,7 +250,7 @@ class HedgedRound<T> {
     const { candidates, kind } = this.request;
     const next = candidates[this.next];
     if (next === undefined) return;
-    // A farther replica cannot answer sooner than its distance allows, and its answer costs bandwidth between regions.
+    // A farther replica cannot reply sooner than its round trip, and costs inter-region bandwidth.
     const detourMs = next.distanceMs - (candidates[this.next - 1]?.distanceMs ?? 0);
     const limitMs = shortestLimitMs(candidates, kind) + Math.max(0, detourMs);
     this.hedge = this.request.wheel.add(limitMs, () => {

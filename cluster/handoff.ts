@@ -1,9 +1,10 @@
 /**
- * Handoffs for failed primaries, in ring order. Each is asked once. Devices that are down are skipped, and so are those whose machine, rack or region
- * already has its share of the write (`failure-domains.ts`).
+ * Chooses handoffs for failed primaries, in ring order and each at most once. It skips devices that
+ * are down, and those whose failure domain already has its share of the write
+ * (`failure-domains.ts`).
  *
- * Rows are not handed off from a `busy` (full or read-only) primary: it still serves reads and would outvote the
- * handoff, hiding an acknowledged row. Blob reads do check handoffs.
+ * Rows are not handed off from a `busy` (full or read-only) primary: it still serves reads and
+ * would outvote the handoff, hiding an acknowledged row. Blob reads do check handoffs.
  */
 import { Failure, isFailure } from '#common';
 import type { Core } from './core.ts';
@@ -19,7 +20,7 @@ export interface HandoffChoice {
   readonly candidates: () => Iterable<Replica>;
 }
 
-/** Beyond the ring's first handoffs, so many in the domain of each primary are used. */
+/** Beyond the ring's first handoffs, this many in each primary's domain are used. */
 const handoffsPerDomain = 2;
 
 export function handoffSpare(core: Core, hash: number, what: 'row' | 'blob'): Spare {
@@ -71,7 +72,7 @@ export function counted(core: Core, what: 'row' | 'blob', spare: Spare): Spare {
 
 const searched = new WeakMap<readonly Replica[], readonly Replica[]>();
 
-/** The handoffs on which reads look for a blob: as many as it has primaries and, on several machines, some next to each primary. */
+/** The handoffs that blob reads search: one per primary, plus some in each primary's domain. */
 export function searchedHandoffs(core: Core, hash: number): readonly Replica[] {
   const owners = core.ownersOf(hash);
   const known = searched.get(owners);
@@ -93,7 +94,7 @@ export function searchedHandoffs(core: Core, hash: number): readonly Replica[] {
   return handoffs;
 }
 
-/** The failure of a suspended device that was skipped in favour of a handoff. */
+/** The failure of a suspended device that was skipped. */
 export function deviceSuspended(device: number): Failure {
   const facts = { device };
   const message = 'The device is suspended after repeated failures. Check `pileus status`';

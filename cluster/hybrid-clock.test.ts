@@ -3,7 +3,7 @@ import { type Clock, VirtualClock } from '#common';
 import { compareVersions, type Version } from '#wire';
 import { HybridClock } from './hybrid-clock.ts';
 
-/** Wall time that jumps as it is told; everything else is a virtual clock's. */
+/** A virtual clock whose wall time can be set. */
 function jumping(): { clock: Clock; setUs: (nowUs: number) => void } {
   const clock = new VirtualClock();
   let nowUs = 1_700_000_000_000_000;
@@ -22,7 +22,7 @@ function rises(versions: readonly Version[]): boolean {
   });
 }
 
-test('versions rise while wall time stands, jumps back by a day, or ahead by one and back again', () => {
+test('versions increase while wall time stops, jumps back a day, or jumps ahead and back', () => {
   const { clock, setUs } = jumping();
   const hybrid = new HybridClock(clock, 7);
   const versions: Version[] = [];
@@ -34,7 +34,7 @@ test('versions rise while wall time stands, jumps back by a day, or ahead by one
   expect(versions.at(-2)).toEqual({ timeUs: 1e15 + 90_000e6, coordinator: 7 });
 });
 
-test('a version of a clock that is ahead is overtaken by the next one', () => {
+test('the next version is newer than one observed from a clock that is ahead', () => {
   const { clock } = jumping();
   const hybrid = new HybridClock(clock, 1);
   const seen = { timeUs: clock.nowUs() + 3_600e6, coordinator: 9 };
@@ -42,7 +42,7 @@ test('a version of a clock that is ahead is overtaken by the next one', () => {
   expect(compareVersions(hybrid.next(), seen)).toBe(1);
 });
 
-test('a version of a clock that is centuries off is refused and not followed', () => {
+test('a version that is centuries ahead is rejected and not adopted', () => {
   const { clock } = jumping();
   const hybrid = new HybridClock(clock, 1);
   expect(() => hybrid.observe({ timeUs: 2 ** 53 - 1, coordinator: 9 })).toThrow('centuries');

@@ -1,15 +1,16 @@
 /**
- * The coordinator's hybrid logical clock. Versions always increase, follow wall time, and are newer than every version that this process has seen.
+ * The coordinator's hybrid logical clock. Versions always increase, follow wall time, and are newer
+ * than every version that this process has seen. They are unique in the cluster only if
+ * `coordinator` differs between processes and restarts.
  *
- * If wall time jumps back, versions advance by a microsecond each. If it jumps forward, they follow and stay ahead until it catches up.
- * Neither loses a write, because a superseded writer observes the newer version and retries.
- *
- * Invariant: versions are unique in the cluster, so `coordinator` must differ between processes and between restarts.
+ * If wall time jumps back, versions advance by a microsecond each. If it jumps forward, they follow
+ * and stay ahead until it catches up. Neither loses a write, because a superseded writer observes
+ * the newer version and retries.
  */
 import { type Clock, Failure } from '#common';
 import { inEpoch, type Version } from '#wire';
 
-// 2^53 µs is the year 2255; a version near it comes from a broken clock, and following it would end all writing.
+// 2^53 µs is the year 2255. Adopting a broken clock's version near it would end all writes.
 const timeUsMax = 2 ** 53 - 2 ** 43;
 
 export class HybridClock {

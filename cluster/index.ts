@@ -1,4 +1,4 @@
-/** The storage cluster seen as one: replicated rows and blobs. */
+/** The cluster client: replicated rows and blobs. */
 
 export { absentDevice } from './absent-device.ts';
 export { countJournalsOnce } from './blobs/journal-records.ts';

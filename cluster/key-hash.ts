@@ -1,4 +1,4 @@
-/** The salted hash that places rows and blobs: xxhash64 of salt and name, of which the upper 32 bits are used. */
+/** The placement hash of rows and blobs: the upper 32 bits of a salted xxHash64. */
 import xxhash from 'xxhash-wasm';
 import { Failure } from '#common';
 
@@ -9,10 +9,10 @@ const cachedKeysMax = 1024;
 export class KeyHasher {
   private readonly seed: bigint;
   private readonly prefix: string;
-  // Partition keys come in bursts (one container, one volume); remembering them saves an encode and two bigints a call.
+  // Partition keys come in bursts, so a cache saves an encoding and two bigints per call.
   private cache = new Map<string, number>();
 
-  /** `salt` is the cluster's secret: 16 bytes or more, the same for the cluster's whole life. */
+  /** `salt` is a secret of at least 16 bytes, which never changes for a cluster. */
   constructor(salt: Buffer) {
     if (salt.length < 16) {
       const message = 'The cluster salt is too short. Restore secrets/salt from a backup';
@@ -22,7 +22,6 @@ export class KeyHasher {
     this.prefix = salt.toString('hex', 8);
   }
 
-  /** Where the rows of a partition key live. */
   ofPartition(table: string, partition: string): number {
     // Table names have no '/', so the two parts cannot be confused.
     const name = `${table}/${partition}`;
@@ -34,7 +33,6 @@ export class KeyHasher {
     return hash;
   }
 
-  /** Where a blob lives. */
   ofBlob(id: string): number {
     return this.hash(`blob:${id}`);
   }

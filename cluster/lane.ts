@@ -1,4 +1,4 @@
-/** One device's copy of a streamed blob: a queue of steps that run in order until one fails or the lane is dropped. */
+/** One device's part of a streamed blob: a queue of steps that run in order until one fails. */
 import { isFailure } from '#common';
 import type { BlobKey, BlobWriteOptions, BlobWriter } from '#wire';
 import { deviceSuspended, type Spare } from './handoff.ts';
@@ -16,7 +16,7 @@ export interface LaneParts {
 interface Step {
   readonly bytes: number;
   readonly run: () => Promise<void>;
-  /** Releases its chunks if it never runs. */
+  /** Releases the step's chunks if it never runs. */
   readonly skip: (() => void) | undefined;
 }
 
@@ -27,7 +27,7 @@ export class Lane {
   replica: Replica;
   private readonly parts: LaneParts;
   private writer: BlobWriter | undefined;
-  /** The first one is running. */
+  /** The first step is running. */
   private steps: Step[] = [];
 
   constructor(parts: LaneParts) {
@@ -36,7 +36,7 @@ export class Lane {
     this.enqueue(0, () => this.open());
   }
 
-  /** It has done all that it was given. */
+  /** All queued steps have succeeded. */
   get isCaughtUp(): boolean {
     return this.failure === undefined && this.steps.length === 0;
   }
@@ -55,7 +55,7 @@ export class Lane {
     });
   }
 
-  /** Frees the queued chunks at once. The device's writer is aborted when its running step has ended. */
+  /** Frees the queued chunks immediately. The device's writer is aborted after its running step. */
   drop(error: unknown): void {
     if (this.failure !== undefined) return;
     if (this.isCaughtUp) this.abortWriter();
@@ -104,12 +104,12 @@ export class Lane {
   private onWriter(bytes: number, run: (writer: BlobWriter) => Promise<void>): Promise<void> {
     const { writer } = this;
     if (writer === undefined) return Promise.reject(deviceSuspended(this.replica.device));
-    // Backpressure bounds the chunks of a device that keeps up. A straggler's stay in flight after their lanes are dropped.
+    // Backpressure bounds a healthy device's chunks, but a straggler's outlive their lanes.
     const countedBytes = this.replica.isStraggler ? bytes : 0;
     return this.replica.call('blob', countedBytes, () => run(writer));
   }
 
-  // Not waited for: a device that hangs would hold up the caller.
+  // Not awaited: a hung device would block the caller.
   private abortWriter(): void {
     void this.writer?.abort();
     this.writer = undefined;

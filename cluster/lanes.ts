@@ -1,8 +1,9 @@
 /**
- * Streams one blob to several devices in parallel. The writer waits until a quorum has accepted each chunk.
+ * Streams one blob to several devices in parallel. The writer waits until a quorum has accepted
+ * each chunk.
  *
- * A device that lags too far (`StreamLag`) holds the writer back as well, but only for its grace period plus a third of the stream's time.
- * Then it is dropped, like one that fails, and its copy is repaired later.
+ * A device that lags too far (`StreamLag`) also blocks the writer, but only for its grace period
+ * plus a third of the stream's time. It is then dropped like a failed one, and repaired later.
  */
 import { assert, Failure } from '#common';
 import type { Core } from './core.ts';
@@ -11,17 +12,19 @@ import { quorumFailure } from './quorum.ts';
 import type { Replica } from './replica.ts';
 import type { Deadline } from './timer-wheel.ts';
 
-/** What the streams of a process keep in memory for their slowest devices. */
+/** The memory that a process's streams buffer for their slowest devices. */
 export interface StreamLag {
   readonly streamBytesMax: number;
-  /** Above this total, a stream takes its next chunk only when all its devices have caught up or were dropped. */
+  /**
+   * Above this total, a stream continues only when all its devices have caught up or were dropped.
+   */
   readonly totalBytesMax: number;
   totalBytes: number;
 }
 
-/** Waiting time that a stream earns back per millisecond in which no straggler holds it. */
+/** The grace time that a stream regains per millisecond in which no straggler blocks it. */
 const forgivenShare = 0.5;
-/** A node with at least this share of another's throughput is busy, not slow. */
+/** A node with at least this fraction of another's throughput is busy, not slow. */
 const paceShareMin = 0.25;
 
 export class Lanes {
@@ -34,7 +37,7 @@ export class Lanes {
   private lagBytes = 0;
   private recheck: (() => void) | undefined;
   private isCommitted = false;
-  /** Runs while only stragglers hold the writer back. */
+  /** Runs while only stragglers block the writer. */
   private grace: Deadline | undefined;
   private heldMs = 0;
   private accountedMs = 0;
@@ -52,7 +55,7 @@ export class Lanes {
     return this.all.filter((lane) => lane.committed).map(({ replica }) => replica);
   }
 
-  /** Resolves when a quorum has done all that it was given, and there is memory for more. */
+  /** Resolves when a quorum has processed all chunks, and there is memory for more. */
   caughtUp(): Promise<void> {
     const lag = this.core.streamLag;
     return this.reached(
@@ -119,13 +122,15 @@ export class Lanes {
     });
   }
 
-  /** With many streams every device is late in turn. Dropping them would leave each blob a replica short. */
+  /**
+   * With many streams every device is late in turn. Dropping them would under-replicate all blobs.
+   */
   private isOverloaded({ replica, lagBytes }: Lane): boolean {
     const isWithinLimit = lagBytes > 0 && lagBytes <= this.core.streamLag.streamBytesMax;
     return isWithinLimit && replica.isMakingProgress && this.keepsPace(replica);
   }
 
-  /** Compares throughput, not latency: the queue of all streams forms at the slowest node, however small the difference is. */
+  /** Compares throughput, not latency: queues form at the slowest node, however small the gap. */
   private keepsPace(replica: Replica): boolean {
     if (!replica.isRemote) return true;
     const others = this.all
@@ -157,7 +162,7 @@ export class Lanes {
   }
 }
 
-/** Runs once it was called so often. */
+/** Returns a function that calls `run` at its `count`-th call. */
 export function afterCalls(count: number, run: () => void): () => void {
   let missing = count;
   return () => {

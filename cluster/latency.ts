@@ -6,8 +6,8 @@ export interface LatencyBounds {
 }
 
 /**
- * Smoothed mean and mean deviation, as TCP estimates round trips (Jacobson, "Congestion Avoidance and Control", 1988).
- * Mean + 4 deviations is a little beyond the 95th percentile of the delays met on disks.
+ * A smoothed mean and mean deviation, as in TCP (Jacobson, "Congestion Avoidance and Control",
+ * 1988). The mean plus 4 deviations is a little above the 95th percentile of disk latencies.
  */
 export class Latency {
   private readonly bounds: LatencyBounds;
@@ -31,7 +31,7 @@ export class Latency {
     this.deviationMs += (Math.abs(off) - this.deviationMs) / 8;
   }
 
-  /** Beyond this, an answer is late. */
+  /** The hedge delay: a reply that takes longer is late. */
   get limitMs(): number {
     const { floorMs, ceilingMs } = this.bounds;
     return Math.min(ceilingMs, Math.max(floorMs, this.meanMs + 4 * this.deviationMs));

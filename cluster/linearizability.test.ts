@@ -12,7 +12,7 @@ async function play(seed: number): Promise<readonly Operation[]> {
     faults.answerLoss = (seed % 3) * 0.06;
   }
   const recorder = new Recorder(world);
-  // Coordinators whose wall clocks disagree by more than an operation takes.
+  // The coordinators' clock skew exceeds the duration of an operation.
   const clients = [0, 40_000, -25_000].map((skewUs, index) =>
     client(world, world.cluster(skewUs), recorder, { name: 'abc'[index] ?? '' }),
   );
@@ -26,7 +26,7 @@ async function play(seed: number): Promise<readonly Operation[]> {
   return recorder.history;
 }
 
-/** Devices that are full for a while refuse writes, also those that a read would spread. */
+/** Devices that are temporarily full reject writes, including a read's write-back. */
 async function roomComesAndGoes(world: World): Promise<void> {
   for (let step = 0; step < 12; step++) {
     const { memory } = world.device(world.random.below(world.devices.length));
@@ -37,7 +37,7 @@ async function roomComesAndGoes(world: World): Promise<void> {
 }
 
 describe('one row under mixed writes, updates and reads', () => {
-  it('is linearizable whatever is lost, late, down or full', async () => {
+  it('is linearizable despite lost and delayed messages, and failed and full devices', async () => {
     for (const seed of seeds) {
       const history = await play(seed);
       if (isLinearizable(history)) continue;
@@ -50,7 +50,7 @@ describe('one row under mixed writes, updates and reads', () => {
   });
 });
 
-// The first are those that once failed.
+// The first two are regression seeds.
 const seeds = [8, 998, ...Array.from({ length: 120 }, (_, index) => index + 1)];
 
 describe('the checker', () => {
@@ -60,7 +60,7 @@ describe('the checker', () => {
     end,
     apply,
   });
-  it('accepts concurrent writes in either order and refuses a read of the past', () => {
+  it('accepts concurrent writes in either order and rejects a stale read', () => {
     const write = (text: string) => () => text;
     const sees = (text: string) => expects(text, (state) => state);
     const both = [op('w a', 0, 10, write('a')), op('w b', 5, 15, write('b'))];

@@ -1,4 +1,4 @@
-/** Rings over several machines and regions, of which one is down, frozen, slow or far away. */
+/** Rings over several machines and regions, one of which is down, frozen, slow or distant. */
 import { describe, expect, it } from 'vitest';
 import { buildClusterRing, JointRing, parseRingSpec, Ring } from '#ring';
 import type { BlobOptions, BlobRef, Blobs, Release } from './blobs.ts';
@@ -180,7 +180,7 @@ describe('a straggler', () => {
     { faults: { hanging: true }, settings: { blobLagBytesMax: mebibyte } },
     { faults: { hanging: true }, settings: { blobLagTotalBytesMax: mebibyte } },
     { faults: { delayMsMax: 600 }, settings: { blobLagBytesMax: mebibyte } },
-  ])('holds up streams for one grace period: %j', async ({ faults, settings }) => {
+  ])('delays streams by one grace period: %j', async ({ faults, settings }) => {
     const { blobs, set, timed } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });
     set(2, faults);
     expect(await timed(() => streamed(blobs, {}, 8))).toBeLessThan(1100);
@@ -191,17 +191,20 @@ describe('a straggler', () => {
   it.each([
     { bytesPerMs: 50_000, isDropped: false },
     { bytesPerMs: 10_000, isDropped: true },
-  ])('is told from a busy machine by its throughput: %j', async ({ bytesPerMs, isDropped }) => {
-    const settings = { blobLagTotalBytesMax: 65_536, inFlightBytesMax: mebibyte };
-    const { world, blobs, set, contact } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });
-    for (const machine of [1, 2]) contact(machine, true);
-    world.device(1).service.uploadBytesPerMs = 100_000;
-    world.device(2).service.uploadBytesPerMs = bytesPerMs;
-    set(2, { delayMsMax: 900 });
-    await world.run(Promise.all([0, 1, 2].map(() => streamed(blobs, {}, 6))));
-    expect(world.clock.monotonicMs() < 1100).toBe(isDropped);
-    expect((world.device(2).calls.get('append') ?? 0) < 18).toBe(isDropped);
-  });
+  ])(
+    'is distinguished from a busy machine by its throughput: %j',
+    async ({ bytesPerMs, isDropped }) => {
+      const settings = { blobLagTotalBytesMax: 65_536, inFlightBytesMax: mebibyte };
+      const { world, blobs, set, contact } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });
+      for (const machine of [1, 2]) contact(machine, true);
+      world.device(1).service.uploadBytesPerMs = 100_000;
+      world.device(2).service.uploadBytesPerMs = bytesPerMs;
+      set(2, { delayMsMax: 900 });
+      await world.run(Promise.all([0, 1, 2].map(() => streamed(blobs, {}, 6))));
+      expect(world.clock.monotonicMs() < 1100).toBe(isDropped);
+      expect((world.device(2).calls.get('append') ?? 0) < 18).toBe(isDropped);
+    },
+  );
 
   it('releases the chunks that it was never sent', async () => {
     const settings = { blobLagBytesMax: mebibyte };
@@ -214,7 +217,7 @@ describe('a straggler', () => {
     expect(released).toBe(4);
   });
 
-  it('gets the blob that it was dropped from', async () => {
+  it('later receives the blob that it was dropped from', async () => {
     const settings = { blobLagBytesMax: mebibyte };
     const { world, blobs, set, health } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });
     set(2, { delayMsMax: 600 });
@@ -224,7 +227,7 @@ describe('a straggler', () => {
     expect(await world.device(2).memory.status()).toMatchObject({ blobs: 1 });
   });
 
-  it('holds up neither a conflicting write, nor a missing blob, nor a buffer', async () => {
+  it("delays neither a conflicting write, nor a missing blob, nor a buffer's release", async () => {
     const { world, tables, blobs, set, contact, timed } = cloudOf({ regions: [1, 1, 1], disks: 1 });
     await world.run(world.cluster(60_000_000).tables.put(refOf(0), value));
     set(2, { hanging: true });

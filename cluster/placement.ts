@@ -1,25 +1,22 @@
-/** Which devices hold a key: the little that the cluster needs to know of a ring. */
+/** Maps keys to devices: the part of a ring that the cluster client needs. */
 import type { FailureDomains } from './failure-domains.ts';
 
 export interface Placement {
-  /** Device numbers of the primaries of a hash (its upper bits are the ring partition). */
+  /** The device IDs of a hash's primaries. The hash's upper bits are the ring partition. */
   primariesOf(hash: number): readonly number[];
-  /** Device numbers that stand in for primaries, best first, primaries left out. */
+  /** The device IDs of its handoffs, in order of preference. */
   handoffsOf(hash: number): Iterable<number>;
-  /** Every distinct set of primaries that anybody may write to, to know which devices must hear of a fence. */
+  /** Every distinct set of primaries that any writer may use, all of which a fence must cover. */
   replicaSets(): Iterable<readonly number[]>;
-  /**
-   * While a replica of this hash's partition moves: how many of its last primaries are being filled, so that readers ask them last. Undefined
-   * while none moves.
-   */
+  /** How many of the last primaries are being filled by a move. Undefined without a move. */
   newcomersOf?(hash: number): number | undefined;
-  /** While a replica moves: the primaries that stay, if a majority of them is also a majority before and after the move. */
+  /** During a move: the primaries that stay, if their majority is also one before and after. */
   stayingOf?(hash: number): readonly number[] | undefined;
-  /** Without it, all devices are on one machine. */
+  /** If absent, all devices are on one machine. */
   readonly domains?: FailureDomains;
 }
 
-/** Every key on the same devices; the others stand in. For tests and clouds of a few devices. */
+/** Places every key on the same devices. For tests and clouds of a few devices. */
 export function fixedPlacement(
   primaries: readonly number[],
   handoffs: readonly number[] = [],

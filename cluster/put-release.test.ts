@@ -1,4 +1,4 @@
-/** When the memory of a blob that was put may be used again. */
+/** When the chunks of a written blob may be reused. */
 import { expect, test } from 'vitest';
 import {
   createMetrics,
@@ -16,7 +16,7 @@ import { clusterSettings } from './settings.ts';
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-/** Two devices that are quick, and one that is `slow`. */
+/** Two fast devices and the given slow one. */
 function clusterWith(slow: DeviceService) {
   const devices = new Map<number, DeviceService>([
     [0, createMemoryDevice()],
@@ -36,7 +36,7 @@ function clusterWith(slow: DeviceService) {
   });
 }
 
-test('a put is released only when the replica that nobody waited for has let go as well', async () => {
+test('a put releases its chunks only when the replica beyond the quorum has finished too', async () => {
   const { promise: late, resolve: finish } = Promise.withResolvers<void>();
   const cluster = clusterWith({ ...createMemoryDevice(), putBlob: () => late });
   let released = 0;
@@ -51,7 +51,7 @@ test('a put is released only when the replica that nobody waited for has let go 
   await cluster.close();
 });
 
-test('whoever cannot know what is still on its way to a replica says so', async () => {
+test('a put reports an unknown release if a replica may still receive its chunks', async () => {
   const cases = [
     [new Failure('unreachable', 'deadline-passed', 'late'), 'unknown'],
     [new Failure('unreachable', 'connection-lost', 'gone'), 'unknown'],
@@ -71,7 +71,7 @@ test('whoever cannot know what is still on its way to a replica says so', async 
   }
 });
 
-test('so is what was appended to a stream, and never when a replica failed', async () => {
+test('a stream releases its chunks after all replicas, and never if one failed', async () => {
   for (const outcome of ['released', 'failed'] as const) {
     const { promise: late, resolve: finish, reject: fail } = Promise.withResolvers<void>();
     const slow: DeviceService = {

@@ -4,11 +4,11 @@ import { Failure } from '#common';
 import { Quorum, quorumFailure, thresholdsOf } from './quorum.ts';
 
 describe('thresholds', () => {
-  it('lists a majority and what blocks one', () => {
+  it('give the majority and the blocking count for each number of replicas', () => {
     for (let replicas = 1; replicas <= 16; replicas++) {
       const { majority, blocking } = thresholdsOf(replicas);
       expect(majority).toBe(Math.floor(replicas / 2) + 1);
-      // Any majority meets any other, and any blocking set, in at least one replica.
+      // A majority intersects every other majority and every blocking set.
       expect(2 * majority).toBeGreaterThan(replicas);
       expect(majority + blocking).toBe(replicas + 1);
     }
@@ -26,7 +26,7 @@ function feed(quorum: Quorum<number>, device: number, what: Fed): void {
 describe('Quorum', () => {
   const fed = fc.array(fc.constantFrom<Fed>('yes', 'no', 'failed'), { minLength: 1, maxLength: 7 });
 
-  it('is enough as soon as a majority did it, and decided when all have answered', () => {
+  it('succeeds as soon as a majority accepts, and is decided when all have replied', () => {
     fc.assert(
       fc.property(fed, fc.boolean(), (answers, patient) => {
         const quorum = new Quorum<number>(answers.length, { patient });
@@ -41,7 +41,7 @@ describe('Quorum', () => {
     );
   });
 
-  it('patient, calls an attempt dead only when no replica can have done it', () => {
+  it('when patient, reports a rejection only if no replica can have accepted', () => {
     fc.assert(
       fc.property(fed, (answers) => {
         const quorum = new Quorum<number>(answers.length, { patient: true });
@@ -55,7 +55,7 @@ describe('Quorum', () => {
     );
   });
 
-  it('counts a device that was never asked, or refused, as one that did not do it', () => {
+  it('counts a skipped or rejecting device as one without effect', () => {
     const quorum = new Quorum<number>(3, { patient: true });
     feed(quorum, 0, 'no');
     quorum.failed(1, new Failure('unreachable', 'device-aside', 'Aside'));
@@ -64,7 +64,7 @@ describe('Quorum', () => {
     expect(quorum.verdict()).toBe('refused');
   });
 
-  it('impatient, ends with the refusal that leaves no majority', () => {
+  it('when impatient, ends at the rejection that rules out a majority', () => {
     const quorum = new Quorum<number>(3);
     feed(quorum, 0, 'no');
     expect(quorum.verdict()).toBe('wait');
@@ -72,7 +72,7 @@ describe('Quorum', () => {
     expect(quorum.verdict()).toBe('refused');
   });
 
-  it('keeps the newest version that a refusal named', () => {
+  it('keeps the newest version that a rejection reported', () => {
     const quorum = new Quorum<number>(3);
     quorum.no({ timeUs: 7, coordinator: 2 });
     quorum.no({ timeUs: 7, coordinator: 9 });
@@ -80,7 +80,7 @@ describe('Quorum', () => {
     expect(quorum.newestRefusal).toEqual({ timeUs: 7, coordinator: 9 });
   });
 
-  it('leaves the place of a failed device open when another was asked for it', () => {
+  it('still expects a reply when a failed device was replaced', () => {
     const quorum = new Quorum<number>(1);
     quorum.failed(0, new Error('gone'), true);
     expect(quorum.verdict()).toBe('wait');
@@ -94,7 +94,7 @@ describe('quorumFailure', () => {
   const full = new Failure('busy', 'device-full', 'Full');
   const fenced = new Failure('denied', 'fenced', 'Fenced');
 
-  it('is unreachable, and carries what each device said', () => {
+  it("is unreachable, and includes each device's error", () => {
     const failure = quorumFailure('write', [
       { device: 1, error: lost },
       { device: 2, error: full },
@@ -104,7 +104,7 @@ describe('quorumFailure', () => {
     expect(failure.cause).toBeInstanceOf(AggregateError);
   });
 
-  it('passes on what the caller can act on', () => {
+  it('passes on a failure that the caller can act on', () => {
     const all = quorumFailure(
       'write',
       [1, 2].map((device) => ({ device, error: full })),

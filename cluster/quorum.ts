@@ -1,21 +1,22 @@
 /**
- * Counts replica responses and decides when the outcome is known. Pure.
+ * Counts replica responses and decides when the outcome is known.
  *
- * `yes`: accepted. `no`: rejected because of a newer version or promise. `failed`: usually unknown. A value on even one replica can spread
- * by write-back or a later ballot, so an attempt may be retried only if certainly no replica accepted it.
+ * `yes`: accepted. `no`: rejected because of a newer version or promise. `failed`: usually unknown.
+ * A value on even one replica can spread by write-back or a later ballot, so an attempt may be
+ * retried only if certainly no replica accepted it.
  */
 import { Failure, messageOf } from '#common';
 import type { Version } from '#wire';
 import { compareVersions } from '#wire';
 
 export interface Thresholds {
-  /** So many `yes` and it is done. */
+  /** The number of acceptances for success. */
   readonly majority: number;
-  /** So many replicas are in every majority's way. */
+  /** The smallest number of replicas that intersects every majority. */
   readonly blocking: number;
 }
 
-// replicas:                              0               1               2               3
+// Indexed by the number of replicas.
 const listed: readonly Thresholds[] = [
   { majority: 1, blocking: 0 },
   { majority: 1, blocking: 1 },
@@ -36,8 +37,10 @@ export function thresholdsOf(replicas: number): Thresholds {
 }
 
 /**
- * `enough`: a majority did it. `refused`: no replica did it, and some met something newer: make it again, newer.
- * `hopeless`: no majority, and what was sent may still come to light.
+ * - `enough`: a majority accepted.
+ * - `refused`: a newer version is in the way, so retry with a later one. In a patient quorum, no
+ *   replica accepted.
+ * - `hopeless`: there is no majority, but the write may still become visible.
  */
 export type Verdict = 'wait' | 'enough' | 'refused' | 'hopeless';
 
@@ -56,9 +59,9 @@ export class Quorum<T> {
   readonly thresholds: Thresholds;
   readonly answers: Answer<T>[] = [];
   readonly failures: ReplicaFailure[] = [];
-  /** The newest version that a `no` named. */
+  /** The newest version that a rejection reported. */
   newestRefusal: Version | undefined;
-  /** A replica refused because of a row fence. */
+  /** A replica rejected the request because of a row fence. */
   isFenced = false;
   private readonly patient: boolean;
   private refusals = 0;
@@ -66,8 +69,8 @@ export class Quorum<T> {
   private uncertain = 0;
 
   /**
-   * `patient`: after a refusal all answers are waited for, since only they can show that an attempt is dead. Without it, one
-   * refusal too many ends the attempt at once. `needed`: so many `yes` instead of a majority.
+   * `patient`: after a rejection, wait for all replies, since only they can prove that no replica
+   * accepted. `needed`: the number of acceptances, if not a majority.
    */
   constructor(
     total: number,
@@ -92,7 +95,7 @@ export class Quorum<T> {
     if (newest === undefined || compareVersions(by, newest) > 0) this.newestRefusal = by;
   }
 
-  /** `replaced`: another device was asked in its stead, so the answer is still open. */
+  /** `replaced`: another device takes over, so a reply is still expected. */
   failed(device: number, error: unknown, replaced = false): void {
     this.failures.push({ device, error });
     if (!isWithoutEffect(error)) this.uncertain += 1;
@@ -104,7 +107,7 @@ export class Quorum<T> {
     return this.total - this.answers.length - this.refusals - this.lost;
   }
 
-  /** A majority has answered, whether yes or no. */
+  /** A majority has accepted or rejected. */
   get hasHeardMajority(): boolean {
     const fenced = this.failures.filter(
       ({ error }) => error instanceof Failure && error.code === 'row-fenced',
@@ -112,7 +115,7 @@ export class Quorum<T> {
     return this.answers.length + this.refusals + fenced.length >= this.thresholds.majority;
   }
 
-  /** Every replica that has answered refused for lack of space. */
+  /** Every replica that has replied is full. */
   get isFull(): boolean {
     if (this.answers.length + this.refusals > 0 || this.failures.length === 0) return false;
     return this.failures.every(
@@ -136,14 +139,14 @@ export class Quorum<T> {
 
 const neverSent = new Set(['device-aside', 'device-unknown', 'node-unreachable']);
 
-/** The device for certain did not do what it was asked: it refused, or was never asked. */
+/** The request certainly had no effect: the device rejected it, or it was never sent. */
 function isWithoutEffect(error: unknown): boolean {
   if (!(error instanceof Failure)) return false;
   const { kind, code } = error;
   return kind === 'busy' || kind === 'denied' || kind === 'invalid' || neverSent.has(code);
 }
 
-/** What a caller is told when no majority could be had: what each replica said, and its kind where that helps the caller. */
+/** The failure for a missing quorum. It includes each replica's error, and keeps a useful kind. */
 export function quorumFailure(what: string, failures: readonly ReplicaFailure[]): Failure {
   const replies = failures.map(({ device, error }) => `device ${device}: ${messageOf(error)}`);
   const errors = failures.map(({ error }) => error);
@@ -156,7 +159,7 @@ export function quorumFailure(what: string, failures: readonly ReplicaFailure[])
   return new Failure(agreed.kind, agreed.code, 'The replicas rejected the request', options);
 }
 
-// What is wrong, denied or different on one device is so on all. Room is short only when no device has any.
+// These kinds hold for all replicas if they hold for one. `busy` is passed on only if unanimous.
 const passedOnByOne = new Set(['invalid', 'denied', 'conflict']);
 
 function agreedFailure(errors: readonly unknown[]): Failure | undefined {

@@ -1,4 +1,4 @@
-/** What requests cost and wait for while a lost replica is rebuilt. */
+/** The cost and latency of requests while a lost replica is rebuilt. */
 import { describe, expect, it } from 'vitest';
 import type { Placement } from './placement.ts';
 import { World } from './testing/world.ts';
@@ -18,7 +18,7 @@ const value = { meta: Buffer.from('meta'), body: Buffer.from('body'), bytes: 4 }
 const fence = { scope: 'volume', epoch: 1 };
 const rows = 200;
 
-/** Rows are stored, one of their devices dies, and its replica begins to move. */
+/** Stores rows, kills one of their devices, and starts to move its replica. */
 async function startRebuild() {
   const world = new World({ devices: 4, settings: { suspendMs: 600_000, suspendMsMax: 600_000 } });
   const cluster = world.cluster();

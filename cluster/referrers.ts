@@ -1,4 +1,7 @@
-/** The blob references in rows. Garbage collection must know every table, so each module registers its own, and a row of an unknown table stops the collection. */
+/**
+ * Declares the blob references in rows, for garbage collection. Each module registers its tables,
+ * and a row of an unknown table stops the collection.
+ */
 import { Failure } from '#common';
 
 export interface ReferringRow {
@@ -8,26 +11,26 @@ export interface ReferringRow {
   readonly meta: Buffer;
 }
 
-/** Names every blob that the row needs, itself or by what it leads to; throws when it cannot be said, and then nothing is freed. */
+/** Reports every blob that the row needs, directly or not. If it throws, nothing is freed. */
 export type RowReferences = (
   row: ReferringRow,
   onBlob: (blobId: string) => void,
-  /** Lets the caller write what was found to disk. Await it between batches of many IDs. */
+  /** Lets the caller spill the IDs so far to disk. Await it between large batches. */
   drain?: () => Promise<void>,
 ) => Promise<void> | void;
 
-/** By table; `nothing` where rows never refer to blobs. */
+/** By table. `nothing` marks a table whose rows never refer to blobs. */
 export type Referrers = Readonly<Record<string, RowReferences | 'nothing'>>;
 
 /**
- * Deletes rows that have outlived their owner, in the passes in which garbage collection reads
- * every row. An owner's row must be written before any row that names it, must never move, and its
- * key must never be used again.
+ * Deletes orphaned rows during the passes in which garbage collection reads every row. An owner's
+ * row must be written before any row that names it, must never move, and its key must never be
+ * reused.
  */
 export interface RowSweep {
-  /** Where replicas differ, a row is seen in each of its versions. */
+  /** If replicas differ, this is called for each version of a row. */
   see(row: ReferringRow, notes: OwnerNotes): void;
-  /** Deletes the rows of an owner that two passes did not find. May be repeated. `rest` paces the work. */
+  /** Deletes the rows of an owner that two passes did not find. Idempotent. `rest` paces it. */
   sweep(key: string, rest: () => Promise<void>): Promise<void>;
 }
 

@@ -1,10 +1,14 @@
 /**
  * The client of one device: limits on concurrent requests, bytes and time, and a circuit breaker.
  *
- * After `failuresMax` consecutive failures the device is suspended for `suspendMs`, with exponential backoff. Callers then use other replicas,
- * or send it up to `probesMax` requests if a quorum needs it. After the delay one probe at a time goes through, and the first reply ends the suspension.
- * So does a reconnection, because a rolling upgrade needs each node as soon as the next one stops.
- * The device is *suspect* for reads after losing two hedges without a reply in between, and a *straggler* for a while after it has used up a grace period.
+ * After `failuresMax` consecutive failures the device is suspended for `suspendMs`, with
+ * exponential backoff. Callers then use other replicas, or send it up to `probesMax` requests if a
+ * quorum needs it. After the delay one probe at a time goes through, and the first reply ends the
+ * suspension. So does a reconnection, because a rolling upgrade needs each node as soon as the next
+ * one stops.
+ *
+ * The device is *suspect* for reads after losing two hedges in a row, and a *straggler* for a while
+ * after it has used up a grace period.
  */
 import { type Clock, Failure, isFailure } from '#common';
 import { countClientCall } from '#common/work/client-calls';
@@ -13,7 +17,7 @@ import { Latency } from './latency.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { Deadline, TimerWheel } from './timer-wheel.ts';
 
-/** Calls that take about equally long. */
+/** Calls of one class share a latency estimate and a timeout. */
 export type CallClass = 'row' | 'scan' | 'blob';
 
 export interface ReplicaParts {
@@ -29,7 +33,7 @@ export interface ReplicaParts {
 const overtakenMax = 2;
 /** A straggler's grace period is divided by this, for this many full periods. */
 const stragglerFactor = 10;
-/** After refusing a read because it is being refilled, a device is asked last for so long. */
+/** After a device rejects a read because it is being refilled, reads avoid it for this long. */
 const refillingMs = 1000;
 
 export class Replica {
@@ -41,7 +45,7 @@ export class Replica {
   private inFlightCalls = 0;
   private inFlightBytes = 0;
   private failuresInRow = 0;
-  /** Over which of its connections that was. */
+  /** The connection on which those failures occurred. */
   private failedOver: number | undefined;
   private overtakenInRow = 0;
   private asideUntilMs = 0;
@@ -60,7 +64,7 @@ export class Replica {
       blob: settings.blobTimeoutMs,
     };
     const bounds = { floorMs: settings.hedgeFloorMs, ceilingMs: settings.hedgeCeilingMs };
-    // Under load scans wait for each other on all devices alike, and one more for each would double the load.
+    // Under load, scans queue on all devices alike, and hedging each would double the load.
     const ceilingMs = Math.max(bounds.ceilingMs, settings.rowTimeoutMs / 2);
     const scan = new Latency({ ...bounds, ceilingMs });
     this.latency = { row: new Latency(bounds), scan, blob: new Latency(bounds) };
@@ -74,10 +78,10 @@ export class Replica {
     return this.inFlightCalls;
   }
 
-  /** Suspended after failures; callers need not wait for it. */
+  /** Suspended after failures, so callers need not wait for it. */
   get aside(): boolean {
     if (!this.isFailing) return false;
-    // After its rest, a device with nothing in flight may have one call: the probe.
+    // After the delay, a device with nothing in flight may receive one call as a probe.
     return this.inFlightCalls > 0 || this.parts.clock.monotonicMs() < this.asideUntilMs;
   }
 
@@ -100,7 +104,7 @@ export class Replica {
     return this.isSilent || this.isFailing;
   }
 
-  /** The round trip to its node; zero in this process. */
+  /** The round trip to its node, or zero for a local device. */
   get distanceMs(): number {
     return this.parts.service.contact?.roundTripMs ?? 0;
   }
@@ -118,7 +122,7 @@ export class Replica {
     return this.parts.clock.monotonicMs() < this.stragglerUntilMs;
   }
 
-  /** How long it may hold up a request that a quorum has answered. */
+  /** How long it may delay a request that a quorum has answered. */
   get graceMs(): number {
     const { stragglerWaitMs } = this.parts.settings;
     if (this.isSilent) return 0;
@@ -129,10 +133,10 @@ export class Replica {
     return this.parts.wheel.add(this.graceMs, expire);
   }
 
-  /** A request stops waiting for it. Returns the failure to record; the request may still take effect there. */
+  /** Stops waiting for the device. Returns the failure to record; the request may still succeed. */
   leaveBehind(): Failure {
     const { clock, settings, onLeftBehind } = this.parts;
-    // Only a full grace period starts the penalty, so that short ones cannot prolong it for ever.
+    // Only a full grace period starts the penalty, so that short ones cannot prolong it forever.
     if (!this.isStraggler && !this.isSilent)
       this.stragglerUntilMs = clock.monotonicMs() + stragglerFactor * settings.stragglerWaitMs;
     onLeftBehind();
@@ -142,7 +146,7 @@ export class Replica {
     });
   }
 
-  /** Better asked last for a read. */
+  /** Reads should try this device last. */
   get suspect(): boolean {
     return this.overtakenInRow >= overtakenMax || this.aside || this.isSilent || this.isRefilling;
   }
@@ -151,12 +155,12 @@ export class Replica {
     return this.refillingUntilMs > 0 && this.parts.clock.monotonicMs() < this.refillingUntilMs;
   }
 
-  /** A hedged read gave up waiting for it. */
+  /** Records that the device lost a hedge. */
   overtaken(): void {
     this.overtakenInRow += 1;
   }
 
-  /** Runs one call on the device. `bytes` of payload count against what may be in flight. */
+  /** Runs one call with a deadline. Its `bytes` of payload count against the in-flight limit. */
   call<T>(kind: CallClass, bytes: number, run: (service: DeviceService) => Promise<T>): Promise<T> {
     const refusal = this.refusal(bytes);
     if (refusal !== undefined) return Promise.reject(refusal);
@@ -173,7 +177,7 @@ export class Replica {
       started(run, this.parts.service).then(
         (value) => {
           this.left(bytes);
-          // An answer after the deadline still shows that the device lives.
+          // A reply after the deadline still shows that the device is alive.
           this.answered(kind, startedMs);
           if (deadline.cancel()) resolve(value);
         },
@@ -245,13 +249,13 @@ export class Replica {
   }
 }
 
-/** Runs `expire` when the grace periods of all these replicas have ended; undefined if there are none. */
+/** Runs `expire` after the longest grace period of these replicas. Undefined if there are none. */
 export function afterGrace(replicas: Iterable<Replica>, expire: () => void): Deadline | undefined {
   const [longest] = [...replicas].sort((one, other) => other.graceMs - one.graceMs);
   return longest?.afterGrace(expire);
 }
 
-/** A thrown error and a rejected promise are one and the same. */
+/** Converts a synchronous exception into a rejection. */
 function started<T>(
   run: (service: DeviceService) => Promise<T>,
   service: DeviceService,
@@ -263,7 +267,7 @@ function started<T>(
   }
 }
 
-/** Kinds with which a healthy device answers. */
+/** Whether the failure is one that a healthy device can return. */
 export function isReply(error: unknown): boolean {
   return (
     isFailure(error) &&

@@ -1,4 +1,6 @@
-/** Replicas of a row move from device to device while coordinators, none of which hears of it at the same time as another, read and write it. */
+/**
+ * A row's replicas move while coordinators, which learn of each ring at different times, use it.
+ */
 import { describe, expect, it } from 'vitest';
 import { isFailure } from '#common';
 import { compareVersions, type DeviceService, type RowKey } from '#wire';
@@ -17,7 +19,7 @@ const fixed = (primaries: readonly number[]): Placement => ({
   replicaSets: () => [primaries],
 });
 
-/** One goes, one comes: the owners of both sides, what comes last. */
+/** The joint placement of a move: the owners of both rings, with the new one last. */
 function joint(before: readonly number[], after: readonly number[]): Placement {
   const all = [...before, ...after.filter((one) => !before.includes(one))];
   const newcomers = all.length - before.length;
@@ -29,7 +31,7 @@ function joint(before: readonly number[], after: readonly number[]): Placement {
   };
 }
 
-/** What the replicator does between the two steps: everybody has the newest, a newcomer as well. */
+/** Acts as the replicator between the steps: copies the newest row to all owners. */
 async function settle(
   world: World,
   cluster: Cluster,

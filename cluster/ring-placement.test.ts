@@ -25,7 +25,7 @@ function smallRing(): Ring {
   return new Ring({ partPower: 2, devices, rows });
 }
 
-it('a ring places hashes by their upper bits, and every set of primaries is told once', () => {
+it('a ring places hashes by their upper bits, and lists every set of primaries once', () => {
   const placement = ringPlacement(smallRing());
   expect(placement.primariesOf(0)).toEqual([0, 1, 2]);
   expect(placement.primariesOf(0xffffffff)).toEqual([3, 0, 1]);
@@ -39,7 +39,7 @@ it('a ring places hashes by their upper bits, and every set of primaries is told
   ]);
 });
 
-it('versions always rise, follow what was met, and survive a clock that jumps either way', () => {
+it('versions always increase, follow observed ones, and survive clock jumps in both directions', () => {
   const clock = new VirtualClock();
   let skewUs = 0;
   const versions = new HybridClock(

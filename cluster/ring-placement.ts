@@ -1,17 +1,17 @@
-/** A ring, or two that follow each other, as a placement: remembers the primaries of each partition it was asked for. */
+/** Adapts a ring, or a joint ring, to a `Placement`, and caches each partition's primaries. */
 import type { FragmentDevice } from './erasure/fragment-ring.ts';
 import { FailureDomains } from './failure-domains.ts';
 import type { Placement } from './placement.ts';
 import { thresholdsOf } from './quorum.ts';
 
-/** What is asked of a ring (`#ring` has the real one). */
+/** The part of `#ring`'s interface that is used here. */
 export interface RingLike {
   readonly partitionCount: number;
   readonly devices?: readonly (FragmentDevice | undefined)[];
   partitionOf(hash: number): number;
   primaries(partition: number): readonly { readonly id: number }[];
   handoffs(partition: number): Iterable<{ readonly device: { readonly id: number } }>;
-  /** While replicas move: the rings on both sides of the move. `primaries` are those of both, what arrives last. */
+  /** During a move: the rings before and after. `primaries` has both sets, new devices last. */
   readonly before?: RingLike;
   readonly after?: RingLike;
 }
@@ -34,7 +34,7 @@ export function ringPlacement(ring: RingLike): Placement {
     },
     *replicaSets() {
       yield* distinctSets(ring, primariesOf);
-      // Who has not heard of the move, or has heard of its end already, writes to these.
+      // A writer that is one step behind or ahead uses these sets.
       for (const side of [before, after])
         if (side !== undefined)
           yield* distinctSets(side, (partition) => side.primaries(partition).map(({ id }) => id));

@@ -10,7 +10,7 @@ const value = (text: string) => ({ meta: none, bytes: text.length, body: Buffer.
 const bodyOf = (row: StoredRow | undefined) => row?.body?.toString();
 
 describe('rows over three devices', () => {
-  it('gives back what was written, and what a write replaced', async () => {
+  it('returns the written row, and the row that a write replaced', async () => {
     const { tables } = new World().cluster();
     expect(await tables.get(ref('a'))).toBeUndefined();
     expect((await tables.put(ref('a'), value('one'))).previous).toBeUndefined();
@@ -44,12 +44,12 @@ describe('rows over three devices', () => {
       world.devices.reduce((sum, { calls }) => sum + (calls.get(method) ?? 0), 0);
     expect(count('acceptRow')).toBe(3);
     expect(count('readRow')).toBe(2);
-    // Two agree on the version; only one of them sends the body.
+    // Two replicas agree on the version, and only one sends the body.
     expect(world.devices.reduce((sum, { service }) => sum + service.bodiesRead, 0)).toBe(1);
     expect(count('prepareRow')).toBe(0);
   });
 
-  it('gets the body from another when the one that was asked for it is away or hangs', async () => {
+  it('fetches the body from another replica when the first is down or hung', async () => {
     for (const fault of ['down', 'hanging'] as const)
       for (let bad = 0; bad < 3; bad++) {
         const world = new World();
@@ -61,7 +61,7 @@ describe('rows over three devices', () => {
       }
   });
 
-  it('refuses what is too large before it is sent', async () => {
+  it('rejects an oversized row before sending it', async () => {
     const { tables } = new World().cluster();
     const large = { meta: none, bytes: 0, body: Buffer.alloc(64 * 1024 + 1) };
     const error = await thrownBy(tables.put(ref('a'), large));
@@ -93,13 +93,13 @@ describe('rows over three devices', () => {
     expect(bodyOf(await row())).toBe('acknowledged');
     await world.run(behind.tables.put(ref('a'), value('later')));
     expect(bodyOf(await row())).toBe('later');
-    // Two of three have a say, and both must be there.
+    // Only two of the three devices count, so both must be up.
     first.faults.down = true;
     const alone = await thrownBy(world.run(behind.tables.put(ref('a'), value('alone'))));
     expect(alone).toMatchObject({ kind: 'unreachable' });
   });
 
-  it('shows a write that one device missed when another is away', async () => {
+  it('returns a write that one device missed while another is down', async () => {
     const world = new World();
     const { tables } = world.cluster();
     await tables.put(ref('a'), value('old'));
@@ -114,7 +114,7 @@ describe('rows over three devices', () => {
     }
   });
 
-  it('says so when no majority answers, and passes on that all are full', async () => {
+  it('fails without a majority, and reports when all devices are full', async () => {
     const world = new World();
     const { tables } = world.cluster();
     world.device(0).faults.down = true;
@@ -152,7 +152,7 @@ describe('rows over three devices', () => {
 describe('full devices', () => {
   const full = { kind: 'busy', code: 'device-full' };
 
-  it('accept the writes that are marked `frees`, and refuse the others at once', async () => {
+  it('accept writes marked `frees`, and reject the others immediately', async () => {
     const world = new World();
     const { tables, blobs } = world.cluster();
     await tables.put(ref('moving'), value('x'));
@@ -170,7 +170,7 @@ describe('full devices', () => {
     expect(await tables.get(moving)).toBeUndefined();
   });
 
-  it('lend their reserve to a read that finds no majority for any version', async () => {
+  it('grant their reserve to a read that finds no majority for any version', async () => {
     const world = new World();
     const { tables } = world.cluster();
     world.device(0).faults.down = true;
@@ -181,7 +181,7 @@ describe('full devices', () => {
     expect(bodyOf(await tables.get(ref('a'), { body: true }))).toBe('acknowledged');
   });
 
-  it('get no handoff for rows: what is acknowledged is read and listed, what is refused says why', async () => {
+  it('get no handoff for rows: acknowledged writes stay readable, and rejected ones give the cause', async () => {
     const world = new World({ devices: 4 });
     const { tables } = world.cluster();
     await tables.put(ref('c'), value('all have it'));
@@ -196,9 +196,9 @@ describe('full devices', () => {
       });
     const { entries } = await tables.list({ table: 'objects', partition: 'c', limit: 10 });
     expect(entries.map(({ row }) => row?.sort)).toContain('a');
-    // One device took what the others refused; before and after, readers agree on what was acknowledged.
+    // One device accepted the rejected write. Readers must agree on the acknowledged one.
     expect(await tables.get(ref('b'))).toBeUndefined();
-    // A row that keeps its size would be taken.
+    // A row of the same size would be accepted.
     expect(await thrownBy(tables.put(ref('c'), value('refused'.repeat(20))))).toMatchObject({
       code: 'device-full',
     });
@@ -212,7 +212,7 @@ describe('full devices', () => {
   });
 });
 
-describe('a bad copy', () => {
+describe('a corrupt replica', () => {
   it('is never served, counts as a failure, and is repaired in the background', async () => {
     const world = new World();
     const cluster = world.cluster();
@@ -231,7 +231,7 @@ describe('a bad copy', () => {
 });
 
 describe('update', () => {
-  it('hands over the present row, and changes nothing when told to keep or when the change throws', async () => {
+  it('passes the current row, and changes nothing if the change returns keep or throws', async () => {
     const { tables } = new World().cluster();
     const made = await tables.update(ref('a'), (row) => {
       expect(row).toBeUndefined();
@@ -254,7 +254,7 @@ describe('update', () => {
     expect(nothing).toMatchObject({ changed: false, version: undefined, previous: undefined });
   });
 
-  it('does not say done when an earlier decision than its last took effect', async () => {
+  it('does not report success if an earlier decision than the last took effect', async () => {
     const world = new World();
     const { tables } = world.cluster();
     const reach = (...devices: number[]) => {
@@ -263,7 +263,8 @@ describe('update', () => {
     let decisions = 0;
     const change = () => {
       decisions += 1;
-      // The first follows a read. The second reaches one device, which the third does not hear; the third reaches none.
+      // Decision 1 follows the read. Decision 2 reaches one device, which decision 3 does not see.
+      // Decision 3 reaches none.
       if (decisions === 2) {
         reach(0);
         world.clock.after(0, () => reach(1, 2));
@@ -279,7 +280,7 @@ describe('update', () => {
     expect(thrown).toMatchObject({ code: 'update-contended' });
   });
 
-  it('counts right when many count at once, from several processes', async () => {
+  it('loses no increment under concurrent updates from several processes', async () => {
     const world = new World({ settings: { updateAttemptsMax: 200 } });
     for (const { faults } of world.devices) faults.delayMsMax = 3;
     const clusters = [0, 5000, -5000].map((skewUs) => world.cluster(skewUs));
@@ -301,7 +302,7 @@ describe('update', () => {
         ),
       ),
     );
-    // Whoever was told "contended" may have counted; nobody who was told "done" is missing.
+    // A contended update may have counted, and every successful one has.
     expect(total).toBeGreaterThanOrEqual(counted);
     expect(total).toBeLessThanOrEqual(30);
     expect(counted).toBeGreaterThan(5);
@@ -318,7 +319,7 @@ describe('update', () => {
 });
 
 describe('a device that hangs', () => {
-  it('holds up nobody after it was noticed', async () => {
+  it('delays no request once it is detected', async () => {
     const world = new World({ settings: { rowTimeoutMs: 1000 } });
     for (const { faults } of world.devices) faults.delayMsMax = 1;
     const cluster = world.cluster();
@@ -339,7 +340,7 @@ describe('a device that hangs', () => {
         }
       })(),
     );
-    // Writes go on with the other two; a read waits for its hedge, never for the deadline.
+    // Writes use the other two. A read waits for its hedge, never for the deadline.
     expect(slowest.put).toBeLessThan(20);
     expect(slowest.get).toBeLessThan(100);
     expect(cluster.health().devices.find(({ device }) => device === 1)?.state).toBe('aside');
@@ -348,7 +349,7 @@ describe('a device that hangs', () => {
 });
 
 describe('machines that are restarted one after the other', () => {
-  it('refuse nobody, however many are written at once when the next one leaves', async () => {
+  it('reject no write, however many are in flight when the next machine stops', async () => {
     const world = new World();
     for (const { faults } of world.devices) faults.delayMsMax = 5;
     const cluster = world.cluster();

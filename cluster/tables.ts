@@ -1,132 +1,138 @@
-/** Replicated rows: the interface that object service, volumes and the rest stand on. */
+/** The interface for replicated rows, on which objects and volumes are built. */
 import type { Fence, Version } from '#wire';
 
 export interface RowRef {
   readonly table: string;
   readonly partition: string;
   readonly sort: string;
-  /** While rows move from `partition` to another one. */
+  /** Set while rows move from `partition` to another partition key. */
   readonly passage?: Passage;
-  /** Devices with a higher epoch in force refuse the operation: `denied` row-fenced. */
+  /** Devices with a higher epoch reject the operation as `denied` row-fenced. */
   readonly fence?: Fence | undefined;
-  /** The lowest epoch of the versions that writes take. They take a higher one if the row has it. */
+  /** The minimum epoch of written versions. A write adopts the row's epoch if that is higher. */
   readonly epoch?: number | undefined;
 }
 
 /**
- * How far all who use a row are on the way from its old place to the new one (docs/decisions/0011-container-shards.md). Two neighbouring steps may
- * be taken at the same time, others not.
- * `heed`: written where it was, but by compare-and-set, which notices that it has moved. `seal`: before it is written at its new place, the old one is
- * marked, even if nothing is there. `carry`: nobody writes at the old place any more, so only what is there needs a mark.
+ * The steps of a row move (decision 11). Processes may be at most one step apart.
+ *
+ * - `heed`: writes go to the old shard, by compare-and-set, which detects a moved row.
+ * - `seal`: before a write to the new shard, the old row is marked, even if it does not exist.
+ * - `carry`: no process writes to the old shard, so only existing rows need a marker.
  */
 export type PassageStep = 'heed' | 'seal' | 'carry';
 
 export interface Passage {
   readonly to: string;
   readonly step: PassageStep;
-  /** `RowRef.epoch` at the new place. */
+  /** `RowRef.epoch` in the new shard. */
   readonly epoch?: number | undefined;
 }
 
 /** Partition keys whose rows are listed as one. */
 export interface Spread {
   readonly partitions: readonly string[];
-  /** Rows move from these to those above; up to and including the name `after` all have. */
+  /** The shards that rows are leaving. All rows up to and including `after` have moved. */
   readonly leaving?: { readonly partitions: readonly string[]; readonly after: string };
 }
 
-/** What is stored in a row. Its buffers are handed over for good: a slow replica may take them after the write was answered. */
+/** A row's content. Do not modify its buffers: a slow replica may read them after the write. */
 export interface RowValue {
   readonly meta: Buffer;
-  /** What the row adds to its partition key's `bytes`. */
+  /** The row's contribution to its partition key's `bytes`. */
   readonly bytes: number;
-  /** The inline body; empty for none. If it is lent, the caller may give it back as soon as the write has settled. */
+  /** The inline body, or empty. A lent body may be returned as soon as the write has settled. */
   readonly body: Buffer;
 }
 
-/** A row as read: never a tombstone. */
+/** A row as returned by a read, never a tombstone. */
 export interface StoredRow {
   readonly sort: string;
   readonly version: Version;
   readonly meta: Buffer;
   readonly bytes: number;
   readonly bodyLength: number;
-  /** There when it was asked for and `bodyLength` > 0. It may be lent. */
+  /** Present if it was requested and `bodyLength` > 0. It may be lent. */
   readonly body?: Buffer;
 }
 
-/** A row, or what its deletion left. */
+/** A row, or the version of its tombstone. */
 export interface FoundRow {
   readonly row: StoredRow | undefined;
-  /** The version of its tombstone, for as long as that is kept. */
+  /** Available until the tombstone is purged. */
   readonly deletedAs: Version | undefined;
 }
 
 /**
- * `strict`: a majority of the primaries, or the write fails `unreachable` (no-quorum) and may or may not take effect.
- * `available`: when primaries are out of reach, handoff devices stand in (Dynamo's sloppy quorum); the row may be seen late.
+ * - `strict`: needs a majority of the primaries. Otherwise the write fails as `unreachable`
+ *   no-quorum, and may or may not take effect.
+ * - `available`: handoffs replace unreachable primaries (Dynamo's sloppy quorum), so the row may
+ *   become visible late.
  */
 export type WriteMode = 'strict' | 'available';
 
-/** An accept that may or may not come to light. */
+/** An accept with an unknown outcome, which may still become visible. */
 export interface OpenAttempt {
   readonly ballot: Version;
   readonly previous: StoredRow | undefined;
-  /** Which call of the change it carries; none for a plain write, which is the same every time. */
+  /** Which call of the change produced the value. Absent for an unconditional write. */
   readonly decision?: number;
 }
 
-/** What a write remembers from one attempt to the next, so that it takes effect at most once. */
+/** The state that a write keeps between attempts, so that it takes effect at most once. */
 export interface WriteAttempts {
   readonly open: OpenAttempt[];
   decisions: number;
-  /** Devices that accepted a fenced write. They are asked last, so that it is discarded if the others are a majority. */
+  /** Devices that accepted a fenced write. They come last, so a majority of others discards it. */
   readonly unfenced?: readonly number[];
 }
 
 export interface RaisedFence {
-  /** Resolves when all primaries have answered or failed: true if all have the fence. */
+  /** Resolves when all primaries have replied or failed: true if all have the fence. */
   readonly isComplete: Promise<boolean>;
 }
 
 export interface WriteOptions {
-  /** Continues an `InterruptedWrite`, also at the row's new place. */
+  /** Continues an `InterruptedWrite`, also in the row's new shard. */
   readonly resume?: WriteAttempts | undefined;
   readonly mode?: WriteMode;
-  /** Asked whenever the write takes a version; what it throws ends the write with nothing changed. */
+  /** Called whenever the write takes a version. An exception ends the write without a change. */
   readonly allow?: (version?: Version) => void;
-  /** The write is part of a deletion or trim, so a full device accepts it from its reserve. Tombstones need not say so. */
+  /** Part of a deletion or trim, so it may use a full device's reserve. Implied for tombstones. */
   readonly frees?: boolean;
 }
 
 export interface UpdateOptions extends Pick<WriteOptions, 'resume'> {
-  /** The present row is passed to the change with its body. */
+  /** Passes the current row to the change with its body. */
   readonly body?: boolean;
   /** As in `WriteOptions`. */
   readonly frees?: boolean;
-  /** The caller has just read the row and expects to change it, so the read that would come first is skipped. */
+  /** Skips the initial read, for a caller that has just read the row and expects to change it. */
   readonly wasRead?: boolean;
-  /** Called whenever the update takes a version, before the change decides what is written under it. */
+  /** Called whenever the update takes a version, before the change runs. */
   readonly onVersion?: () => void;
 }
 
 export interface PutAt extends Pick<WriteOptions, 'allow' | 'frees'> {
-  /** Invariant: everybody who writes this row under this version writes the same value. */
+  /** Every writer of this row under this version must write the same value. */
   readonly version: Version;
 }
 
 export interface WriteOutcome {
   readonly version: Version;
-  /** The newest live row that this write replaced on a replica that answered, without body. */
+  /** The newest live row that the write replaced on a replica that replied, without its body. */
   readonly previous: StoredRow | undefined;
-  /** Its quorum included handoff or refilling devices, which may have missed its fence. */
+  /** The quorum included handoff or refilling devices, which may have missed the fence. */
   readonly isFenceUnchecked?: true;
 }
 
 /**
- * Decides, from the present row, what is to be there: a value, `delete`, or `keep` (no change). May be called again with a newer row;
- * an update that succeeds has done what the last call said, and throwing ends the update with nothing changed. Where the row was deleted, `deletedAs` is the version of its tombstone for as long as that is kept;
- * `delete` leaves it as it is, and `delete-again` writes another. `ballot` is the version that the result would get; the read before an update has none.
+ * Computes a row's next value. It may be called again with a newer row, and a successful update has
+ * applied the last result. An exception ends the update without a change.
+ *
+ * `deletedAs` is the version of the row's tombstone, if any: `delete` keeps that tombstone, and
+ * `delete-again` writes a new one. `ballot` is the version that the result would get, and is absent
+ * in the initial read.
  */
 export type RowChange = (
   present: StoredRow | undefined,
@@ -135,7 +141,7 @@ export type RowChange = (
 ) => RowValue | 'delete' | 'delete-again' | 'keep';
 
 export interface UpdateOutcome {
-  /** The version in force after the update; undefined when there was and is no row. */
+  /** The row's version after the update. Undefined if there is no live row. */
   readonly version: Version | undefined;
   readonly changed: boolean;
   readonly previous: StoredRow | undefined;
@@ -145,7 +151,10 @@ export interface ListRequest {
   readonly table: string;
   readonly partition: string;
   readonly prefix?: string;
-  /** Collapses names that share a prefix up to and including the delimiter (searched for after `prefix`, and not after a NUL, where a name ends and its id begins). */
+  /**
+   * Groups names by their prefix up to and including the delimiter. It is searched after `prefix`,
+   * and not after a NUL, which separates a name from its ID.
+   */
   readonly delimiter?: string;
   /** Exclusive start (names > marker; in reverse, names < marker). */
   readonly marker?: string;
@@ -154,13 +163,13 @@ export interface ListRequest {
   /** Exclusive end (in reverse, names > endMarker). */
   readonly endMarker?: string;
   readonly reverse?: boolean;
-  /** Entries (rows and collapsed prefixes together), 1 to 10,000. */
+  /** The number of rows and common prefixes together, 1 to 10,000. */
   readonly limit: number;
-  /** Rows for which this is true are treated as absent: they are not listed and open no collapsed prefix. */
+  /** Rows for which this is true are treated as absent, and produce no common prefix. */
   readonly skip?: (row: StoredRow) => boolean;
-  /** The page may end early, with `stoppedAfter`, once so many deleted or skipped rows were read. */
+  /** The page may end early, with `stoppedAfter`, after this many deleted or skipped rows. */
   readonly skippedMax?: number;
-  /** Instead of `partition` alone. */
+  /** Lists these partition keys instead of `partition`. */
   readonly spread?: Spread;
   readonly fence?: Fence | undefined;
 }
@@ -168,17 +177,17 @@ export interface ListRequest {
 export interface CarryRequest {
   readonly table: string;
   readonly leaving: readonly string[];
-  /** Begins behind this name; empty for the first. */
+  /** Exclusive start. Empty for the first page. */
   readonly after: string;
   readonly limit: number;
   readonly place: (sort: string) => { readonly from: string; readonly to: string };
-  /** Rows deleted before rows began to move stay behind. */
+  /** Tombstones older than the start of the move are not moved. */
   readonly deletedSinceUs: number;
 }
 
 export interface Carried {
   readonly rows: number;
-  /** Where the next page begins; undefined at the end. */
+  /** The start of the next page. Undefined at the end. */
   readonly after?: string;
 }
 
@@ -200,39 +209,48 @@ export interface PartitionTotals {
 }
 
 /**
- * Failures: `unreachable` no-quorum (carries what each replica said), `conflict` update-contended (a compare-and-set lost
- * too often, or it cannot be known whether it took effect), `invalid` row-too-large, and whatever a `RowChange` throws.
- * `busy` device-full: from `update` nothing has changed; from `put` a device with space may have taken the row.
+ * Failures, besides what a `RowChange` throws:
+ *
+ * - `unreachable` no-quorum, with each replica's error.
+ * - `conflict` update-contended: a compare-and-set lost too often, or its outcome is unknown.
+ * - `invalid` row-too-large.
+ * - `busy` device-full: an `update` has changed nothing, but a `put` may have reached a device with
+ *   space.
  */
 export interface Tables {
-  /** The newest row a majority knows of; undefined when there is none. Bodies only with `body`. */
+  /** A linearizable read. Undefined for a missing or deleted row. */
   get(ref: RowRef, want?: { readonly body?: boolean }): Promise<StoredRow | undefined>;
-  /** As `get`, and tells a deleted row from one that never was. */
+  /** Like `get`, but distinguishes a deleted row from one that never existed. */
   lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<FoundRow>;
-  /** Writes whatever is there. Acknowledged when a majority has it on disk. */
+  /** An unconditional write, acknowledged when a majority has it on disk. */
   put(ref: RowRef, value: RowValue, options?: WriteOptions): Promise<WriteOutcome>;
-  /** Leaves a tombstone; deleting what is not there is fine. */
+  /** Writes a tombstone, even if the row does not exist. */
   delete(ref: RowRef, options?: WriteOptions): Promise<WriteOutcome>;
   /**
-   * Writes a value, or a tombstone for undefined, under a version that was read from another row. Any process may repeat it at any time.
-   * False when the row has met a newer version or is moving: the caller then uses `update`.
+   * Writes a value, or a tombstone for undefined, under a version read from another row. Any
+   * process may repeat it. False if the row has a newer version or is moving: the caller then uses
+   * `update`.
    */
   putAt(ref: RowRef, value: RowValue | undefined, options: PutAt): Promise<boolean>;
   /** Linearizable compare-and-set over the primaries (always `strict`). */
   update(ref: RowRef, change: RowChange, options?: UpdateOptions): Promise<UpdateOutcome>;
   list(request: ListRequest): Promise<ListPage>;
-  /** Exact totals of one partition key. */
+  /** Totals of one partition key. They are exact, except for a large key under write load. */
   totals(table: string, partition: string, fence?: Fence): Promise<PartitionTotals>;
-  /** Afterwards no operation below the fence's epoch reaches a majority of these partition keys' primaries. */
+  /**
+   * Afterwards no operation below the fence's epoch reaches a majority for these partition keys.
+   */
   raiseFence(
     fence: Fence,
     over: readonly Pick<RowRef, 'table' | 'partition'>[],
   ): Promise<RaisedFence>;
-  /** Moves a page of rows, once all who use them take the step `carry`. May be repeated, by several at once. */
+  /**
+   * Moves a page of rows, once all processes are at the step `carry`. Safe to repeat concurrently.
+   */
   carry(request: CarryRequest): Promise<Carried>;
 }
 
-/** What the control plane has of the tables, also from another process. */
+/** The subset of `Tables` that the control plane can call from another process. */
 export interface Rows extends Pick<Tables, 'get'> {
   put(ref: RowRef, value: RowValue, options?: Omit<WriteOptions, 'allow'>): Promise<WriteOutcome>;
   delete(ref: RowRef, options?: Omit<WriteOptions, 'allow'>): Promise<WriteOutcome>;

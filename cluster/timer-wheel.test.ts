@@ -24,7 +24,7 @@ describe('TimerWheel', () => {
     );
   });
 
-  it('forgets what was cancelled, and rests when nothing is left', () => {
+  it('drops cancelled entries, and stops its timer when empty', () => {
     const clock = new VirtualClock();
     const wheel = new TimerWheel(clock);
     const entry = wheel.add(50, () => expect.unreachable());
@@ -34,7 +34,7 @@ describe('TimerWheel', () => {
     expect(clock.monotonicMs()).toBeLessThan(20);
   });
 
-  it('does not hold a stall of this process against those it waits for', () => {
+  it('does not count a stall of this process against deadlines', () => {
     let nowMs = 0;
     let turn = () => {};
     const virtual = new VirtualClock();
@@ -51,7 +51,7 @@ describe('TimerWheel', () => {
     wheel.add(1000, () => {
       expired += 1;
     });
-    // The process was held up for five seconds, in which answers arrived that nobody has read yet.
+    // The process stalled for five seconds, during which unread replies arrived.
     nowMs = 5000;
     turn();
     expect(expired).toBe(0);
@@ -62,7 +62,7 @@ describe('TimerWheel', () => {
     expect(expired).toBe(1);
   });
 
-  it('lets what expires add and cancel others of the same slot', () => {
+  it('lets an expiring entry add and cancel others in the same slot', () => {
     const clock = new VirtualClock();
     const wheel = new TimerWheel(clock);
     const fired: string[] = [];

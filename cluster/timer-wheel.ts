@@ -1,9 +1,8 @@
 /**
- * Deadlines by the thousand for the price of one timer: a wheel of slots, each a ring of entries that leave in
- * constant time when their call is answered.
+ * A hashed timer wheel: many deadlines on one timer, each cancelled in constant time.
  *
- * When this process was held up, all its deadlines would seem to pass at once although answers already wait to be read;
- * so one turn of the wheel never counts for more than `lateTicksMax`.
+ * After a stall of this process, all deadlines would seem to pass although their replies wait to be
+ * read. One step therefore advances by at most `lateTicksMax`.
  */
 import type { Clock } from '#common';
 
@@ -39,7 +38,7 @@ class ListNode {
 
 export class Deadline extends ListNode {
   readonly expire: () => void;
-  /** Whole turns of the wheel still to go. */
+  /** The remaining full rotations of the wheel. */
   rounds: number;
 
   constructor(rounds: number, expire: () => void) {
@@ -48,7 +47,7 @@ export class Deadline extends ListNode {
     this.expire = expire;
   }
 
-  /** True when the deadline had neither passed nor been cancelled. */
+  /** True if the deadline had neither passed nor been cancelled. */
   cancel(): boolean {
     const pending = this.linked;
     if (pending) this.unlink();
@@ -115,7 +114,7 @@ class Wheel {
     this.at = (this.at + 1) % slotCount;
     const head = this.slots[this.at];
     if (head === undefined) return;
-    // Gathered first: what expires may add and cancel entries of this very slot.
+    // Collected first, since an expiring entry may add and cancel entries of this slot.
     const due: Deadline[] = [];
     for (let node = head.next; node !== head; node = node.next) {
       if (!(node instanceof Deadline)) continue;

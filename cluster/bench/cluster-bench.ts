@@ -1,4 +1,7 @@
-/** What the cluster client costs over three memory devices in one process: `node cluster/bench/cluster-bench.ts`. */
+/**
+ * CPU cost of the cluster client over three in-memory devices: `node
+ * cluster/bench/cluster-bench.ts`.
+ */
 import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
 import { createMemoryDevice } from '#storage-node';
 import { createCluster } from '../cluster.ts';

@@ -1,10 +1,12 @@
 /**
- * Waking a storage node and syncing its log cost more than a small record does. After an append, further records therefore go at once only to the
- * majority that answered it first. The other replicas get them together, in one message and one sync, when the window closes:
+ * Batches journal appends for slow replicas, since a wake-up and a log sync cost more than a small
+ * record. After an append, further records go immediately only to the majority that answered first.
+ * The others get them in one message and one sync when the window closes:
  *
  * - after `ticksMax` ticks, or at `deferredBytesMax`;
- * - after a tick in which no append completed, because the writer has paused or a member of the majority has become slow;
- * - immediately when a member of the majority fails.
+ * - after a tick without a completed append, because the writer has paused or a fast replica has
+ *   slowed down;
+ * - immediately when a fast replica fails.
  */
 import type { Clock, Timer } from '#common';
 import type { BlobKey } from '#wire';
@@ -19,7 +21,7 @@ export interface AppendWindowParts {
   readonly journal: BlobKey;
   readonly fastest: readonly Replica[];
   readonly clock: Clock;
-  /** The window is closed and no replica has a backlog, so the next append shows which are fastest. */
+  /** Called when no replica has a backlog, so that the next append shows which are fastest. */
   readonly onCaughtUp: () => void;
 }
 

@@ -1,4 +1,4 @@
-/** Blob ids and their place. */
+/** Blob IDs, their placement keys and the size limit. */
 import { Failure, randomHex } from '#common';
 import { type BlobKey, blobBytesMax, blobIdInSlice } from '#wire';
 import type { Core } from '../core.ts';

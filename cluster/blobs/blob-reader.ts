@@ -1,4 +1,4 @@
-/** Reads blobs from whichever replica answers well and soon: primaries first, then the devices that may stand in for them. */
+/** Hedged blob reads: from the primaries first, and then from the handoffs. */
 import { Failure, giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax, type DeviceService } from '#wire';
 import type { Core } from '../core.ts';
@@ -25,7 +25,7 @@ export class BlobReader {
 
   read(key: BlobKey, offset: number, length: number): Promise<Buffer> {
     checkRange(offset, length);
-    // A copy that a hedge overtook is nobody's, so its memory is free again.
+    // The buffer of a read that lost the hedge returns to its pool.
     return this.first(key, (device) => device.readBlob(key, offset, length), giveBack);
   }
 
@@ -88,7 +88,10 @@ export class BlobReader {
   }
 }
 
-/** While a replica moves, some write to one owner less, and know nothing of who has not heard of it. */
+/**
+ * How many primaries must lack a blob to prove it absent. During a move, writers with the old ring
+ * use one primary fewer.
+ */
 export function lackingNeeded(primaries: ReplicaSet): number {
   const { length, newcomers } = primaries;
   const smallest = newcomers === undefined ? length : length - 1;
@@ -96,8 +99,8 @@ export function lackingNeeded(primaries: ReplicaSet): number {
 }
 
 /**
- * An acknowledged blob is on a majority, so enough primaries that lack it show that there is none, unless a device
- * that may have stood in for them cannot be asked. A bad copy says nothing about the copies that could not be read.
+ * An acknowledged blob is on a majority, so it is missing if enough primaries and all handoffs lack
+ * it. A corrupt copy proves nothing about the copies that could not be read.
  */
 function verdictOf(
   key: BlobKey,

@@ -1,4 +1,4 @@
-/** Writes a good copy of a blob over a bad or missing one that a read came upon: one at a time, bounded, in the background. */
+/** Read repair of corrupt and missing blob replicas: in the background, with a bounded queue. */
 import { giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax } from '#wire';
 import type { Core } from '../core.ts';
@@ -48,9 +48,7 @@ export class BlobRepair {
     this.running = false;
   }
 
-  /**
-   * For a blob that was written while the ring changed: a majority of those who hold it by now has it, brought from `holders`, who took it.
-   */
+  /** Copies a blob that was written during a ring change to a majority of its current primaries. */
   async settle(key: BlobKey, length: number, holders: readonly Replica[]): Promise<void> {
     const owners = this.core.primariesOf(key.hash);
     const { majority } = thresholdsOf(owners.length);
@@ -90,7 +88,7 @@ export class BlobRepair {
     return 'nothing';
   }
 
-  /** False when the source turns out bad as well. */
+  /** False if the source is corrupt or missing too. */
   async copy(key: BlobKey, length: number, source: Replica, bad: Replica): Promise<boolean> {
     const writer = await bad.call('blob', 0, (device) =>
       device.openBlob(key, { lengthHint: length }),
@@ -106,7 +104,7 @@ export class BlobRepair {
       await bad.call('blob', 0, () => writer.commit());
       return true;
     } catch (error) {
-      // Not waited for: a device that hangs would hold up all other copies.
+      // Not awaited: a hung device would block all other repairs.
       void writer.abort();
       if (isFailure(error, 'corrupt') || isFailure(error, 'missing')) return false;
       throw error;
@@ -114,7 +112,7 @@ export class BlobRepair {
   }
 }
 
-/** A source that is out of reach has nothing to give. */
+/** An unreachable source counts as not having the blob. */
 async function statOf(source: Replica, key: BlobKey): Promise<BlobInfo | undefined> {
   try {
     return await source.call('blob', 0, (device) => device.statBlob(key));

@@ -1,4 +1,4 @@
-/** Streams one blob to its replicas at once; a majority is enough. */
+/** Streams one blob to its replicas in parallel, with a majority as the quorum. */
 import { Failure } from '#common';
 import type { BlobKey, BlobWriteOptions } from '#wire';
 import type { BlobRef, ClusterBlobWriter } from '../blobs.ts';
@@ -27,10 +27,10 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
     this.key = key;
     this.placement = core.placement;
     const voting = core.primariesOf(key.hash);
-    // A stream cannot be sent again after its commit, so it goes to all owners at once.
+    // A stream cannot be resent after its commit, so non-voting owners receive it too.
     const hasOthers = voting.nonVoting?.some(({ isDown }) => !isDown) === true;
     const primaries = hasOthers ? core.ownersOf(key.hash) : voting;
-    // A fenced blob goes to primaries only: fences are counted over sets of primaries.
+    // A fenced blob goes only to primaries, since fences are counted over sets of primaries.
     const spare =
       options.fence === undefined ? handoffSpare(core, key.hash, 'blob') : () => undefined;
     const lanes = primaries.map((replica) => ({ replica, key, options, spare }));

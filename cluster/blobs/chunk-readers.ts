@@ -1,4 +1,4 @@
-/** Tracks who may still read the chunks of a put: the put itself, and every device that was given them. */
+/** Counts the users of a put's chunks: the put itself, and every device that received them. */
 import { isFailure } from '#common';
 import type { Release } from '../blobs.ts';
 import { afterGrace, type Replica } from '../replica.ts';
@@ -20,7 +20,7 @@ export class ChunkReaders {
     this.reading++;
     if (replica.isRemote) this.remote.add(replica);
     const ended = (error?: unknown) => {
-      // A call that was given up does not take back what waits in a socket.
+      // The bytes of an abandoned call may still be queued in a socket.
       if (isFailure(error, 'unreachable')) this.how = 'unknown';
       this.remote.delete(replica);
       this.leave();
@@ -29,7 +29,10 @@ export class ChunkReaders {
     return storing;
   }
 
-  /** The put has its outcome. A slow machine must not exhaust the caller's buffer pool, so after its grace period the chunks are left to it. */
+  /**
+   * Call when the put has its outcome. A slow machine must not exhaust the caller's buffer pool, so
+   * after its grace period the chunks are released as `unknown`.
+   */
   end(): void {
     if (this.onReleased === undefined) return;
     this.grace = afterGrace(this.remote, () => {
@@ -39,7 +42,7 @@ export class ChunkReaders {
     this.leave();
   }
 
-  // In a turn of its own: a handoff may replace a failed replica within this one.
+  // Deferred, since a handoff may replace a failed replica within this event loop iteration.
   private leave(): void {
     setImmediate(() => {
       if (--this.reading === 0) this.release(this.how);

@@ -1,9 +1,10 @@
 /**
- * Asks enough primaries to learn of every acknowledged write under a fence. Such writes never go to handoffs, so a minority of dead or silent devices
- * neither hides one nor delays the answer.
+ * Queries enough primaries to see every acknowledged fenced write. Such writes never go to
+ * handoffs, so an unresponsive minority neither hides one nor delays the result.
  *
- * Invariant: with a fence, a device's answer counts only after that device has stored the fence. Otherwise it could accept an older writer's delayed
- * request after answering, and complete a quorum for a write that the caller has not seen.
+ * With a fence, a device's reply counts only after it has stored that fence. Otherwise it could
+ * accept an older writer's delayed request after replying, and complete a quorum that the caller
+ * has not seen.
  */
 import type { DeviceService, Fence } from '#wire';
 import type { Core } from '../core.ts';
@@ -42,7 +43,7 @@ export function lookUpFenced<T>(core: Core, { hash, fence, ask }: Lookup<T>): Pr
       if (answers.length + waiting.size < needed) reject(quorumFailure('blob', failures));
       if (answers.length < needed) return;
       if ([...waiting].every(({ suspect }) => suspect)) finish();
-      // The remaining answers matter only if a disk has lost an acknowledged write, which is worth a short wait.
+      // The remaining replies matter only if a disk has lost a write, which merits a short wait.
       else grace ??= core.wheel.add(shortestLimitMs(primaries, 'blob'), finish);
     };
     for (const replica of primaries)

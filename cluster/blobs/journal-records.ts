@@ -1,6 +1,6 @@
 /**
- * A journal on one device (docs/formats/volume-log.md). Each record is a blob that is placed by the journal's ID, so repair, refill, scrub and ring changes
- * treat it like any other blob.
+ * A journal on one device (docs/formats/volume-log.md). Each record is a blob that is placed by the
+ * journal's ID, so repair, refill, scrub and ring changes treat it like any other blob.
  */
 import type { BlobInfo, BlobKey, DeviceService } from '#wire';
 
@@ -10,7 +10,7 @@ const pageRecords = 4096;
 /** Requests that are sent together share a message, and deletions also share a sync. */
 export const recordsAtOnce = 128;
 
-/** Invariant: the blob that names the journal never has this prefix, so it is not trimmed with the records. */
+/** Flips a bit, so that the blob that names the journal is not trimmed with the records. */
 function stemOf(id: string): string {
   return (Number.parseInt(id.charAt(0), 16) ^ 8).toString(16) + id.slice(1, stemDigits);
 }
@@ -21,7 +21,7 @@ export function recordKey({ id, hash }: BlobKey, index: number): BlobKey {
   return { hash, id: stemOf(id) + number };
 }
 
-/** Counts blobs that are sorted by hash and ID, and all records of a journal as one. Only those share both a hash and a stem. */
+/** Counts sorted blobs, with a journal's records as one. Only those share a hash and a stem. */
 export function countJournalsOnce(blobs: Iterable<BlobKey>): number {
   let count = 0;
   let last: BlobKey | undefined;
@@ -49,7 +49,7 @@ export async function listRecords(device: DeviceService, journal: BlobKey): Prom
   }
 }
 
-/** Fails on a device that is being refilled. It would answer a listing, but refuses to report a blob as missing. */
+/** Fails on a device that is being refilled, which serves listings but rejects this `statBlob`. */
 export async function listAllRecords(device: DeviceService, journal: BlobKey): Promise<BlobInfo[]> {
   await device.statBlob(recordKey(journal, -1));
   return await listRecords(device, journal);

@@ -1,4 +1,7 @@
-/** Deletes journals. Repair would copy the records back from a device that missed the deletion, so that device's deletion is retried. */
+/**
+ * Deletes journals. A device that missed a deletion is retried, or repair would restore the
+ * records.
+ */
 import { isFailure, type Timer } from '#common';
 import type { BlobKey } from '#wire';
 import type { Core } from '../core.ts';
@@ -8,7 +11,10 @@ import type { Replica } from '../replica.ts';
 import { listRecords, recordKey, recordsAtOnce } from './journal-records.ts';
 
 const retryMs = 10_000;
-/** The oldest are kept: a device has records only of journals from before its failure. Garbage collection deletes any others. */
+/**
+ * The oldest are kept, since a device has only records from before its failure. Garbage collection
+ * deletes the others.
+ */
 const unfinishedMax = 1024;
 
 export class JournalTrimmer {

@@ -1,4 +1,4 @@
-/** `Blobs` over replicas. */
+/** Implements `Blobs` with full replicas. */
 import { assert } from '#common';
 import type { BlobKey, BlobWriteOptions, Fence } from '#wire';
 import { blobReadBytesMax } from '#wire';
@@ -105,7 +105,7 @@ export class ReplicatedBlobs implements Blobs {
       const chunk = await ahead;
       const readBytes = Math.min(blobReadBytesMax, end - at);
       at += chunk.length;
-      // Fewer bytes than asked for come only at the blob's end.
+      // A short read occurs only at the blob's end.
       ahead = chunk.length < readBytes ? undefined : this.readAhead(key, at, end);
       if (chunk.length > 0) yield chunk;
     }
@@ -138,7 +138,7 @@ export class ReplicatedBlobs implements Blobs {
   private readAhead(key: BlobKey, at: number, end: number): Promise<Buffer> | undefined {
     if (at >= end) return undefined;
     const read = this.reader.read(key, at, Math.min(blobReadBytesMax, end - at));
-    // The consumer may stop before this chunk, so its failure must not be an unhandled rejection.
+    // The consumer may stop before this chunk, which must not cause an unhandled rejection.
     read.catch(() => undefined);
     return read;
   }

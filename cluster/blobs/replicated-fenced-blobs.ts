@@ -1,4 +1,4 @@
-/** `FencedBlobs` over replicas. */
+/** Implements `FencedBlobs` with full replicas. */
 import { giveBack } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax, type Fence } from '#wire';
 import type { FencedBlobs } from '../blobs.ts';
@@ -87,7 +87,7 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
     this.windows.set(journal.id, new AppendWindow({ journal, fastest, clock, onCaughtUp }));
   }
 
-  /** Each record may be on a different majority, so no single device need have the whole prefix. */
+  /** Each record may be on a different majority, so no single device need have them all. */
   private async longestPrefix(journal: BlobKey, fence: Fence | undefined): Promise<BlobInfo[]> {
     const ask: Lookup<BlobInfo[]>['ask'] = (device) => listAllRecords(device, journal);
     const listings = await this.lookUp({ hash: journal.hash, fence, ask });

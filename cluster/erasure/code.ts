@@ -1,23 +1,23 @@
 /**
- * What a blob's id says of how it is stored.
+ * Encodes a blob's erasure code in its ID, so that reading it depends on no setting.
  *
- * A replicated blob's id is 32 hexadecimal digits. An erasure-coded one's goes on with six more: format, k and m, two digits each;
- * so rows, settings that changed and processes that never saw the settings all agree on how to read it. A fragment's id has
- * the fragment's number behind that: it is a blob of its own on its device. All share the hash of the 32 digits.
+ * A replicated blob's ID has 32 hex digits. An erasure-coded blob's adds two digits each for
+ * format, k and m. A fragment's ID adds its index, and names a separate blob on its device. All
+ * share the hash of the first 32 digits.
  */
 import { Failure } from '#common';
 
 export interface Code {
-  /** Data fragments: so many are needed to read. */
+  /** Data fragments: the number that a read needs. */
   readonly k: number;
-  /** Parity fragments: so many may be lost. */
+  /** Parity fragments: the number that may be lost. */
   readonly m: number;
 }
 
 export const fragmentFormat = 1;
 export const fragmentsMax = 64;
 
-/** Digits of the random part, which alone decides the place. */
+/** The length of the random part, which alone determines the placement. */
 export const stemDigits = 32;
 export const codedIdDigits = 38;
 export const fragmentIdDigits = 40;
@@ -51,14 +51,13 @@ export function isFragmentId(id: string): boolean {
   return id.length === fragmentIdDigits;
 }
 
-/** The fragment's number, and the blob that it is of. */
 export function fragmentOf(id: string): { readonly blobId: string; readonly index: number } {
   return { blobId: id.slice(0, codedIdDigits), index: byteAt(id, codedIdDigits) };
 }
 
 /**
- * So many fragments are on disk before a write is acknowledged: as many of the parity fragments again as may be lost at that moment. It is
- * what a majority is to copies, which half of (rounded down) may be lost or late: 5 of 4+2, 10 of 8+4.
+ * The write quorum: all data fragments and half of the parity, so 5 of 4+2 and 10 of 8+4. As with a
+ * majority of replicas, half of the redundancy may be lost or late.
  */
 export function fragmentsToWrite({ k, m }: Code): number {
   return k + Math.ceil(m / 2);

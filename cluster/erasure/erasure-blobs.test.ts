@@ -34,7 +34,7 @@ function take(world: World, down: readonly number[]): void {
 }
 
 describe('erasure-coded blobs over devices', () => {
-  it('are cut, put or streamed, and read back whole and in ranges', async () => {
+  it('are put or streamed, and read back whole and in ranges', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();
     const data = seededRandom(1).bytes(2 * mebibyte + 12_345);
@@ -46,7 +46,7 @@ describe('erasure-coded blobs over devices', () => {
       expect((await readAll(blobs, id, 0, data.length)).equals(data)).toBe(true);
       expect((await readAll(blobs, id, data.length - 5, 100)).equals(data.subarray(-5))).toBe(true);
     }
-    // Nobody holds it all.
+    // No device holds the whole blob.
     const used = await Promise.all(
       world.devices.map(async ({ memory }) =>
         (await memory.listBlobs({ limit: 10 })).reduce((sum, { length }) => sum + length, 0),
@@ -59,7 +59,7 @@ describe('erasure-coded blobs over devices', () => {
     expect(await thrownBy(blobs.read(ids[0] ?? '', 0, 1))).toMatchObject({ kind: 'missing' });
   });
 
-  it('read any range right, with any devices lost that the code allows', async () => {
+  it('return any range correctly after any loss that the code tolerates', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();
     const data = seededRandom(2).bytes(2 * mebibyte + 777);
@@ -79,7 +79,7 @@ describe('erasure-coded blobs over devices', () => {
     );
   });
 
-  it('read what a slow device holds without it', async () => {
+  it('are reconstructed without waiting for a slow device', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();
     const data = seededRandom(3).bytes(mebibyte);
@@ -90,12 +90,12 @@ describe('erasure-coded blobs over devices', () => {
     expect(world.clock.monotonicMs() - startedMs).toBeLessThan(5000);
   });
 
-  it('ask another device how long they are when one does not answer', async () => {
+  it('get their length from another device when one does not respond', async () => {
     const world = worldOf();
     const { id } = await world.cluster().blobs.put([Buffer.alloc(1000)], { code });
     for (const slow of world.devices) {
       slow.faults.hanging = true;
-      // Nobody has heard of this one yet, nor how long the blob is.
+      // A new client has no latency estimates and no cached length.
       const { blobs } = world.cluster();
       const startedMs = world.clock.monotonicMs();
       expect(await world.run(blobs.stat(id))).toEqual({ id, length: 1000 });
@@ -104,7 +104,7 @@ describe('erasure-coded blobs over devices', () => {
     }
   });
 
-  it('ask nothing of devices that a range does not touch', async () => {
+  it('send no request to devices outside the range', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();
     const { id } = await blobs.put([seededRandom(4).bytes(mebibyte)], { code });
@@ -115,7 +115,7 @@ describe('erasure-coded blobs over devices', () => {
     expect(asked).toEqual([0, 1, 0, 0, 0, 0, 0, 0]);
   });
 
-  it('are acknowledged only when half of the parity is on disks as well', async () => {
+  it('are acknowledged only when half of the parity is also on disk', async () => {
     const world = worldOf(6);
     const { blobs } = world.cluster();
     const data = seededRandom(5).bytes(100_000);
@@ -168,7 +168,7 @@ describe('erasure-coded blobs over devices', () => {
     }
   });
 
-  it('say "missing" only when everybody does', async () => {
+  it('are reported as missing only when all devices agree', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();
     const nothing = codedId('0'.repeat(32), code);
@@ -179,7 +179,7 @@ describe('erasure-coded blobs over devices', () => {
     });
   });
 
-  it('leave memory to whoever gave it, once every device has let go', async () => {
+  it('release their chunks once every device has finished with them', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();
     const writer = await blobs.open({ code });
@@ -200,7 +200,7 @@ describe('erasure-coded blobs over devices', () => {
     expect(how).toBe('free');
   });
 
-  it('never mix with fragments of another', async () => {
+  it('never use the fragments of another blob', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();
     const { id } = await blobs.put([seededRandom(7).bytes(100_000)], { code });

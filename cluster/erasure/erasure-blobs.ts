@@ -1,6 +1,7 @@
 /**
- * `Blobs` in fragments: k of data, m of parity, each on a device of its own. A blob is replicated instead if too few machines take fragments
- * for it to survive the loss of another. Fragments that were already stored are then left to garbage collection.
+ * Implements `Blobs` with k data and m parity fragments on separate devices. A blob is replicated
+ * instead if too few machines accept fragments for it to survive the loss of one more. Fragments
+ * that were already stored are then left to garbage collection.
  */
 import { LRUCache } from 'lru-cache';
 import { crc32c, Failure, isFailure } from '#common';
@@ -24,7 +25,7 @@ import { readSegment } from './segment-read.ts';
 import { encodeSegment, segmentsOf } from './segments.ts';
 import { decodeTrailer, encodeTrailer, trailerBytes } from './trailer.ts';
 
-/** Lengths of blobs that were asked for, so that reading on by id alone asks but once. */
+/** The size of the length cache, which saves a trailer read for each read by ID. */
 const lengthsMax = 4096;
 
 interface ErasureParts extends Pick<ErasureWriterParts, 'core' | 'places' | 'repair'> {
@@ -59,7 +60,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     const { id: blobId, code } = key;
     for (const [index, pieces] of fragments.entries())
       pieces.push(encodeTrailer({ blobId, code, index, blobLength: length, blobSum }));
-    // The chunks are released by the fragments, and then by the replicas or by the decision that none are needed.
+    // Released twice: by the fragments, and by the fallback or the decision against one.
     const shared = { ...options, onReleased: afterTwoReleases(options.onReleased) };
     let needsReplicas = false;
     try {
@@ -132,7 +133,8 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
   async delete(id: string): Promise<void> {
     const key = this.keyOf(id);
     const owners = this.places.owners(key);
-    // The fragments on an absent machine would later look like the remains of a lost blob. Garbage collection deletes all of them together.
+    // Fragments left on a silent machine would look like a lost blob. Leave all of them to garbage
+    // collection.
     const failures: ReplicaFailure[] = owners
       .filter(({ isSilent }) => isSilent)
       .map(({ device }) => ({ device, error: deviceSuspended(device) }));
@@ -202,7 +204,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
       this.core.counters.codedReads.inc({ way });
       return pieces;
     });
-    // The consumer may stop before this chunk, so its failure must not be an unhandled rejection.
+    // The consumer may stop before this chunk, which must not cause an unhandled rejection.
     read.catch(() => undefined);
     return read;
   }
@@ -253,7 +255,7 @@ function afterTwoReleases(onReleased: BlobOptions['onReleased']): (how: Release)
   };
 }
 
-/** As the first good one of these fragments has it. */
+/** Reads the length from the first intact fragment among `indexes`. */
 async function lengthAt(
   key: CodedKey,
   replica: Replica,

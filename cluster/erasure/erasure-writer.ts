@@ -1,6 +1,6 @@
 /**
- * Streams a blob to the devices of its fragments: gathers a segment, computes its parity, hands each device its run, and is held back
- * until enough devices have taken theirs.
+ * Streams an erasure-coded blob: buffers a segment, computes its parity, sends each device its
+ * part, and waits until enough devices have accepted theirs.
  */
 import { crc32c, Failure } from '#common';
 import { bytesOf, checkBlobBytes } from '../blobs/blob-key.ts';
@@ -21,7 +21,7 @@ export interface ErasureWriterParts {
   readonly places: FragmentPlaces;
   readonly repair: BlobRepair;
   readonly targets: FragmentTargets;
-  /** Stores a blob whose fragments are readable, but no quorum, again as replicas. */
+  /** Rewrites as replicas a blob whose fragments are readable but do not form a quorum. */
   readonly replicate: (coded: BlobRef) => Promise<BlobRef>;
 }
 
@@ -29,12 +29,12 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
   readonly id: string;
   private readonly parts: ErasureWriterParts;
   private readonly key: CodedKey;
-  /** Of the ring that its lanes go by. */
+  /** The ring generation for which the lanes were opened. */
   private readonly generation: number;
   private readonly lanes: Lanes;
   private pending: Buffer[] = [];
   private pendingBytes = 0;
-  /** Called when the segment that is being gathered is let go. */
+  /** Called when the buffered segment is released. */
   private releases: (() => void)[] = [];
   private length = 0;
   private sum = 0;
@@ -113,7 +113,7 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
     this.lanes.abort();
   }
 
-  /** While the blob arrived the ring changed: what went to devices that are to hold nothing any more, or have left, is brought to its owners. */
+  /** After a ring change, copies fragments from drained or removed devices to their new owners. */
   private async copyToOwners(): Promise<Replica[]> {
     const { key, length } = this;
     const { places, repair } = this.parts;

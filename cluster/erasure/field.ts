@@ -1,4 +1,4 @@
-/** Arithmetic in GF(2^8) modulo x^8 + x^4 + x^3 + x^2 + 1 (0x11d), whose generator is 2. Addition is exclusive or. */
+/** Arithmetic in GF(2^8) modulo x^8 + x^4 + x^3 + x^2 + 1 (0x11d), with generator 2. */
 import { assert } from '#common';
 
 const polynomial = 0x11d;

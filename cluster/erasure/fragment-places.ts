@@ -1,4 +1,4 @@
-/** Fragment i is stored on the i-th primary of its partition, in a ring with one replica per fragment. */
+/** Locates fragments: fragment i is on the i-th primary in a ring with one replica per fragment. */
 import { Failure } from '#common';
 import type { BlobKey } from '#wire';
 import type { Core } from '../core.ts';
@@ -7,21 +7,21 @@ import type { Replica } from '../replica.ts';
 import { type Code, fragmentId } from './code.ts';
 import { type FragmentRing, fragmentPlacement } from './fragment-ring.ts';
 
-/** By the number of fragments of a blob, who holds which. */
+/** Returns the placement for blobs of `width` fragments. */
 export type PlaceFragments = (width: number) => FragmentPlacement;
 
 export interface FragmentPlacement extends Placement {
-  /** While the ring changes: who owned which fragment before. */
+  /** During a ring change: the previous owner of each fragment. */
   formerOf?(hash: number): readonly number[];
 }
 
-/** Where a fragment may be. */
+/** A device that may hold a fragment. */
 export interface Place {
   readonly replica: Replica;
   readonly index: number;
 }
 
-/** As the devices of a ring have it. Without any there is no place for fragments. */
+/** Derives the placement from a ring's devices. Its result throws for a ring without devices. */
 export function fragmentsOver(ring: object): PlaceFragments {
   return (width) => {
     if (isFragmentRing(ring)) {
@@ -41,14 +41,14 @@ function isFragmentRing(ring: object): ring is FragmentRing {
   return 'devices' in ring && 'partitionOf' in ring;
 }
 
-/** Where there are fewer owners than fragments, they take turns. */
+/** With fewer owners than fragments, the owners are assigned round-robin. */
 export function ownersOf<T>(owners: readonly T[], fragments: number): T[] {
   return Array.from({ length: fragments }, (_, index) => owners[index % owners.length]).filter(
     (owner) => owner !== undefined,
   );
 }
 
-/** A blob that is stored in fragments. */
+/** The key of an erasure-coded blob. */
 export interface CodedKey {
   readonly id: string;
   readonly code: Code;
@@ -58,10 +58,10 @@ export interface CodedKey {
 export class FragmentPlaces {
   private readonly core: Core;
   private placementOf: PlaceFragments;
-  /** Rises with every ring. */
+  /** Increases with every ring change. */
   generation = 0;
   private rings = new Map<number, FragmentPlacement>();
-  // One array for each set of owners, as the placement hands them out.
+  // Caches one array for each set of owners.
   private known = new Map<number, WeakMap<readonly number[], readonly Replica[]>>();
 
   constructor(core: Core, placementOf: PlaceFragments) {
@@ -69,7 +69,7 @@ export class FragmentPlaces {
     this.placementOf = placementOf;
   }
 
-  /** Goes by another ring from now on. */
+  /** Switches to another ring. */
   follow(placementOf: PlaceFragments): void {
     this.placementOf = placementOf;
     this.generation += 1;
@@ -99,14 +99,15 @@ export class FragmentPlaces {
       yield this.core.replica(device);
   }
 
-  /** Whether anything is to be on this device, of whatever fragment. */
+  /** Whether the device is an owner or a handoff for any fragment of the blob. */
   mayKeep(key: CodedKey, replica: Replica): boolean {
     return this.owners(key).includes(replica) || [...this.handoffs(key)].includes(replica);
   }
 
   /**
-   * Where else than with its owner a fragment may be, the likeliest first, as many at a time as may well be asked at once: with who owned it before the
-   * ring changed, and with any device at all. A change of weights alone gives the same devices other fragments.
+   * Yields batches of other possible locations, the likeliest first: the owners before the ring
+   * change, and then all devices. A change of weights alone reassigns fragments among the same
+   * devices.
    */
   *elsewhere(key: CodedKey): Generator<readonly Place[], void, undefined> {
     const owners = this.owners(key);

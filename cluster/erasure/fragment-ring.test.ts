@@ -20,7 +20,7 @@ function ownersIn(devices: readonly (FragmentDevice | undefined)[], width: numbe
   return Array.from({ length: partitions }, (_, at) => placement.primariesOf(at));
 }
 
-describe('the places of fragments', () => {
+describe('fragment locations', () => {
   it('are those that earlier releases chose', () => {
     const devices = Array.from({ length: 1200 }, (_, id) => ({
       id,
@@ -38,7 +38,7 @@ describe('the places of fragments', () => {
     ]);
   });
 
-  it('are as many devices as fragments, spread over zones, and all devices get their share', () => {
+  it('use one device per fragment, spread over zones, and balance the devices', () => {
     const devices = devicesOf(9, 3);
     const held = new Array<number>(9).fill(0);
     for (const owners of ownersIn(devices, 6)) {
@@ -50,17 +50,17 @@ describe('the places of fragments', () => {
     for (const count of held) expect(Math.abs(count - fair)).toBeLessThan(fair * 0.25);
   });
 
-  it('change little when a device comes or goes', () => {
+  it('change little when a device is added or removed', () => {
     const before = ownersIn(devicesOf(12, 12), 6);
     const after = ownersIn(devicesOf(13, 13), 6);
     let moved = 0;
     for (const [at, owners] of before.entries())
       moved += owners.filter((id, index) => after[at]?.[index] !== id).length;
-    // A thirteenth has to move; those whom the newcomer drives out of one fragment's place may win another's.
+    // A thirteenth must move, and a displaced device may win another fragment.
     expect(moved / (partitions * 6)).toBeLessThan(2.5 / 13);
   });
 
-  it('leave out devices without weight, and say who may stand in', () => {
+  it('exclude devices without weight, and list the handoffs', () => {
     const devices = devicesOf(8, 8).map((one) => (one.id === 3 ? { ...one, weight: 0 } : one));
     const placement = fragmentPlacement({ devices, partitionOf: (hash) => hash }, 6);
     for (let at = 0; at < partitions; at++) {

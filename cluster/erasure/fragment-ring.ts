@@ -1,11 +1,11 @@
 /**
- * Which devices hold the fragments of a ring partition: computed from the ring's devices alone, so that every process that has the ring has
- * this too, and nothing has to be kept or told.
+ * Assigns the fragments of a ring partition to devices. The result depends only on the ring's
+ * devices, so it needs no storage or coordination.
  *
- * For each fragment the devices draw lots by partition, fragment and weight (weighted rendezvous hashing: Schindelhauer and Schomaker, "Weighted
- * distributed hash tables", SPAA '05), and the best of those in the region, then the zone, then on the node, that has fewest so far gets it.
- * From three machines on, one that has a third of the fragments comes last, whatever its zones.
- * A device that comes or goes changes a fragment's place only where it wins or held it.
+ * Each fragment uses weighted rendezvous hashing (Schindelhauer and Schomaker, "Weighted
+ * distributed hash tables", SPAA '05) among the devices whose region, then zone, then node has the
+ * fewest fragments so far. With three or more machines, one that has a third of the fragments comes
+ * last. Adding or removing a device moves few fragments besides those that it wins or held.
  */
 import { machineOf, redundantDomainsMin } from '#ring';
 import type { Placement } from '../placement.ts';
@@ -19,15 +19,15 @@ export interface FragmentDevice {
   readonly weight: number;
 }
 
-/** What is asked of a ring (`#ring` has the real one). */
+/** The part of `#ring`'s interface that is used here. */
 export interface FragmentRing {
   readonly devices: readonly (FragmentDevice | undefined)[];
   partitionOf(hash: number): number;
-  /** While it changes. */
+  /** The previous ring, during a change. */
   readonly before?: FragmentRing;
 }
 
-/** Fewer owners than `width` where there are fewer devices with a weight. */
+/** Returns fewer than `width` owners if fewer devices have a weight. */
 export function fragmentPlacement(ring: FragmentRing, width: number): Placement {
   const devices = ring.devices.filter((one) => one !== undefined && one.weight > 0);
   const known = new Map<number, readonly number[]>();
@@ -47,7 +47,7 @@ export function fragmentPlacement(ring: FragmentRing, width: number): Placement 
     *handoffsOf(hash) {
       const owners = primariesOf(hash);
       const partition = ring.partitionOf(hash);
-      // One without a weight is to hold nothing: it may be about to go.
+      // A device without weight is being drained, so it is not a handoff.
       yield* (devices as FragmentDevice[])
         .filter(({ id }) => !owners.includes(id))
         .map((one) => ({ id: one.id, lot: lotOf(one, partition, width) }))
@@ -61,26 +61,26 @@ export function fragmentPlacement(ring: FragmentRing, width: number): Placement 
 
 type Draw = (partition: number) => number[];
 
-/** The fragments that a failure domain has so far. */
+/** The number of fragments in a failure domain so far. */
 interface Domain {
   count: number;
 }
 
 interface Candidate {
   readonly id: number;
-  /** Its place in the ring, which decides between equal lots. */
+  /** The device's position in the ring, which breaks ties. */
   readonly order: number;
   readonly weight: number;
   isTaken: boolean;
 }
 
-/** Devices that share all their failure domains, and so their rank. */
+/** Devices that share all failure domains, and therefore their rank. */
 interface Group {
   readonly domains: readonly [machine: Domain, region: Domain, zone: Domain, node: Domain];
   readonly candidates: Candidate[];
 }
 
-/** Every device draws for every fragment, so this loop allocates nothing and takes few logarithms. */
+/** Runs for every device and fragment, so the inner loop avoids allocations and logarithms. */
 function drawOver(devices: readonly FragmentDevice[], width: number): Draw {
   const isRedundant = new Set(devices.map(machineOf)).size >= redundantDomainsMin;
   const machineShare = isRedundant ? Math.ceil(width / redundantDomainsMin) : width;
@@ -163,7 +163,7 @@ function groupsOf(devices: readonly FragmentDevice[]): Group[] {
 const zoneOf = ({ region, zone }: FragmentDevice) => `${region}/${zone}`;
 const nodeOf = ({ region, zone, ip, port }: FragmentDevice) => `${region}/${zone}/${ip}:${port}`;
 
-/** The smaller the better; a device of twice the weight is the best twice as often. */
+/** The rendezvous score. The lowest wins, and twice the weight wins twice as often. */
 function lotOf(device: FragmentDevice, partition: number, fragment: number): number {
   return -Math.log(unitOf(seedOf(partition, fragment), device.id)) / weightOf(device);
 }

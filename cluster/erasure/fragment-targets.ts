@@ -1,4 +1,4 @@
-/** Where the fragments of one write go, and when they are enough. */
+/** The target devices of one erasure-coded write, and its quorum rule. */
 import { largestGroup } from '#ring';
 import type { Core } from '../core.ts';
 import { type Dispersion, isFragmentQuorum } from '../failure-domains.ts';
@@ -10,7 +10,7 @@ import type { CodedKey, FragmentPlaces } from './fragment-places.ts';
 export class FragmentTargets {
   readonly owners: readonly Replica[];
   readonly spare: Spare;
-  /** With fewer fragments the write fails. With as many but no quorum, the blob is replicated instead. */
+  /** With fewer fragments the write fails. With these but no quorum, the blob is replicated. */
   readonly needed: number;
   private readonly code: Code;
   private readonly dispersion: Dispersion | undefined;
@@ -26,7 +26,7 @@ export class FragmentTargets {
     const hasReplicas = core.ownersOf(hash).length > 1;
     const dispersion = hasReplicas ? core.domains.ofFragments(code, devices) : undefined;
     this.dispersion = dispersion;
-    // As with 3+1, whose writes one bad disk would stop where the ring has no handoff.
+    // As with 3+1, where one bad disk would stop writes in a ring without handoffs.
     const needsEveryDevice = devices.length - largestGroup(devices) < fragmentsToWrite(code);
     this.mayReplicate = dispersion !== undefined || (hasReplicas && needsEveryDevice);
     this.needed = this.mayReplicate ? code.k : fragmentsToWrite(code);
@@ -38,7 +38,7 @@ export class FragmentTargets {
     return isFragmentQuorum(this.code, holders, this.dispersion);
   }
 
-  /** Too many devices are known to be down or slow for a quorum, so the blob is better replicated from the start. */
+  /** Too many devices are down or slow for a quorum, so the blob is replicated from the start. */
   get isFutile(): boolean {
     if (!this.mayReplicate) return false;
     const spare = chooseHandoffs(this.choice);

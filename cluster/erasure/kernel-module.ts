@@ -1,23 +1,24 @@
 /**
- * Writes the WebAssembly module that sums scaled fragments, sixteen bytes at a time.
+ * Generates the WebAssembly SIMD kernel that sums scaled fragments, 16 bytes at a time.
  *
- * A product of a byte with a fixed factor is the sum of the products of its two halves, and each half has sixteen values:
- * so two tables of sixteen bytes and two byte shuffles (`i8x16.relaxed_swizzle`, one instruction on x86 and ARM) multiply
- * sixteen bytes (Plank, Greenan, Miller, "Screaming fast Galois field arithmetic", FAST '13). The loop over inputs
- * and outputs is written out for each shape, which a compiler from a language would not do: hence bytes from here.
+ * A byte times a constant is the sum of the products of its two nibbles, so two 16-byte tables and
+ * two shuffles (`i8x16.relaxed_swizzle`) multiply 16 bytes (Plank, Greenan, Miller, "Screaming fast
+ * Galois field arithmetic", FAST '13). The code is generated so that its loops are unrolled for
+ * each shape.
  *
- * One function `sum(in, out, tables, length)`: input j begins at in + j × `stride`, output r at out + r × `stride`; the two
- * tables of factor (r, j) at tables + 32 × (r × inputs + j). `length` is a multiple of 16 and at most `stride`.
+ * In `sum(in, out, tables, length)`, input j starts at in + j × stride, output r at out + r ×
+ * stride, and the tables of coefficient (r, j) at tables + 32 × (r × inputs + j). `length` is a
+ * multiple of 16 and at most the stride.
  */
 import { wasmList, wasmModule, wasmOp, wasmType, wasmVector } from '#common/webassembly';
 
 export interface KernelShape {
   readonly inputs: number;
-  /** For each output, whether it is a plain exclusive or of all inputs. */
+  /** For each output, whether it is a plain XOR of all inputs. */
   readonly plain: readonly boolean[];
 }
 
-/** Bytes of each fragment that are worked on at a time: all of them together stay in the processor's nearer caches. */
+/** Bytes of each fragment per kernel call, small enough for all to stay in the CPU cache. */
 export const strideBytes = 16_384;
 
 const op = {

@@ -1,9 +1,11 @@
-/** Sums of scaled fragments: `kernel-module.ts` at work, over fragments of any length and in any number of pieces. */
+/**
+ * Runs the kernel of `kernel-module.ts` over fragments of any length and in any number of pieces.
+ */
 import { loadWasm, wasmMemory, wasmPageBytes } from '#common/webassembly';
 import { multiply } from './field.ts';
 import { kernelModule, strideBytes } from './kernel-module.ts';
 
-/** Bytes in pieces, one after the other. */
+/** A byte sequence in several buffers. */
 export type Pieces = readonly Buffer[];
 
 type Sum = (input: number, output: number, tables: number, length: number) => void;
@@ -16,8 +18,9 @@ let view = Buffer.from(memory.buffer);
 const compiled = new Map<string, Sum>();
 
 /**
- * Output r is the sum over j of `factors[r][j]` times input j. All outputs are of one length; an input that is shorter goes on
- * with zeroes. Synchronous: 1 MiB of data and two parity fragments take about a third of a millisecond.
+ * Output r is the sum over j of `factors[r][j]` times input j. Outputs have equal lengths, and
+ * shorter inputs are zero-padded. Synchronous: two parity fragments of 1 MiB of data take about 0.3
+ * ms.
  */
 export function sumFragments(
   inputs: readonly Pieces[],
@@ -54,7 +57,7 @@ function sumGroup(
   }
 }
 
-/** The module for this shape, compiled once: shapes are few, one for each (k, outputs, which of them are plain). */
+/** Compiles one module per shape. There are few shapes. */
 function sumOf(inputs: number, factors: readonly Uint8Array[]): Sum {
   const plain = factors.map((row) => row.every((factor) => factor === 1));
   const shape = `${inputs} ${plain.map(Number).join('')}`;
@@ -95,7 +98,7 @@ class PieceReader {
     this.pieces = pieces;
   }
 
-  /** What the pieces do not have is zero. */
+  /** Pads with zeroes beyond the last piece. */
   copyTo(target: Buffer, at: number, bytes: number): void {
     const end = at + ((bytes + 15) & ~15);
     let to = at;

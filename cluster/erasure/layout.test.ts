@@ -7,7 +7,7 @@ import { decodeTrailer, encodeTrailer } from './trailer.ts';
 const stem = '00112233445566778899aabbccddeeff';
 
 describe('the layout of a coded blob', () => {
-  it('finds every byte in exactly one place', () => {
+  it('maps every byte to exactly one position', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 10 }),
@@ -43,13 +43,13 @@ describe('the layout of a coded blob', () => {
     );
   });
 
-  it('costs no more than its code says, and a little padding', () => {
+  it("takes only the code's overhead and a little padding", () => {
     const code = { k: 4, m: 2 };
     const stored = fragmentDataBytes(code, 10 * segmentBytes + 5) * 6;
     expect(stored).toBeLessThanOrEqual((10 * segmentBytes + 5) * 1.5 + 6 * 16);
   });
 
-  it('is said by the id', () => {
+  it('is encoded in the ID', () => {
     const id = codedId(stem, { k: 8, m: 4 });
     expect(id).toBe(`${stem}010804`);
     expect(codeOfId(id)).toEqual({ k: 8, m: 4 });
@@ -66,7 +66,7 @@ describe('the trailer of a fragment', () => {
   const blobId = codedId(stem, code);
   const trailer = { blobId, code, index: 5, blobLength: 1_500_000, blobSum: 0xdeadbeef };
 
-  it('has these bytes', () => {
+  it('has a stable encoding', () => {
     expect(encodeTrailer(trailer).toString('hex')).toBe(
       '50494c45555345430104020500001000' +
         '00112233445566778899aabbccddeeff' +
@@ -74,7 +74,7 @@ describe('the trailer of a fragment', () => {
     );
   });
 
-  it('is read back, and refused under any other name', () => {
+  it('is read back, and rejected for any other fragment', () => {
     const bytes = encodeTrailer(trailer);
     expect(decodeTrailer(bytes, blobId, code, 5)).toEqual(trailer);
     expect(() => decodeTrailer(bytes, blobId, code, 4)).toThrow(/does not match its ID/);

@@ -1,36 +1,36 @@
 /**
- * Where a blob's bytes are in its fragments.
+ * Maps a blob's bytes to its fragments.
  *
- * The blob is cut into segments of 1 MiB, each segment into k equal runs, of which the last ones of the last segment are filled up with
- * zeroes. Data fragment j is the j-th run of every segment, one after the other; parity fragments are computed byte by byte from the
- * same place of all data fragments. So all fragments of a blob are equally long, any range of them can be recovered by itself, and
- * a range of the blob touches only the segments and runs that it is stored in.
+ * The blob is split into segments of 1 MiB, and each segment into k equal runs, zero-padded at the
+ * blob's end. Data fragment j concatenates run j of every segment. Parity is computed bytewise
+ * across the data fragments. All fragments therefore have the same length, any range can be
+ * reconstructed by itself, and a range read touches only the runs that contain it.
  */
 import type { Code } from './code.ts';
 
 export const segmentBytes = 1024 * 1024;
 const alignment = 16;
 
-/** Bytes that a segment of `length` puts into each fragment. */
+/** The bytes that a segment of `length` adds to each fragment. */
 export function runBytes({ k }: Pick<Code, 'k'>, length: number): number {
   return Math.ceil(length / k / alignment) * alignment;
 }
 
-/** Bytes of each fragment, the trailer left out. */
+/** The length of each fragment, without its trailer. */
 export function fragmentDataBytes(code: Code, blobLength: number): number {
   const whole = Math.floor(blobLength / segmentBytes);
   return whole * runBytes(code, segmentBytes) + runBytes(code, blobLength - whole * segmentBytes);
 }
 
-/** A range of one data fragment that belongs to a range of the blob. */
+/** The part of a blob range that is in one data fragment. */
 export interface Run {
   readonly index: number;
-  /** In the fragment. */
+  /** Within the fragment. */
   readonly offset: number;
   readonly length: number;
 }
 
-/** The runs of `length` bytes from `offset` on, in order; all within one segment. */
+/** The runs that make up a range, in order. The range must be within one segment. */
 export function runsWithin(
   code: Code,
   blobLength: number,

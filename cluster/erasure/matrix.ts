@@ -1,32 +1,33 @@
 /**
- * The matrices of the code. A stripe is k bytes, one per data fragment; each parity fragment's byte is a sum of them with
- * the factors of its row. Any k of the k + m bytes determine all, because every square part of a Cauchy matrix can be inverted.
+ * The Reed–Solomon matrices. Each parity byte is a linear combination of k data bytes. Any k of the
+ * k + m bytes determine the rest, because every square submatrix of a Cauchy matrix is invertible.
  *
- * Invariant: factors never change for a given (k, m): they are what is on the disks (format 1 of `docs/formats/erasure-fragment.md`).
+ * The coefficients for a given (k, m) are part of the stored format
+ * (docs/formats/erasure-fragment.md), and must never change.
  */
 import { Failure } from '#common';
 import { inverse, multiply } from './field.ts';
 
-/** Factors of the data fragments, one row per parity fragment. */
+/** The coefficients of the data fragments, one row per parity fragment. */
 export function parityRows(k: number, m: number): Uint8Array[] {
   const cauchy = Array.from({ length: m }, (_, row) =>
     Uint8Array.from({ length: k }, (__, column) => inverse((k + row) ^ column)),
   );
   const first = cauchy[0] ?? new Uint8Array(k).fill(1);
-  // Columns scaled so that the first row is all ones: that fragment is an exclusive or, and repairs a single loss as cheaply.
+  // Scale the columns so that the first row is all ones. That fragment is a cheap XOR.
   return cauchy.map((row) =>
     row.map((value, column) => multiply(value, inverse(first[column] ?? 1))),
   );
 }
 
-/** Factors of fragment `index` in terms of the data. */
+/** The coefficients of fragment `index` in terms of the data fragments. */
 export function generatorRow(k: number, parity: readonly Uint8Array[], index: number): Uint8Array {
   const row = parity[index - k];
   if (row !== undefined) return row;
   return Uint8Array.from({ length: k }, (_, column) => Number(column === index));
 }
 
-/** The factors by which each wanted fragment is the sum of the `k` present ones. */
+/** The coefficients of each target fragment in terms of the `k` present ones. */
 export function recoveryRows(
   k: number,
   m: number,
@@ -44,7 +45,7 @@ function timesMatrix(row: Uint8Array, matrix: readonly Uint8Array[]): Uint8Array
   return sum;
 }
 
-/** Gauss and Jordan. */
+/** Gauss–Jordan elimination. */
 function invert(matrix: readonly Uint8Array[]): Uint8Array[] {
   const size = matrix.length;
   const rows = matrix.map((row, at) => {

@@ -1,4 +1,4 @@
-/** Stores all fragments of a blob, each with one call, and waits for enough of them. */
+/** Stores each fragment of a blob with one call, and waits for a quorum. */
 import { isFailure } from '#common';
 import { bytesOf } from '../blobs/blob-key.ts';
 import type { BlobOptions, Release } from '../blobs.ts';
@@ -10,7 +10,7 @@ import { type CodedKey, fragmentKey } from './fragment-places.ts';
 import type { FragmentTargets } from './fragment-targets.ts';
 import type { Pieces } from './kernel.ts';
 
-/** Resolves to whether the stored fragments are a quorum; fails with fewer than `targets.needed`. */
+/** Resolves to whether the stored fragments are a quorum. Fails below `targets.needed`. */
 export function putFragments(
   targets: FragmentTargets,
   key: CodedKey,
@@ -46,7 +46,7 @@ export function putFragments(
         );
         holders.push(replica);
       } catch (error) {
-        // A call that was given up does not take back what waits in a socket.
+        // The bytes of an abandoned call may still be queued in a socket.
         if (isFailure(error, 'unreachable')) how = 'unknown';
         failures.push({ device: replica.device, error });
         const other = targets.spare(replica);

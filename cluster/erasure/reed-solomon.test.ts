@@ -4,7 +4,7 @@ import { multiply } from './field.ts';
 import { parityRows } from './matrix.ts';
 import { ReedSolomon } from './reed-solomon.ts';
 
-/** Random bytes from a seed, without a generator's state. */
+/** Deterministic pseudorandom bytes. */
 function bytesOf(seed: number, length: number): Buffer {
   const bytes = Buffer.alloc(length);
   let state = seed * 2654435761 + 1;
@@ -15,7 +15,7 @@ function bytesOf(seed: number, length: number): Buffer {
   return bytes;
 }
 
-/** The code by its definition, a byte at a time. */
+/** The reference encoder, one byte at a time. */
 function modelParity(data: readonly Buffer[], m: number, length: number): Buffer[] {
   return parityRows(data.length, m).map((row) =>
     Buffer.from(
@@ -34,7 +34,7 @@ function* choices(from: readonly number[], count: number): Generator<number[]> {
 }
 
 describe('a Reed–Solomon code', () => {
-  it('computes the parity that its definition says, for any shape and length, in any pieces', () => {
+  it('matches the reference encoder for any shape, length and chunking', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 12 }),
@@ -52,7 +52,7 @@ describe('a Reed–Solomon code', () => {
     );
   });
 
-  it('goes on past what it works on at a time', () => {
+  it('encodes fragments longer than one kernel stride', () => {
     const length = 40_001;
     const data = Array.from({ length: 3 }, (_, at) => bytesOf(at + 3, length));
     const parity = new ReedSolomon(3, 2).encode(
@@ -62,7 +62,7 @@ describe('a Reed–Solomon code', () => {
     expect(parity).toEqual(modelParity(data, 2, length));
   });
 
-  it('has these factors for ever, since they are what is on disks', () => {
+  it('keeps its coefficients, which are part of the stored format', () => {
     const shown = (k: number, m: number) =>
       parityRows(k, m).map((row) => Buffer.from(row).toString('hex'));
     expect(shown(4, 2)).toEqual(['01010101', 'a646bb7b']);
@@ -104,18 +104,18 @@ describe('a Reed–Solomon code', () => {
     expect(patterns).toBeGreaterThanOrEqual(m);
   });
 
-  it('counts a fragment that ends early as if zeroes followed', () => {
+  it('pads a short fragment with zeroes', () => {
     const code = new ReedSolomon(2, 1);
     const [parity] = code.encode([[Buffer.from('abcd')], [Buffer.from('x')]], 4);
     expect(parity).toEqual(Buffer.from([0x61 ^ 0x78, 0x62, 0x63, 0x64]));
   });
 
-  it('refuses to make a stripe from too few', () => {
+  it('refuses to decode from too few fragments', () => {
     const present = new Map([[0, [Buffer.alloc(16)]]]);
     expect(() => new ReedSolomon(2, 1).recover(present, [1], 16)).toThrow(/too few/);
   });
 
-  it('refuses shapes that there is no code for', () => {
+  it('rejects invalid values of k and m', () => {
     expect(() => new ReedSolomon(0, 2)).toThrow(/k ≥ 1/);
     expect(() => new ReedSolomon(250, 10)).toThrow(/255/);
   });

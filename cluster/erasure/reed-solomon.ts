@@ -1,9 +1,9 @@
-/** A systematic Reed–Solomon code: k fragments of data as they are, m of parity, and all of them from any k. */
+/** A systematic Reed–Solomon code: k data and m parity fragments, all recoverable from any k. */
 import { Failure } from '#common';
 import { type Pieces, sumFragments } from './kernel.ts';
 import { parityRows, recoveryRows } from './matrix.ts';
 
-/** Patterns of loss whose factors are remembered; one is k × (losses) bytes. */
+/** Cached decoding matrices, of k bytes for each lost fragment. */
 const cachedPatternsMax = 512;
 
 export class ReedSolomon {
@@ -22,14 +22,14 @@ export class ReedSolomon {
     this.parity = parityRows(k, m);
   }
 
-  /** The parity of data fragments of at most `length` bytes; shorter ones count as if zeroes followed. */
+  /** Computes the parity. Data fragments shorter than `length` are zero-padded. */
   encode(data: readonly Pieces[], length: number): Buffer[] {
     const parity = this.parity.map(() => Buffer.allocUnsafeSlow(length));
     sumFragments(data, this.parity, parity);
     return parity;
   }
 
-  /** Bytes of the wanted fragments from the same bytes of `k` others. */
+  /** Reconstructs a range of the target fragments from the same range of `k` others. */
   recover(
     present: ReadonlyMap<number, Pieces>,
     targets: readonly number[],

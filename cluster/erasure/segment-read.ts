@@ -1,9 +1,11 @@
 /**
- * Reads a range within one segment.
+ * Reads a range within one segment of an erasure-coded blob.
  *
- * 1. Read the data fragments that contain the range from their primaries. A healthy read decodes nothing.
- * 2. If one fails or is slow, also read the same range of other fragments, until either it or k others have arrived, and reconstruct the rest.
- * 3. If the primaries have too few fragments, ask every other device that may have one.
+ * 1. Read the data fragments that contain the range from their primaries. A healthy read decodes
+ *    nothing.
+ * 2. If one fails or is slow, also read the same range of other fragments. Reconstruct it if k of
+ *    those arrive first.
+ * 3. If the primaries have too few fragments, query every other device that may have one.
  */
 import { Failure, giveBack, isFailure } from '#common';
 import { shortestLimitMs } from '../gather.ts';
@@ -17,7 +19,7 @@ import { coderOf } from './segments.ts';
 export interface SegmentReadParts {
   readonly key: CodedKey;
   readonly owners: readonly Replica[];
-  /** Where else fragments may be, as many at a time as may be asked at once. */
+  /** Batches of other locations that may hold fragments. */
   readonly elsewhere: () => Iterator<readonly Place[], void, undefined>;
   readonly wheel: TimerWheel;
   readonly runs: readonly Run[];
@@ -37,15 +39,15 @@ class SegmentRead {
   private readonly parts: SegmentReadParts;
   private readonly resolve: (bytes: SegmentBytes) => void;
   private readonly reject: (error: unknown) => void;
-  /** By fragment: the run asked for, as it is. */
+  /** The requested runs, by fragment. */
   private readonly whole = new Map<number, Buffer>();
   /** The range `from` … `until` of each fragment, which covers all runs. */
   private readonly columns = new Map<number, Buffer>();
   private readonly from: number;
   private readonly until: number;
-  /** Columns that are under way, and not known to be slow. */
+  /** Columns in flight that are not known to be slow. */
   private readonly expected = new Set<number>();
-  /** Fragments whose columns may be asked for next. */
+  /** Fragments whose columns may be requested next. */
   private candidates: number[] = [];
   private readonly failures: ReplicaFailure[] = [];
   private waiting = 0;
@@ -70,7 +72,7 @@ class SegmentRead {
     const { runs, owners } = this.parts;
     for (const run of runs) {
       const owner = owners[run.index];
-      // A device that keeps failing is left out while the others are enough.
+      // A failing device is skipped while the others suffice.
       if (owner === undefined || isAbsent(owner)) this.isDegraded = true;
       else this.readRun(owner, run, (bytes) => this.whole.set(run.index, bytes));
     }
@@ -87,7 +89,7 @@ class SegmentRead {
       this.expected.clear();
       if (!this.isDegraded) this.degrade();
       else this.topUp();
-      // A handoff may have what a silent owner would otherwise be awaited for.
+      // A handoff may hold the fragment of a silent owner.
       if (this.expected.size === 0 && owners.some(({ isSilent }) => isSilent)) this.searchOthers();
       this.armHedge();
     });
@@ -144,7 +146,7 @@ class SegmentRead {
     else if (this.isDegraded && this.waiting === 0) this.runOut();
   }
 
-  /** From here on other fragments are read too. */
+  /** Starts to read other fragments, for reconstruction. */
   private degrade(): void {
     if (this.done) return;
     this.isDegraded = true;
@@ -159,14 +161,14 @@ class SegmentRead {
     this.candidates = [
       ...others.filter(isHealthy),
       ...others.filter((index) => !isHealthy(index)),
-      // Runs of devices that were left out.
+      // Fragments whose devices were skipped.
       ...requested.map(({ index }) => index).filter((index) => isAbsent(owners[index])),
     ];
     this.topUp();
     if (this.hedge === undefined) this.armHedge();
   }
 
-  /** As many under way as are still needed. */
+  /** Requests columns until k have arrived or are expected. */
   private topUp(): void {
     const { k } = this.parts.key.code;
     while (!this.done && this.columns.size + this.expected.size < k) {
@@ -182,12 +184,12 @@ class SegmentRead {
     this.readRun(replica, run, () => undefined);
   }
 
-  /** The owners have too few. Others may have stood in for them, or owned them before the ring changed. */
+  /** The owners have too few fragments. Handoffs or previous owners may have more. */
   private runOut(): void {
     if (!this.searchOthers()) this.fail();
   }
 
-  /** False when all devices have been asked. */
+  /** False when all devices have been queried. */
   private searchOthers(): boolean {
     this.others ??= this.parts.elsewhere();
     for (let next = this.others.next(); next.done !== true; next = this.others.next()) {
@@ -201,7 +203,7 @@ class SegmentRead {
   private recover(missing: readonly Run[]): void {
     const { code } = this.parts.key;
     const present = new Map([...this.columns].map(([index, bytes]) => [index, [bytes]]));
-    // A handoff may have had the very fragment.
+    // A handoff may have returned the missing fragment itself.
     const absent = missing.map(({ index }) => index).filter((index) => !present.has(index));
     const recovered = coderOf(code).recover(present, absent, this.until - this.from);
     for (const { index, offset, length } of missing) {
@@ -229,7 +231,7 @@ class SegmentRead {
 const isAbsent = (owner: Replica | undefined): boolean =>
   owner !== undefined && (owner.aside || owner.isSilent);
 
-/** Missing only when all say so. */
+/** The blob is missing only if every device reports that. */
 function verdictOf(key: CodedKey, failures: readonly ReplicaFailure[]): Failure {
   const facts = { id: key.id };
   if (failures.every(({ error }) => isFailure(error, 'missing'))) {

@@ -1,4 +1,4 @@
-/** A body cut into segments, and each of them into runs for all fragments, parity computed. Nothing of the body is copied. */
+/** Splits data into segments and runs, and computes the parity, without copying the data. */
 import { bytesOf } from '../blobs/blob-key.ts';
 import type { Code } from './code.ts';
 import type { Pieces } from './kernel.ts';
@@ -16,7 +16,7 @@ export function coderOf({ k, m }: Code): ReedSolomon {
 
 const zeroes = Buffer.alloc(4096);
 
-/** What one segment puts into each fragment, in order. */
+/** Returns the segment's part of each fragment, in order. */
 export function encodeSegment(code: Code, segment: Pieces): Pieces[] {
   const run = runBytes(code, bytesOf(segment));
   const cutter = new Cutter(segment);
@@ -34,7 +34,7 @@ function padded(pieces: Buffer[], missing: number): Pieces {
   return pieces;
 }
 
-/** Takes bytes off a list of chunks. */
+/** Reads consecutive byte ranges from a list of chunks. */
 export class Cutter {
   private readonly chunks: Pieces;
   private chunk = 0;
@@ -44,7 +44,7 @@ export class Cutter {
     this.chunks = chunks;
   }
 
-  /** The next so many, or what is left. */
+  /** Returns fewer bytes at the end. */
   take(bytes: number): Buffer[] {
     const taken: Buffer[] = [];
     for (let left = bytes; left > 0; ) {
@@ -62,7 +62,6 @@ export class Cutter {
   }
 }
 
-/** The segments of a whole body. */
 export function* segmentsOf(chunks: Pieces): Generator<Pieces> {
   const cutter = new Cutter(chunks);
   for (let left = bytesOf(chunks); left > 0; left -= segmentBytes) yield cutter.take(segmentBytes);

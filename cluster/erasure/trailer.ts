@@ -1,4 +1,4 @@
-/** The trailer that identifies a fragment independently of its name (docs/formats/erasure-fragment.md). */
+/** The trailer that makes a fragment self-describing (docs/formats/erasure-fragment.md). */
 import { crc32c, Failure } from '#common';
 import { type Code, codedId, fragmentFormat } from './code.ts';
 import { fragmentDataBytes, segmentBytes } from './layout.ts';
@@ -7,7 +7,7 @@ export const trailerBytes = 64;
 const magic = 'PILEUSEC';
 
 export interface Trailer {
-  /** Of the whole blob. */
+  /** The ID of the whole blob. */
   readonly blobId: string;
   readonly code: Code;
   readonly index: number;
@@ -31,7 +31,7 @@ export function encodeTrailer({ blobId, code, index, blobLength, blobSum }: Trai
   return bytes;
 }
 
-/** Throws `corrupt` when it is none of this fragment. */
+/** Throws `corrupt` unless it is a valid trailer of this fragment. */
 export function decodeTrailer(bytes: Buffer, blobId: string, code: Code, index: number): Trailer {
   const stem = bytes.toString('hex', 16, 32);
   const good =

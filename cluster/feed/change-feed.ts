@@ -1,27 +1,27 @@
-/** The change feeds of all devices, read as one. It has one reader at a time (docs/decisions/0068-change-feed.md). */
+/** The merged change feed of all devices. It has one reader at a time (decision 68). */
 import type { RowRef } from '../tables.ts';
 
-/** By device number. */
+/** By device ID. */
 export type FeedCursors = Readonly<Record<string, string>>;
 
 export interface FeedPass {
-  /** A quorum read of one of these rows returns the change or a later one. A row may be reported again without having changed. */
+  /** A quorum read of these rows returns the change or a later one. Rows may be repeated. */
   readonly changes: readonly RowRef[];
-  /** Every write that a quorum of primaries acknowledged before this pass began has now been reported. */
+  /** Every write that a quorum of primaries acknowledged before this pass has been reported. */
   readonly isComplete: boolean;
-  /** Changes may have been missed: the caller must compare everything that it follows. The first pass without cursors says so. */
+  /** Changes may have been missed, so the caller must compare everything. Set on a first pass. */
   readonly hasGap: boolean;
   readonly more: boolean;
-  /** Where the next reader resumes, once the changes reported so far are safe. */
+  /** Where the next reader resumes, once the changes reported so far are processed. */
   readonly cursors: FeedCursors;
 }
 
 export interface FeedReader {
-  /** Turns the feed on where it is off. Rows for which `isWanted` is false are skipped. */
+  /** Enables the feed if it is off. Returns only the rows that pass `filter`. */
   read(filter: (row: RowRef) => boolean): Promise<FeedPass>;
-  /** Lets the devices delete what comes before these cursors. */
+  /** Allows the devices to delete the entries before these cursors. */
   trim(cursors: FeedCursors): void;
-  /** Turns the feed off. False unless all devices answered. */
+  /** Disables the feed. False unless all devices responded. */
   stop(): Promise<boolean>;
 }
 

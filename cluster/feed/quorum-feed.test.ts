@@ -31,7 +31,7 @@ test('reports a write once, and is complete with any one device down', async () 
   expect(await read()).toMatchObject({ isComplete: false, hasGap: false });
 });
 
-test('one lost feed is no gap, but two at once are', async () => {
+test('one lost feed is not a gap, but two at once are', async () => {
   const { world, read, put } = await follow();
   const lose = (device: number) => world.device(device).memory.survey({ what: 'feed-stop' });
   for (const device of [0, 1, 2]) {

@@ -1,10 +1,13 @@
 /**
- * Reads the devices' feeds in passes.
+ * Reads the devices' change feeds in passes.
  *
- * 1. An acknowledged row is on a majority of its primaries, so a pass is complete when the devices that it read to their end intersect every majority.
- * 2. A device whose feed is new does not count until a later pass has been complete without it. If none can be, the pass reports a gap.
- * 3. One device may list a write before a quorum has it. The row is reported when a majority lists it or a quorum read returns it: a caller that
- *    read it sooner would see the old value, and the second device might die before its feed is read.
+ * 1. An acknowledged row is on a majority of its primaries, so a pass is complete when the fully
+ *    read devices intersect every majority.
+ * 2. A device whose feed is new does not count until a later pass has completed without it. If none
+ *    can, the pass reports a gap.
+ * 3. One device may list a write before a quorum has it. The row is reported only when a majority
+ *    lists it or a quorum read returns it. Otherwise the caller would read the old value, and the
+ *    second device might die before its feed is read.
  */
 import { isFailure, randomHex, unlessLate } from '#common';
 import { type ChangedRow, compareVersions, type FeedPage, type Version } from '#wire';
@@ -18,7 +21,9 @@ import type { FeedCursors, FeedPass, FeedReader } from './change-feed.ts';
 const pageEntries = 2_000;
 /** How long a pass waits for the remaining devices once it has enough of them. */
 const stragglerMs = 50;
-/** A write that has not reached a quorum after this long has failed. If repair completes it, other feeds list it. */
+/**
+ * A write without a quorum after this long has failed. If repair completes it, other feeds list it.
+ */
 const unconfirmedMsMax = 60_000;
 const unconfirmedMax = 100_000;
 const reportedMax = 20_000;
@@ -27,7 +32,7 @@ const readsInFlightMax = 32;
 interface Unconfirmed extends ChangedRow {
   readonly devices: Set<number>;
   readonly sinceMs: number;
-  /** From before the pass that found it. */
+  /** The cursors before the pass that found the change. */
   readonly cursors: FeedCursors;
 }
 
@@ -37,7 +42,7 @@ export class QuorumFeed implements FeedReader {
   private readonly positions: Map<number, string>;
   private readonly fresh = new Set<number>();
   private readonly polling = new Set<number>();
-  /** Pages that have not been processed. One that arrives late is taken by the next pass. */
+  /** Unprocessed pages. One that arrives late is left for the next pass. */
   private readonly pages = new Map<number, FeedPage>();
   private readonly unconfirmed = new Map<string, Unconfirmed>();
   private readonly reported = new Map<string, Version>();
@@ -95,7 +100,7 @@ export class QuorumFeed implements FeedReader {
     return sets.every((set) => 2 * set.filter((id) => read.has(id)).length >= set.length);
   }
 
-  /** Returns the devices that were asked in this pass and have answered. */
+  /** Returns the devices that were polled in this pass and have responded. */
   private async pollAll(placement: Placement): Promise<readonly number[]> {
     const answered: number[] = [];
     if (this.unconfirmed.size >= unconfirmedMax) return answered;
@@ -131,7 +136,7 @@ export class QuorumFeed implements FeedReader {
       if (feed !== undefined) this.pages.set(device, feed);
       return feed !== undefined;
     } catch (error) {
-      // The replica has counted the failure, and the pass is incomplete if it needed this device.
+      // `Replica` has counted the failure, and the pass is incomplete if it needed this device.
       if (isFailure(error)) return false;
       throw error;
     } finally {

@@ -6,7 +6,7 @@ import { salt, World } from '../testing/world.ts';
 const ref = { table: 'objects', partition: 'p', sort: 'a' };
 const content = Buffer.alloc(1_000, 'b');
 
-/** A value whose body is overwritten as soon as it returns. */
+/** A value whose body is overwritten as soon as it returns to its pool. */
 function lentValue() {
   const loan = { isBack: false };
   const keep = (memory: Buffer) => {
@@ -38,7 +38,7 @@ test.each([
   expect(loan.isBack).toBe(true);
 });
 
-test('a lent body does not return after a call whose fate is unknown', async () => {
+test('a lent body is not reused after a call with an unknown outcome', async () => {
   const world = new World({ devices: 4 });
   Object.assign(world.device(2).faults, { delayMsMax: 500, answerLoss: 1 });
   const { loan, value } = lentValue();
@@ -49,7 +49,7 @@ test('a lent body does not return after a call whose fate is unknown', async () 
   expect(loan.isBack).toBe(false);
 });
 
-test('an update leaves a copy to its stragglers', async () => {
+test('an update gives its stragglers a copy of the body', async () => {
   const world = new World();
   world.device(2).faults.delayMsMax = 500;
   const { loan, value } = lentValue();

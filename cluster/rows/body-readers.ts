@@ -1,6 +1,6 @@
 /**
- * Keeps the lent body of a row out of its pool while a replica may still read it. That includes stragglers, calls past their deadline,
- * and handoffs that are asked after the quorum has answered.
+ * Keeps a row's lent body out of its pool while a replica may still read it. That includes
+ * stragglers, calls past their deadline, and handoffs that are called after the quorum.
  */
 import type { Buffer } from 'node:buffer';
 import { assert, giveBack, shareLoan } from '#common';
@@ -8,14 +8,14 @@ import { isReply } from '../replica.ts';
 
 export class BodyReaders {
   private readonly held: Buffer;
-  /** The calls in flight, and one until `end`. */
+  /** The calls in flight, plus one until `end`. */
   private count = 1;
 
   constructor(body: Buffer) {
     this.held = shareLoan(body);
   }
 
-  /** After a failure that is not the device's reply, the bytes may still wait in a socket. They are then left to the garbage collector. */
+  /** After a failure without a reply, a socket may still hold the body, so it is never reused. */
   track<T>(call: Promise<T>): Promise<T> {
     // Invariant: no call starts after the body has returned to its pool.
     assert(this.count > 0, 'the body is still held');
@@ -26,7 +26,7 @@ export class BodyReaders {
     return call;
   }
 
-  /** To be called once, when no further call can start. */
+  /** Call once, when no further call can start. */
   readonly end = (): void => {
     if (--this.count === 0) giveBack(this.held);
   };

@@ -17,7 +17,7 @@ async function fill(cluster: Cluster, sorts: Iterable<string>): Promise<void> {
     await cluster.tables.put({ ...where, sort }, { meta: none, bytes: 1, body: none });
 }
 
-/** The listing as one would do it by hand over all names. */
+/** The reference listing, computed over all names. */
 function modelOf(
   sorts: readonly string[],
   request: ListRequest,
@@ -56,7 +56,7 @@ const requestArb = fc.record(
 );
 
 describe('list', () => {
-  it('answers as the model does, whatever is asked', async () => {
+  it('matches the model for any request', async () => {
     const sets = fc.uniqueArray(sortArb, { maxLength: 40 });
     await fc.assert(
       fc.asyncProperty(
@@ -76,7 +76,7 @@ describe('list', () => {
     );
   });
 
-  it('pages through everything once, by marker, rows and groups alike', async () => {
+  it('pages by marker through every row and common prefix exactly once', async () => {
     const world = new World();
     const cluster = world.cluster();
     const sorts = Array.from({ length: 300 }, (_, n) => `d${n % 20}/x${n}`).concat(['e', 'f', 'g']);
@@ -110,7 +110,7 @@ describe('list', () => {
     expect(scans).toBe(1);
   });
 
-  it('scans a majority side by side after a page that had to be merged, until digests agree again', async () => {
+  it('scans a majority in parallel after a merged page, until the digests agree again', async () => {
     const world = new World();
     const cluster = world.cluster();
     for (let away = 0; away < 3; away++) {
@@ -125,17 +125,17 @@ describe('list', () => {
       return world.devices.reduce((sum, { calls }) => sum + (calls.get('scanRows') ?? 0), 0);
     };
     expect([await scansOfList(), await scansOfList()]).toEqual([2, 2]);
-    // Written again while all are there, the rows are the same everywhere.
+    // Rewriting the rows with all devices up makes the replicas identical.
     await world.run(fill(cluster, ['k0', 'k1', 'k2']));
     expect([await scansOfList(), await scansOfList()]).toEqual([2, 1]);
   });
 
-  it('shows acknowledged rows only a majority has, hides deleted ones, and repairs the rest', async () => {
+  it('lists rows that only a majority has, hides deleted ones, and repairs stale replicas', async () => {
     const world = new World();
     const cluster = world.cluster();
     const sorts = Array.from({ length: 60 }, (_, n) => `k${String(n).padStart(3, '0')}`);
     await fill(cluster, sorts.slice(0, 20));
-    // Each device misses a different part of what follows.
+    // Each device misses a different part of the following writes.
     for (let away = 0; away < 3; away++) {
       world.device(away).faults.down = true;
       await world.run(fill(cluster, sorts.slice(20 + away * 10, 30 + away * 10)));
@@ -182,7 +182,7 @@ describe('list', () => {
         const before = new Map(acknowledged);
         const listed = new Set(names(await tables.list({ ...where, limit: 100 })));
         for (const [sort, present] of before) {
-          // Only rows that nobody touched meanwhile have a known answer.
+          // Only rows that were not written meanwhile have a known result.
           if (acknowledged.get(sort) === present && !touched.has(sort))
             expect({ sort, listed: listed.has(sort) }).toEqual({ sort, listed: present });
         }
@@ -231,7 +231,7 @@ describe('after deletions', () => {
     expect(await list({ limit: 1 })).toMatchObject({ names: [], page: { more: false }, scans: 1 });
   });
 
-  it('a page can end among the tombstones, and says where', async () => {
+  it('a page can end among tombstones, and reports where', async () => {
     const list = await withTombstones(['a', 'z']);
     const first = await list({ limit: 5, skippedMax: 10 });
     expect(first).toMatchObject({ names: ['a'], page: { more: true }, scans: 1 });

@@ -1,9 +1,8 @@
 /**
- * Listings: prefix, delimiter, markers and direction over settled pages. A collapsed group is
- * skipped by seeking past it.
+ * Listings with prefix, delimiter, markers and direction. A common prefix is skipped by a seek.
  *
- * Each scan is enlarged by the tombstones met since the last seek. A run of tombstones therefore
- * takes few scans whatever the listing's limit, and at most as many rows again are read in vain.
+ * Each scan grows by the tombstones seen since the last seek. A run of tombstones therefore takes
+ * few scans whatever the listing's limit, and at most as many rows again are read needlessly.
  */
 import { afterPrefix, compareUtf8 } from '#common';
 import { type Row, type ScanRequest, scanRowsMax } from '#wire';
@@ -12,7 +11,7 @@ import type { SettledPage } from './settled-scan.ts';
 
 export type ScanPages = (request: ScanRequest) => Promise<SettledPage>;
 
-// With a delimiter, a whole page may collapse into one prefix, so pages start small and grow while they are useful.
+// With a delimiter a whole page may collapse into one prefix, so pages start small and grow.
 const groupedRowsMin = 64;
 const rowsMin = 16;
 
@@ -52,7 +51,7 @@ export async function listRows(
 }
 
 class ListingWalk {
-  /** Set once a row beyond the listing was met. */
+  /** Set at the first row beyond the listing's range. */
   ended = false;
   /** Rows that were deleted, or that the request skips. */
   skipped = 0;
@@ -71,7 +70,7 @@ class ListingWalk {
     this.until = this.reverse ? request.endMarker : forwardEnd(request);
   }
 
-  /** Entries still to be found, with the one beyond the page that says whether more follows. */
+  /** Entries still needed, including one beyond the page that shows whether more follow. */
   get missing(): number {
     return this.request.limit + 1 - this.entries.length;
   }
@@ -88,7 +87,7 @@ class ListingWalk {
     };
   }
 
-  /** True when the page ended inside a collapsed group, which the next scan seeks past. */
+  /** True if the page ended inside a common prefix, which the next scan seeks past. */
   take(rows: readonly Row[]): boolean {
     let group: string | undefined;
     for (const row of rows) {
@@ -109,10 +108,10 @@ class ListingWalk {
     return { entries: more ? this.entries.slice(0, limit) : this.entries, more };
   }
 
-  /** Returns the group that the row opened, if any. */
+  /** Returns the row's common prefix, if any. */
   private takeRow(row: Row): string | undefined {
     if (!row.sort.startsWith(this.prefix)) {
-      // Forward scans end at the prefix's end; in reverse its start is found by walking over it.
+      // Forward scans stop at the prefix's end. Reverse scans find its start by passing it.
       this.ended = true;
       return undefined;
     }
@@ -122,7 +121,7 @@ class ListingWalk {
     }
     const group = this.groupOf(row.sort);
     if (group === undefined) this.entries.push({ row });
-    // The marker may be a group that the last page ended with: everything in it has been shown.
+    // The marker may be the common prefix that ended the previous page.
     else if (group !== this.request.marker) this.entries.push({ prefix: group });
     return group;
   }

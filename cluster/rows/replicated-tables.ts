@@ -1,4 +1,4 @@
-/** `Tables` over replicas. */
+/** Implements `Tables` with quorums of replicas. */
 import { Failure, KeyedLocks } from '#common';
 import { type Fence, type Row, type RowKey, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';
@@ -124,8 +124,8 @@ export class ReplicatedTables implements Tables {
   }
 
   /**
-   * A read comes first: where nothing is to change (a lease that is held, a condition that fails), it is all that is needed,
-   * and no ballot disturbs the row.
+   * Reads first: if nothing changes, as with a held lease or a failed condition, no ballot is
+   * needed.
    */
   private async change(
     key: RowKey,

@@ -1,4 +1,4 @@
-/** Fences of rows: a device refuses a read or write whose fence epoch is below the one in force (docs/decisions/0067-container-epochs.md). */
+/** Row fences: a device rejects reads and writes below the current epoch (decision 67). */
 import { Failure, isFailure } from '#common';
 import type { Fence } from '#wire';
 import type { Core } from '../core.ts';
@@ -7,7 +7,7 @@ import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import type { RaisedFence, WriteAttempts } from '../tables.ts';
 
-/** A fenced write that some device has or may have accepted. Its outcome is unknown until it is repeated with `resume`. */
+/** A fenced write that a device may have accepted. Repeat it with `resume` to learn its outcome. */
 export class InterruptedWrite extends Failure {
   readonly attempts: WriteAttempts;
 
@@ -21,7 +21,10 @@ export function isRowFenced(error: unknown): boolean {
   return isFailure(error) && error.code === 'row-fenced';
 }
 
-/** Every device is sent the fence, since any may serve as a handoff. Only a majority of the primaries of each hash must store it. */
+/**
+ * Sends the fence to every device, since any may be a handoff. Only a majority of each hash's
+ * primaries must store it.
+ */
 export async function raiseRowFence(
   core: Core,
   fence: Fence,

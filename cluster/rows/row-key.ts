@@ -1,4 +1,4 @@
-/** From the callers' row references to the devices' keys, and from the devices' rows back to the callers'. */
+/** Converts between the callers' row references and values and the devices' keys and writes. */
 import { Failure, unlent } from '#common';
 import {
   compareVersions,
@@ -14,7 +14,7 @@ import type { RowRef, RowValue, StoredRow } from '../tables.ts';
 
 export const noBytes = Buffer.alloc(0);
 
-/** A key with the epoch that its writes begin in, which devices ignore. */
+/** A key with the initial epoch of its writes, which devices ignore. */
 export type WriteKey = RowKey & Pick<RowRef, 'epoch'>;
 
 export function keyOf(hasher: KeyHasher, ref: RowRef): WriteKey {
@@ -32,7 +32,7 @@ export function nameOf(key: RowKey): string {
   return `${key.table}\0${key.partition}\0${key.sort}`;
 }
 
-/** The live row, or undefined for none and for a tombstone. */
+/** Undefined for a missing row or a tombstone. */
 export function liveRow(row: Row | undefined): StoredRow | undefined {
   return row === undefined || row.deleted ? undefined : row;
 }
@@ -46,7 +46,7 @@ export function newestOf(rows: Iterable<Row | undefined>): Row | undefined {
   return newest;
 }
 
-/** What is to be written: a value, or a tombstone for undefined. A lent body is copied, since a straggler may read it at any later time. */
+/** An undefined value is a tombstone. A lent body is copied, as a straggler may read it later. */
 export function writeOf(key: RowKey, version: Version, value: RowValue | undefined): RowWrite {
   const write = uncopiedWriteOf(key, version, value);
   return { ...write, body: unlent(write.body) };
@@ -64,7 +64,7 @@ export function uncopiedWriteOf(
   return { key, version, deleted: false, meta: value.meta, bytes: value.bytes, body: value.body };
 }
 
-/** The write that makes another replica hold the same row; it must have been read with its body. */
+/** The write that replicates a row, which must have been read with its body. */
 export function copyOf(key: RowKey, row: Row, version: Version): RowWrite {
   const body = unlent(row.body ?? noBytes);
   if (body.length !== row.bodyLength) {
@@ -76,7 +76,7 @@ export function copyOf(key: RowKey, row: Row, version: Version): RowWrite {
   return { key, version, deleted: row.deleted, meta: row.meta, bytes: row.bytes, body };
 }
 
-/** The write, marked so that a full device accepts it from its reserve if `frees` is set. */
+/** With `frees`, marks the write so that a full device accepts it from its reserve. */
 export function freeing(write: RowWrite, frees: boolean | undefined): RowWrite {
   return frees === true ? { ...write, frees } : write;
 }

@@ -1,17 +1,16 @@
 /**
- * Reads one row so that what is returned stays returned (Attiya, Bar-Noy, Dolev, "Sharing Memory Robustly", 1995).
+ * Linearizable row reads (Attiya, Bar-Noy, Dolev, "Sharing Memory Robustly", 1995).
  *
- * 1. A majority is asked, one of them for the body; slow and failed replicas are replaced by the others.
- * 2. When the newest version among the answers is on a majority, it is the answer.
- * 3. Otherwise the remaining primaries are asked: a write in flight has mostly reached them by then.
- * 4. When it still is on a minority only, it is written to the others, same version and same content, until a majority
- *    holds it. Only then is it returned: else a later reader might ask others and see the past.
- *    Where it cannot be written, because devices are full: what a majority agrees on, if there is such a row.
- *    Otherwise it is written from their reserve.
- * 5. A replica that refuses has met something newer: start over. When that does not end (somebody promised a ballot and
- *    died), the row is settled with a ballot of our own.
+ * 1. Query a majority, one of them for the body. Replace slow and failed replicas with others.
+ * 2. If the newest version is on a majority, return it.
+ * 3. Otherwise query the remaining primaries, which a write in flight has usually reached by then.
+ * 4. If it is still on a minority, write it back unchanged until a majority holds it, or a later
+ *    read could return an older value. If full devices prevent that, return the version that a
+ *    majority agrees on. Without one, write back from their reserve.
+ * 5. A rejection means that something newer exists, so start over. If that persists, as after a
+ *    proposer died, settle the row with a Paxos round.
  *
- * Replicas seen with an older or bad copy are repaired in the background.
+ * Stale and corrupt replicas are repaired in the background.
  */
 import { giveBack, isFailure } from '#common';
 import { type Row, type RowKey, sameVersion } from '#wire';
@@ -47,7 +46,7 @@ export class RowReader {
     this.repair = repair;
   }
 
-  /** The newest row, tombstones included, once a majority holds it. */
+  /** Returns the newest row or tombstone, once a majority holds it. */
   async read(key: RowKey, body: boolean): Promise<Row | undefined> {
     const primaries = this.core.primariesOf(key.hash);
     for (let attempt = 0; attempt < this.core.settings.readAttemptsMax; attempt++) {
@@ -78,7 +77,7 @@ export class RowReader {
     if (seen.holders < majority && first.unasked.length > 0)
       seen = await this.widen(key, seen, first.unasked);
     this.repairLater(key, seen);
-    // So that a write that follows this read is newer, however far behind this process's clock is.
+    // Makes a subsequent write newer, however far behind this process's clock is.
     if (seen.newest !== undefined) this.core.versions.observe(seen.newest.version);
     if (seen.holders >= majority) return this.complete(key, body, seen);
     return this.writeBack(key, body, { seen, primaries, frees: false });
@@ -91,13 +90,13 @@ export class RowReader {
       candidates: unasked,
       needed: unasked.length,
       send: (replica) => readFrom(replica, key, false),
-      // A replica that hangs must not hold up what the others can settle by a write.
+      // A hung replica must not delay what a write-back to the others can settle.
       patienceMs: shortestLimitMs(unasked, 'row'),
     });
     return tally(seen.answers.concat(more.answers), seen.failures.concat(more.failures));
   }
 
-  /** Adds the body, when it was asked for and came from a replica with an older row. */
+  /** Fetches the body, if it was requested from a replica that had an older row. */
   private async complete(
     key: RowKey,
     body: boolean,
@@ -122,7 +121,7 @@ export class RowReader {
       send: (replica) => readFrom(replica, key, true),
     });
     const row = fetched.answers[0]?.value;
-    // Overwritten in between: what came is newer, and not known to be on a majority.
+    // If it was overwritten meanwhile, the newer row is not known to be on a majority.
     return sameVersion(row?.version, seen.newest?.version) ? row : undefined;
   }
 
@@ -201,8 +200,8 @@ function tally(
 }
 
 /**
- * What a majority of the answers agrees on, although another has something newer that cannot be spread (full devices refused it).
- * Had that been acknowledged, or shown to a reader, before this read began, one of this majority would have it.
+ * The version that a majority agrees on, when full devices reject the write-back of a newer one.
+ * Had that one been acknowledged or read before this read, a member of this majority would have it.
  */
 function agreedOf(seen: Seen, majority: number): Seen | undefined {
   for (const { value } of seen.answers) {
@@ -216,7 +215,7 @@ function isWhole(row: Row | undefined): boolean {
   return row !== undefined && (row.bodyLength === 0 || row.body !== undefined);
 }
 
-/** Spreads the rows of a partition key over its replicas, the same row always to the same one. */
+/** Spreads a partition key's rows over its replicas, each row always to the same one. */
 function spreadOf(sort: string): number {
   let mixed = sort.length;
   for (let at = Math.max(0, sort.length - 6); at < sort.length; at++)

@@ -1,21 +1,24 @@
 /**
- * Each row as a compare-and-set register over its primaries (CASPaxos). One attempt:
+ * Each row is a CASPaxos register over its primaries. One attempt:
  *
- * 1. Take a ballot, newer than everything this process has met.
- * 2. Prepare: a majority promises to accept nothing older and says what it holds. The newest of that is the present row.
- * 3. Decide. A new value needs no more; but when nothing is to change (or the decision is a refusal), the present row must
- *    be on a majority first, or the next reader might see an older one: it is accepted again under the ballot.
- * 4. Accept: when a majority accepts under the ballot, the value is chosen.
+ * 1. Take a ballot that is newer than every version this process has seen.
+ * 2. Prepare: a majority promises to accept nothing older, and returns its rows. The newest is the
+ *    current row.
+ * 3. Decide. Even if nothing changes, or the change throws, the current row must first be on a
+ *    majority, or a later read could see an older one. If it is not, it is accepted again under the
+ *    ballot.
+ * 4. Accept: the value is chosen when a majority accepts it under the ballot.
  *
- * What an accept without majority means is the whole difficulty. One replica that took it is enough for it to come to
- * light later: a reader writes it back, another ballot adopts it under its own version.
- * - When for certain *no* replica took it, it is dead, and trying again cannot make the change twice.
- * - Otherwise it is *open*, until something newer is chosen over it. The next prepare tells: the newest row is ours (then
- *   finish it: this update took effect), or is older than ours (then decide again; whatever is chosen now buries ours, so even
- *   a "no" must first be made to stick by an accept), or is newer and somebody else's. In the last case it cannot be known
- *   whether that was built on ours, so the answer is `conflict` update-contended and never a "no".
- * - The caller goes by what its change said last. When an open attempt comes to light after the change has decided again,
- *   the row holds something else than that, so the answer is update-contended too.
+ * An accept without a majority can still become visible: a reader may write it back, or another
+ * ballot may adopt it.
+ *
+ * - If certainly no replica accepted it, a retry cannot apply the change twice.
+ * - Otherwise it is *open* until a newer value is chosen, and the next prepare resolves it. If the
+ *   newest row is ours, finish it. If it is older, decide again, and make even a refusal final with
+ *   an accept that supersedes ours. If it is newer, it may be based on ours, so fail as `conflict`
+ *   update-contended.
+ * - The caller relies on the last result of its change. If an open attempt becomes visible after
+ *   the change has decided again, the update also fails as update-contended.
  */
 import { assert, Failure, isFailure } from '#common';
 import type { RowWrite } from '#wire';
@@ -57,17 +60,17 @@ interface RegisterUpdate extends Pick<UpdateOptions, 'resume' | 'onVersion'> {
   readonly frees?: boolean | undefined;
 }
 
-/** What a promised majority holds. */
+/** The result of a successful prepare. */
 interface Promised {
   readonly ballot: Version;
   readonly present: Row | undefined;
-  /** The present row is on a majority already. */
+  /** The current row is already on a majority. */
   readonly settled: boolean;
   /** Accepts under this ballot may use the reserve of full devices. */
   readonly frees: boolean;
 }
 
-/** What one attempt came to: an outcome, or one more that is open, or nothing (start over). */
+/** The result of one attempt: an outcome, another open attempt, or neither, which means retry. */
 interface Attempted {
   readonly outcome?: UpdateOutcome;
   readonly open?: OpenAttempt;
@@ -109,7 +112,10 @@ export class RowRegister {
     throw contended('Too many concurrent changes to the row. Retry the request', key);
   }
 
-  /** Makes sure that a majority holds the newest row, and returns it. A read waits for this, so it may use the reserve. */
+  /**
+   * Returns the newest row once a majority holds it. A read waits for this, so it may use the
+   * reserve.
+   */
   async settle(key: RowKey): Promise<Row | undefined> {
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
@@ -121,7 +127,7 @@ export class RowRegister {
       if (present === undefined || settled) return present;
       return { ...present, version: againVersion(present, ballot) };
     }
-    // Who only reads has no part in what the others contend for.
+    // A reader set no condition, so it gets no conflict.
     const message = "No quorum agreed on the row's current value. Retry the request";
     throw new Failure('unreachable', 'no-quorum', message, {
       facts: { what: 'read', table: key.table },
@@ -129,8 +135,8 @@ export class RowRegister {
   }
 
   /**
-   * Says again, under a ballot of its own, the newest of what a majority holds and of what one more device does. A replica that promised to accept
-   * nothing older than a ballot that never came takes no copy of the row any more, and takes this.
+   * Rewrites the newer of the current row and `held` under a new ballot. A replica whose promise
+   * was never followed by an accept rejects copies of the row, but accepts this.
    */
   async renew(key: WriteKey, held: Row, frees = false): Promise<void> {
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
@@ -148,8 +154,8 @@ export class RowRegister {
   }
 
   /**
-   * Marks the row as moved if it still is what was copied, or there still is none. False: it is not, or it cannot be known; then look again. That may be
-   * repeated for ever, unless it is the `last` time.
+   * Marks the row as moved if it still has the version `copied`. False if it has changed or the
+   * outcome is unknown: the caller then reads again. The `last` attempt throws instead.
    */
   async leave(key: RowKey, copied: Version | undefined, last: boolean): Promise<boolean> {
     const promised = await this.prepare(
@@ -231,7 +237,7 @@ export class RowRegister {
     return verdict === 'refused' ? {} : { open: { ballot, previous, decision: past.decisions } };
   }
 
-  /** An open attempt is the newest row: make it chosen under the new ballot. */
+  /** The newest row is an open attempt of ours, which this gets chosen under the new ballot. */
   private async finish(key: RowKey, promised: Promised, ours: OpenAttempt): Promise<Attempted> {
     const { previous } = ours;
     const verdict = await this.stabilize(key, promised);
@@ -261,7 +267,7 @@ export class RowRegister {
     if (quorum.newestRefusal !== undefined) this.core.versions.observe(quorum.newestRefusal);
     if (verdict === 'hopeless') throw quorumFailure('update', quorum.failures);
     if (verdict !== 'enough') {
-      // No time is late enough for a row of a later epoch.
+      // No timestamp can supersede a later epoch, so move to that epoch.
       const epoch = epochOf(quorum.newestRefusal);
       if (epoch <= epochOf(ballot)) return undefined;
       const { timeUs } = this.core.versions.next();
@@ -301,14 +307,14 @@ export class RowRegister {
   }
 }
 
-/** Throws if an accept failed for lack of space. Unlike a conflict, that outlasts a retry. */
+/** Throws if an accept failed for lack of space, which a retry would not resolve. */
 export function checkSpace({ failures, thresholds, newestRefusal }: Quorum<AcceptOutcome>): void {
   const full = failures.filter(({ error }) => isFailure(error) && error.code === 'device-full');
   if (full.length >= thresholds.blocking) throw quorumFailure('write', full);
   if (full.length > 0 && newestRefusal === undefined) throw quorumFailure('write', failures);
 }
 
-/** A device that is being refilled has forgotten its rows and fences. */
+/** A device that is being refilled has lost its rows and fences, so its accept does not count. */
 export function checkNotRefilling(reply: AcceptOutcome): void {
   if (reply.outcome !== 'ok' || reply.refilling !== true) return;
   const message = 'The device is being refilled and does not count towards a quorum yet';
@@ -328,7 +334,7 @@ export type Decision =
   | { readonly value: RowValue | undefined | 'keep'; readonly error?: never }
   | { readonly error: { readonly thrown: unknown }; readonly value?: never };
 
-/** Runs a change; what it throws is kept, since it ends the update only once the row it saw is settled. */
+/** Runs a change and captures its exception, which is thrown only once the row is settled. */
 export function decide(change: RowChange, row: Row | undefined, ballot?: Version): Decision {
   const present = liveRow(row);
   try {
@@ -341,7 +347,7 @@ export function decide(change: RowChange, row: Row | undefined, ballot?: Version
   }
 }
 
-/** The present row, or that there is none, under the new ballot. */
+/** The current row, or a tombstone if there is none, under the new ballot. */
 function rewriteOf(key: RowKey, { present, ballot }: Promised): RowWrite {
   if (present === undefined) return writeOf(key, ballot, undefined);
   return copyOf(key, present, againVersion(present, ballot));

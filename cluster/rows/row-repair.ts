@@ -1,4 +1,4 @@
-/** Read repair of corrupt and stale replicas, with a bounded queue. Overflow is left to the replicator. */
+/** Read repair of corrupt and stale rows. The replicator covers what overflows the queue. */
 import { isFailure } from '#common';
 import type { Row, RowKey } from '#wire';
 import type { Core } from '../core.ts';
@@ -20,14 +20,14 @@ export class RowRepair {
     this.core = core;
   }
 
-  /** The row of `key` on `device` is older than another, or bad. */
+  /** Queues the repair of a row that is stale or corrupt on `device`. */
   later(key: RowKey, device: number): void {
     if (this.closed || this.tasks.size >= this.core.settings.repairsWaitingMax) return;
     this.tasks.set(`${device}\0${nameOf(key)}`, { key, device });
     this.work();
   }
 
-  /** What waits and runs; for tests and health. */
+  /** The number of queued and running repairs. */
   get pending(): number {
     return this.tasks.size + this.running;
   }
@@ -55,7 +55,7 @@ export class RowRepair {
     try {
       outcome = await this.repair(task);
     } catch (error) {
-      // A device that cannot be repaired now is found again by the next read or by the replicator.
+      // The next read or the replicator finds the replica again.
       this.core.log.debug({ err: error, device: task.device }, 'a read repair failed');
     }
     this.core.counters.repairs.inc({ what: 'row', outcome });
@@ -73,7 +73,7 @@ export class RowRepair {
   }
 }
 
-/** A replica that is out of reach or bad itself has nothing to give. */
+/** An unreachable or corrupt replica counts as not having the row. */
 async function readWhole(replica: Replica, key: RowKey): Promise<Row | undefined> {
   try {
     return await replica.call('row', 0, (service) => service.readRow(key, { body: true }));

@@ -1,14 +1,16 @@
 /**
- * Plain writes: whatever is there, this comes after it. An accept without a prepare, one trip to all primaries.
+ * Unconditional writes: an accept without a prepare, in one round trip.
  *
- * 1. Take a version and send the row to every primary; acknowledged as soon as a majority has it on disk.
- *    In `strict` mode a device that is being refilled takes the row too, but has no say in what came before it: others must be a majority.
- * 2. No replica took it, because of something newer: take a version newer than what they named, and again.
- * 3. Some refused, but a minority took it or may have: it may come to light, so writing it again could make it take effect
- *    twice, around somebody else's write. The row's register finds out and finishes it.
- * 4. In `available` mode that is not worth a ballot: the newest version wins in the end.
- * 5. A majority out of reach: in `available` mode handoffs have been asked already, each for a primary that failed.
- * 6. Fenced, but a minority took it or may have: the caller resumes it under the new fence, as in step 3.
+ * 1. Take a version and send the row to all primaries. Acknowledge when a majority has it on disk.
+ *    In `strict` mode a device that is being refilled does not count, since it may have lost a
+ *    newer row.
+ * 2. If no replica accepted it because of a newer version, retry with a later one.
+ * 3. If a minority may have accepted it, a retry could apply it twice, around another write. The
+ *    row's register resolves it with a Paxos round.
+ * 4. `available` mode skips that round and retries: the last writer wins.
+ * 5. In `available` mode, a handoff replaces each primary that fails.
+ * 6. If it was fenced but a minority may have accepted it, the caller resumes it under the new
+ *    fence, as in step 3.
  */
 import { assert, Failure, isFailure, isLent } from '#common';
 import { type AcceptOutcome, type DeviceService, epochOf, type RowKey, type RowWrite } from '#wire';
@@ -49,7 +51,7 @@ export class RowWriter {
     this.register = register;
   }
 
-  /** `value` undefined leaves a tombstone. */
+  /** An undefined `value` writes a tombstone. */
   async write(
     key: WriteKey,
     value: RowValue | undefined,
@@ -69,7 +71,7 @@ export class RowWriter {
         allow?.(version);
       } catch (error) {
         if (open.length === 0) throw error;
-        // A refusal says that nothing has changed, so what was sent is finished or buried first.
+        // An exception promises that nothing changed, so open attempts are resolved first.
         return this.resolveOpen(key, allowed(value, allow), {
           resume: { open, decisions: 0 },
           frees,
@@ -103,7 +105,7 @@ export class RowWriter {
     });
   }
 
-  /** See `Tables.putAt`. A copy that only a minority took does no harm: it is the value that belongs to its version. */
+  /** See `Tables.putAt`. A copy on a minority is harmless, as the version determines the value. */
   async writeAt(key: RowKey, value: RowValue | undefined, options: PutAt): Promise<boolean> {
     options.allow?.();
     const write = freeing(writeOf(key, options.version, value), options.frees);
@@ -168,7 +170,7 @@ export class RowWriter {
   }
 }
 
-/** A plain write as a change of whatever is there. */
+/** Expresses an unconditional write as a `RowChange`. */
 export function allowed(value: RowValue | undefined, allow: WriteOptions['allow']): RowChange {
   return (_present, _deletedAs, ballot) => {
     allow?.(ballot);
@@ -176,7 +178,7 @@ export function allowed(value: RowValue | undefined, allow: WriteOptions['allow'
   };
 }
 
-/** To the caller of a plain write, "cannot be known" and "too few answer" are one and the same. */
+/** An unconditional write reports an unknown outcome as a missing quorum, not as a conflict. */
 export function plainFailure(error: unknown, { table }: RowKey): unknown {
   if (!isFailure(error, 'conflict') || error.code === 'row-moved') return error;
   const message = 'The outcome of the write is unknown. Read the current state before retrying';

@@ -44,7 +44,7 @@ function answersOf(pages: readonly ScanPage[]): Answer<ScanPage>[] {
 const merge = (pages: readonly ScanPage[]) => mergePages(answersOf(pages), false, 2);
 
 describe('merging pages', () => {
-  it('takes the newest version of each row, in order, up to where the shortest page ends', () => {
+  it('takes the newest version of each row, in order, up to the end of the shortest page', () => {
     fc.assert(
       fc.property(pagesArb, (pages) => {
         const { rows } = merge(pages);
@@ -61,7 +61,7 @@ describe('merging pages', () => {
     );
   });
 
-  it('is commutative, associative and idempotent in what it finds', () => {
+  it('is commutative, associative and idempotent', () => {
     const found = (pages: readonly ScanPage[]) =>
       merge(pages).rows.map(({ sort, version }) => [sort, version.timeUs]);
     const whole = pagesArb.map((pages) => pages.map((page) => ({ ...page, more: false })));
@@ -78,7 +78,7 @@ describe('merging pages', () => {
     );
   });
 
-  it('knows which rows a majority does not hold, and who is behind on the others', () => {
+  it('reports the rows without a majority, and the stale replicas of the others', () => {
     fc.assert(
       fc.property(pagesArb, (pages) => {
         const { rows, unsettled, stale } = merge(pages);

@@ -1,12 +1,13 @@
 /**
- * One page of a partition key's rows as a majority holds them.
+ * Scans one page of a partition key's rows with quorum consistency.
  *
- * 1. One replica scans, the others say their aggregate. When enough others have the very digest that the scan saw, all of
- *    them hold the same rows, the page is what a majority holds, and nobody scans a second time.
- * 2. Otherwise a majority scans; at once, side by side, where the last page of the same partition key had to be merged as well. The pages are merged row by row, newest version first, up to where the shortest page
- *    ends. A row on which a majority of the pages agrees is settled.
- * 3. Where many rows are not settled, the remaining replicas scan as well: one that was away is then outvoted.
- * 4. What is left (writes in flight, mostly) is read row by row, which settles it on a majority before it is shown.
+ * 1. One replica scans while the others return their digests. If a majority has the scan's digest,
+ *    the page is valid.
+ * 2. Otherwise a majority scans, in parallel from the start if this key's last page was merged too.
+ *    The pages are merged up to the end of the shortest. A row whose newest version is on a
+ *    majority is settled.
+ * 3. If many rows are unsettled, the remaining replicas scan too, which outvotes a stale one.
+ * 4. The rest, mostly writes in flight, are settled by individual quorum reads.
  */
 import { assert, compareUtf8 } from '#common';
 import {
@@ -25,24 +26,26 @@ import type { RowReader } from './row-reader.ts';
 import type { RowRepair } from './row-repair.ts';
 
 export interface SettledPage {
-  /** In order, tombstones included; never empty when `more`. */
+  /** In order, tombstones included. Never empty if `more` is set. */
   readonly rows: readonly Row[];
   readonly more: boolean;
-  /** A majority holds nothing but tombstones under the whole partition key. */
+  /** A majority holds only tombstones under the whole partition key. */
   readonly isEmpty?: boolean;
 }
 
-/** Rows that differ before the remaining replicas are asked to scan too. */
+/** With more unsettled rows than this, the remaining replicas scan too. */
 const unsettledFewMax = 16;
 const readsAtOnceMax = 16;
-/** Partition keys remembered as being written to. */
+/** The size limit of `moving`. */
 const movingMax = 1024;
 
 export class SettledScan {
   private readonly core: Core;
   private readonly reader: RowReader;
   private readonly repair: RowRepair;
-  /** Partition keys whose last page had to be merged, mostly because of writes in flight: the next one will be, too. */
+  /**
+   * Partition keys whose last page was merged. They are under write load, so the next will be too.
+   */
   private readonly moving = new Set<string>();
 
   constructor(core: Core, reader: RowReader, repair: RowRepair) {
@@ -108,7 +111,7 @@ export class SettledScan {
     });
   }
 
-  /** Of all the others, since the first may just be late with a write; but a slow one is not waited for. */
+  /** Queries all others, since one may be late with a write, but does not wait for a slow one. */
   private async aggregates(
     request: ScanRequest,
     others: readonly Replica[],
@@ -174,7 +177,7 @@ export class SettledScan {
   }
 }
 
-/** A majority has no such row: what one replica met was refused by the others. */
+/** A majority has no such row: the others rejected the write that one replica returned. */
 function absent({ sort, version }: Row): Row {
   return { sort, version, deleted: true, meta: noMeta, bytes: 0, bodyLength: 0 };
 }
@@ -201,11 +204,11 @@ export interface Merge {
   readonly rows: Row[];
   /** Indexes of rows whose newest version is not known to be on a majority. */
   readonly unsettled: readonly number[];
-  /** Replicas with an older copy of a settled row, or none. */
+  /** Replicas that lack a settled row, or have an older version of it. */
   readonly stale: readonly { readonly sort: string; readonly device: number }[];
 }
 
-/** Pure: merges replicas' pages of one range up to where the shortest ends. */
+/** Merges the replicas' pages of one range, up to the end of the shortest. */
 export function mergePages(
   pages: readonly Answer<ScanPage>[],
   reverse: boolean,
@@ -244,7 +247,7 @@ export function mergePages(
   return { rows, unsettled, stale };
 }
 
-/** The usual case, without allocations: all pages go on with the same version of the same row, which therefore is within the horizon. */
+/** The allocation-free fast path: all pages continue with the same version of the same row. */
 function takeAgreed(pages: readonly Answer<ScanPage>[], at: number[]): Row | undefined {
   const first = pages[0]?.value.rows[at[0] ?? 0];
   if (first === undefined) return undefined;

@@ -1,6 +1,8 @@
 /**
- * Totals of a partition key. If a quorum has the same digest, its aggregate is exact. Otherwise this retries briefly and then counts rows, which also repairs them.
- * A large key under constant writes gets the median replica's totals, which may be off by the writes in flight. Tombstones count towards its size.
+ * Totals of a partition key. If a quorum has the same digest, its aggregate is exact. Otherwise
+ * this retries briefly and then counts rows, which also repairs them. A large key under constant
+ * writes, counting tombstones, gets the median replica's totals, which may be off by the writes in
+ * flight.
  */
 import { type Aggregate, type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';
@@ -36,7 +38,7 @@ export class Totals {
       if (middleOf(last).rows > totalsScanRowsMax && allMoving(first, last)) break;
     }
     const { rows, bytes } = middleOf(last);
-    // An estimate never says that a key is empty.
+    // An estimate never reports a key as empty.
     const mayEstimate = rows > 0 && allMoving(first, last);
     if (mayEstimate && rows > totalsScanRowsMax) return { rows, bytes };
     const rowsMax = mayEstimate ? totalsScanRowsMax : Number.POSITIVE_INFINITY;

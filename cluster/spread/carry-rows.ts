@@ -1,4 +1,4 @@
-/** Carries rows to their new partition keys, a page at a time, in the order of their names. */
+/** Moves rows to their new partition keys, one page at a time, in key order. */
 import { inParallel } from '#common';
 import { type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';
@@ -8,7 +8,7 @@ import { checkHeadroom } from './check-headroom.ts';
 import { isMoved } from './moved-mark.ts';
 import type { Passages } from './passages.ts';
 
-/** Each row waits for two syncs one after the other: with few at a time a busy disk lets clients write faster than rows move. */
+/** Each row waits for two syncs in sequence. With less concurrency, clients outpace the move. */
 const atOnceMax = 128;
 
 export async function carryRows(
@@ -26,7 +26,7 @@ export async function carryRows(
     limit: Math.min(scanRowsMax, request.limit),
     ...(after === '' ? {} : { from: after }),
   });
-  // A tombstone matters only where an older copy may have gone ahead of it.
+  // A tombstone must move only if an older version of its row may have been copied already.
   const due = page.rows.filter(
     (row) => !isMoved(row) && !(row.deleted && row.version.timeUs < deletedSinceUs),
   );
@@ -43,7 +43,7 @@ export async function carryRows(
     core,
     [...targets].map((to) => hasher.ofPartition(table, to)),
   );
-  // One row goes ahead, so that full devices refuse one write and not a whole batch.
+  // One row goes first, so that full devices reject one write and not a whole batch.
   const probe = due.find((row) => !row.deleted);
   if (probe !== undefined) await carry(probe);
   await inParallel(

@@ -1,6 +1,6 @@
 /**
- * Rows move only to devices with some space to spare. A move into the last free bytes would take them
- * from clients, and its garbage would have compaction rewrite whole log files for a few rows each.
+ * Rows move only to devices with spare space. A move into the last free bytes would take them from
+ * clients, and make compaction rewrite whole log files for a few rows each.
  */
 import { Failure } from '#common';
 import type { DeviceStatus } from '#wire';
@@ -9,7 +9,7 @@ import { askHedged } from '../gather.ts';
 import { thresholdsOf } from '../quorum.ts';
 
 const headroomBytesMax = 16 * 1024 * 1024;
-/** Of a small device. */
+/** The limit for small devices, as a fraction of their size. */
 const headroomShare = 1 / 64;
 const patienceMs = 500;
 
@@ -18,7 +18,7 @@ export async function checkHeadroom(core: Core, hashes: Iterable<number>): Promi
   const partitions = [...hashes].map((hash) => core.primariesOf(hash));
   const candidates = [...new Set(partitions.flat())].filter((replica) => !replica.suspect);
   if (candidates.length === 0) return;
-  // A device that does not answer is left to the writes themselves.
+  // A device that does not respond is assumed to have space.
   const { answers } = await askHedged<DeviceStatus>({
     wheel: core.wheel,
     kind: 'row',

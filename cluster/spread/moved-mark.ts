@@ -1,7 +1,7 @@
 /**
- * The marker of a row that has moved to another partition key: a tombstone with a reserved coordinator ID. Devices and repair treat it as an ordinary tombstone.
- *
- * Invariant: a marker has no content, so two writers with the same ballot write the same row.
+ * The marker of a row that has moved to another partition key: a tombstone with a reserved
+ * coordinator ID. Devices and repair treat it as an ordinary tombstone. It has no content, so two
+ * writers with the same ballot write the same row.
  */
 import { Failure } from '#common';
 import type { Row, RowKey, Version } from '#wire';
@@ -16,7 +16,7 @@ export function movedBallot(version: Version): Version {
   return { ...version, coordinator: movedCoordinator };
 }
 
-/** The version under which a present row is said again: a mark stays one. */
+/** The version under which a row is rewritten. A marker must remain a marker. */
 export function againVersion(present: Row | undefined, ballot: Version): Version {
   return isMoved(present) ? movedBallot(ballot) : ballot;
 }

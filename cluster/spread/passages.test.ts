@@ -8,7 +8,7 @@ import { isLinearizable } from '../testing/history.ts';
 import { client, Recorder, ref } from '../testing/row-clients.ts';
 import { salt, World } from '../testing/world.ts';
 
-/** Where a row is looked for, step by step; the last one is where it is in the end. */
+/** The row's location at each step of the move. */
 const steps: readonly Partial<RowRef>[] = [
   {},
   { passage: { to: 'q', step: 'heed' } },
@@ -17,7 +17,7 @@ const steps: readonly Partial<RowRef>[] = [
   { partition: 'q' },
 ];
 
-/** A process that hears of each step some time after it was taken, and what of its own is still under way. */
+/** A process that learns of each step with a delay, and tracks its operations in flight. */
 class Follower {
   step = 0;
   private readonly running: number[] = [];
@@ -68,7 +68,7 @@ async function move(world: World, mover: Cluster, followers: readonly Follower[]
       await world.clock.sleep(world.random.unit() * 20);
       follower.step = step;
     });
-    // Rows are carried while some have not heard of it yet.
+    // Rows are moved while some processes are still at the previous step.
     if (step === 3) await carryAll(mover);
     await Promise.all(heard);
     await all(step);
@@ -108,7 +108,7 @@ async function play(seed: number) {
   return recorder.history;
 }
 
-test('a row is linearizable while it moves, for whoever has heard of which step', async () => {
+test('a row is linearizable while it moves, with processes at different steps', async () => {
   for (const seed of seedsOf({ usual: 60, all: 1000 })) {
     const history = await play(seed);
     if (isLinearizable(history)) continue;
@@ -120,7 +120,7 @@ test('a row is linearizable while it moves, for whoever has heard of which step'
   }
 });
 
-test('what handoffs took before a row moved, and give back after, still counts', async () => {
+test('a write that a handoff accepted before the move and returns afterwards is not lost', async () => {
   const world = new World({ replicas: 3, devices: 3 });
   const cluster = world.cluster();
   const rowOf = (text: string) => ({
@@ -147,7 +147,7 @@ test('what handoffs took before a row moved, and give back after, still counts',
   );
 });
 
-test('a deletion is found by the same version wherever its row is', async () => {
+test('a tombstone has the same version in the old and the new shard', async () => {
   const world = new World({ replicas: 3, devices: 3 });
   const { tables } = world.cluster();
   const value = { meta: Buffer.from('m'), bytes: 0, body: Buffer.from('body') };
@@ -172,7 +172,7 @@ test('a deletion is found by the same version wherever its row is', async () => 
   );
 });
 
-test.each([2, 3])('with %i full devices, a move fails at its first row, as full', async (full) => {
+test.each([2, 3])('with %i full devices, a move fails as full at its first row', async (full) => {
   const world = new World();
   const cluster = world.cluster();
   const value = { meta: Buffer.alloc(8), bytes: 0, body: Buffer.alloc(0) };

@@ -1,10 +1,12 @@
 /**
- * Reads and writes rows while they move between shards (docs/decisions/0011-container-shards.md).
+ * Reads and writes rows while they move between shards (decision 11).
  *
- * A row's value is the newer of its two copies, ignoring the moved marker. Reads check the old shard first, so a moving row is never missed.
- * Before a write to the new shard:
- * 1. The old row is copied under its own version, which loses to anything newer. A crash here is harmless.
- * 2. The old row is marked by compare-and-set if it is unchanged; otherwise the copy is repeated.
+ * A row's value is the newer of its two copies, ignoring the moved marker. Reads check the old
+ * shard first, so a moving row is never missed. Before a write to the new shard:
+ *
+ * 1. The old row is copied under its own version, which loses to anything newer. A crash here is
+ *    harmless.
+ * 2. The old row is marked by compare-and-set if it is unchanged. Otherwise the copy is repeated.
  */
 import { isFailure, type KeyedLocks } from '#common';
 import { type AcceptOutcome, compareVersions, type Row, type RowKey, type RowWrite } from '#wire';
@@ -32,7 +34,7 @@ export interface PassageParts {
   readonly reader: RowReader;
   readonly writer: RowWriter;
   readonly locks: KeyedLocks;
-  /** Compare-and-set of a row that stays where it is. */
+  /** Compare-and-set of a row in one shard. */
   readonly change: (
     key: RowKey,
     change: RowChange,
@@ -40,7 +42,7 @@ export interface PassageParts {
   ) => Promise<UpdateOutcome>;
 }
 
-/** The two places of one row. */
+/** A row's keys in the old and the new shard. */
 export interface Way {
   readonly from: RowKey;
   readonly to: RowKey;
@@ -95,7 +97,9 @@ export class Passages {
     );
   }
 
-  /** Copies what the old place holds, and marks it. Where rows are not sealed, one that is not there needs no mark. */
+  /**
+   * Copies the old row and marks it as moved. In the step `carry`, a missing row needs no marker.
+   */
   async leave({ from, to, step }: Way, frees = false): Promise<void> {
     const { reader, register, locks, core } = this.parts;
     const isQuiet = step === 'carry';
@@ -116,7 +120,7 @@ export class Passages {
     });
   }
 
-  /** Moves a row that was met at its old place. False when it was moved already, or is a tombstone. */
+  /** Moves a row that a scan of the old shard found. False if already moved, or a tombstone. */
   async carry(from: RowKey, to: RowKey, scanned: Row): Promise<boolean> {
     const row = scanned.bodyLength === 0 ? scanned : await this.parts.reader.read(from, true);
     if (row === undefined || isMoved(row)) return false;
@@ -126,8 +130,8 @@ export class Passages {
   }
 
   /**
-   * Where nobody writes at old places any more, the mark needs no look at what it replaces. It is newer than what was copied and no newer than that, so it does
-   * not hide what handoffs took later and give back only now.
+   * Once no process writes to the old shard, the marker needs no compare-and-set. It is only just
+   * newer than the copied row, so it does not hide a later write that a handoff has yet to return.
    */
   private async pass({ from, to }: Way, row: Row, frees: boolean): Promise<boolean> {
     await this.bring(to, row, frees);
@@ -135,7 +139,7 @@ export class Passages {
     return verdict === 'enough';
   }
 
-  /** What is done at the old place while nobody writes at the new one, unless the row has moved after all. */
+  /** In the step `heed`, runs `work` on the old shard. Undefined if the row has moved after all. */
   private async unlessMoved<T>(way: Way, work: () => Promise<T>): Promise<T | undefined> {
     if (way.step !== 'heed') return undefined;
     try {
@@ -146,7 +150,7 @@ export class Passages {
     }
   }
 
-  /** Returns once a majority at the new place holds the row or something newer. */
+  /** Returns once a majority of the new shard holds the row or a newer one. */
   private async bring(to: RowKey, row: Row, frees: boolean): Promise<void> {
     const { verdict, quorum } = await this.accept(freeing(copyOf(to, row, row.version), frees));
     if (verdict === 'enough') return;
@@ -154,7 +158,7 @@ export class Passages {
     checkSpace(quorum);
     const there = await this.parts.reader.read(to, false);
     if (there !== undefined && compareVersions(there.version, row.version) >= 0) return;
-    // A promise to somebody who has not written yet keeps the copy out. It stays in its epoch if it can: the old place may still be written.
+    // A pending promise blocks the copy. Keep its epoch if possible: the old shard may get writes.
     await this.parts.register.renew({ ...to, epoch: 0 }, row, frees);
   }
 

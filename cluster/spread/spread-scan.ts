@@ -1,7 +1,9 @@
 /**
- * Merges one ordered page from several partition keys. Each is asked for slightly more than its share, and the page ends with the shortest reply.
+ * Merges one ordered page from several partition keys. Each returns slightly more than its share,
+ * and the page ends with the shortest reply.
  *
- * During resharding, old shards are scanned first, as in `Passages`: a row that moves in between is seen twice and returned once.
+ * During resharding the old shards are scanned first, so a row that moves in between is seen twice
+ * and returned once.
  */
 import { compareUtf8 } from '#common';
 import { compareVersions, type Row, type ScanRequest, scanRowsMax } from '#wire';
@@ -33,7 +35,7 @@ export async function scanSpread(
   return joinPages(before.concat(now), request.reverse === true);
 }
 
-/** Hashing spreads names evenly, so a shard rarely exceeds its share of `limit` names by three standard deviations. */
+/** Names are hashed, so a shard rarely exceeds its share by three standard deviations. */
 function shareOf(limit: number, partitions: number): number {
   if (partitions === 1) return limit;
   const part = limit / partitions;
@@ -53,7 +55,7 @@ function beyond(request: ScanRequest, after: string): ScanRequest {
   return isFurther ? request : { ...request, from: after, inclusive: false };
 }
 
-/** Pure: all rows up to where the shortest page ends, of each name the newest that is no mark of having moved. */
+/** Merges up to the end of the shortest page. The newest version wins, ignoring moved markers. */
 export function joinPages(pages: readonly SettledPage[], reverse: boolean): SettledPage {
   const sign = reverse ? -1 : 1;
   const compare = (a: string, b: string) => sign * compareUtf8(a, b);
@@ -62,7 +64,7 @@ export function joinPages(pages: readonly SettledPage[], reverse: boolean): Sett
     const last = more ? rows.at(-1)?.sort : undefined;
     if (last !== undefined && (end === undefined || compare(last, end) < 0)) end = last;
   }
-  // Sorted runs one after the other are what the engine's sort merges without sorting them again.
+  // V8's TimSort merges the concatenated sorted runs without sorting them again.
   const all = pages.flatMap(({ rows }) => rows).sort((a, b) => compare(a.sort, b.sort));
   const joined: Row[] = [];
   for (const row of all) {

@@ -1,4 +1,4 @@
-/** A device seen through a filter: one small interface, wrapped. Faults are options of the filter, the device stays plain. */
+/** Wraps a device so that every call passes through a filter, which can inject faults. */
 import type {
   AcceptOutcome,
   Aggregate,
@@ -21,11 +21,11 @@ import type {
   Version,
 } from '#wire';
 
-/** Runs one call of the inner device, sooner or later or not at all. */
+/** Runs one call of the inner device, possibly late or not at all. */
 export type Filter = <T>(method: string, run: () => Promise<T>) => Promise<T>;
 
 export class FilteredDevice implements DeviceService {
-  /** Rows read with their bodies, for tests about cost. */
+  /** The number of rows read with their bodies, for tests of cost. */
   bodiesRead = 0;
   connections = 1;
   contact: DeviceService['contact'];
@@ -38,7 +38,7 @@ export class FilteredDevice implements DeviceService {
     this.through = through;
   }
 
-  /** From now on another device stands in its place. */
+  /** Simulates a disk replacement. */
   replace(inner: DeviceService): void {
     this.inner = inner;
   }

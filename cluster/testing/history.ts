@@ -1,6 +1,7 @@
 /**
- * Checks that a history of one row is linearizable (Wing and Gong, "Testing and Verifying Concurrent Objects", 1993):
- * is there an order of the operations, in keeping with who ended before who began, in which each sees what it saw?
+ * A linearizability checker for one row (Wing and Gong, "Testing and Verifying Concurrent Objects",
+ * 1993). It searches for an order of the operations that respects real time and explains every
+ * result.
  */
 
 /** The state of the row: its value, or undefined for none. */
@@ -9,9 +10,9 @@ export type State = string | undefined;
 export interface Operation {
   readonly what: string;
   readonly start: number;
-  /** Infinity for one whose outcome nobody knows: it may take effect at any time, or never. */
+  /** Infinity if the outcome is unknown: the operation may take effect at any time, or never. */
   readonly end: number;
-  /** The state after it, or `refused` when what it saw contradicts the state before. */
+  /** Returns the next state, or `refused` if the operation's result contradicts this one. */
   readonly apply: (state: State) => State | 'refused';
 }
 

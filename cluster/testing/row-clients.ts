@@ -1,4 +1,4 @@
-/** Clients of one row, and the record of what each did and saw. */
+/** Random clients of one row, and the history of their operations. */
 import { expect } from 'vitest';
 import { isFailure } from '#common';
 import type { Cluster } from '../cluster.ts';
@@ -10,7 +10,7 @@ export const ref = { table: 'leases', partition: 'p', sort: 'row' };
 const noBody = Buffer.alloc(0);
 
 function rowOf(text: string): RowValue {
-  // The text is stored in the body, so that a body never goes with another version's row unnoticed.
+  // The text is in the body, so that a body from the wrong version is detected.
   return { meta: Buffer.from(text.slice(-1)), bytes: text.length, body: Buffer.from(text) };
 }
 
@@ -35,7 +35,7 @@ export class Recorder {
     this.world = world;
   }
 
-  /** `maybe`: what it does to the state if it took effect although it failed. */
+  /** `maybe` is the operation's effect if it succeeded despite reporting a failure. */
   async record<T>(
     what: string,
     run: () => Promise<T>,
@@ -53,7 +53,7 @@ export class Recorder {
         apply: apply(outcome),
       });
     } catch (error) {
-      // Of a write that full devices refused, one of them may have taken it.
+      // One device may have accepted a write that the full ones rejected.
       const isUncertain = (['unreachable', 'conflict', 'busy'] as const).some((kind) =>
         isFailure(error, kind),
       );
@@ -64,7 +64,6 @@ export class Recorder {
   }
 }
 
-/** What an operation saw, for the report of a failure. */
 function describeOutcome(outcome: unknown): string {
   if (typeof outcome !== 'object' || outcome === null) return String(outcome);
   return JSON.stringify(outcome, (_, value: unknown) =>
@@ -78,7 +77,7 @@ function isBufferJson(value: unknown): value is { readonly data: readonly number
 
 class Refusal extends Error {}
 
-/** One client: a few operations one after the other, each of a random kind. */
+/** Runs a few random operations in sequence. */
 export async function client(
   world: World,
   cluster: Cluster,
@@ -97,7 +96,7 @@ export async function client(
   }
 }
 
-/** Who sets no condition is never told of a conflict: there is nothing that such a client could do about it. */
+/** An unconditional operation must never fail with a conflict. */
 async function plain<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
@@ -132,7 +131,7 @@ function get(cluster: Cluster, recorder: Recorder): Promise<void> {
   return recorder.record('get', run, (row) => expects(textOf(row), (state) => state));
 }
 
-/** Not idempotent: applied twice, or lost, it shows. */
+/** Not idempotent, so a duplicated or lost update is detected. */
 function append(cluster: Cluster, recorder: Recorder, letter: string): Promise<void> {
   const longer = (state: State) => `${state ?? ''}+${letter}`;
   const run = () => cluster.tables.update(ref, (row) => rowOf(longer(textOf(row))), { body: true });
@@ -140,7 +139,7 @@ function append(cluster: Cluster, recorder: Recorder, letter: string): Promise<v
   return recorder.record(`append ${letter}`, run, seen, longer);
 }
 
-/** A condition that fails must be true when it is said to have failed, and means that nothing was changed. */
+/** A failed condition must be accurate, and must leave the row unchanged. */
 async function createOnly(cluster: Cluster, recorder: Recorder, letter: string): Promise<void> {
   const run = async (): Promise<boolean> => {
     try {

@@ -1,5 +1,7 @@
-/** Memory devices behind faults, on virtual time, with any number of coordinators over them: everything follows from a seed. */
-// Loaded now, because virtual time would run on while the cluster imports it on demand.
+/**
+ * A seeded test cluster: in-memory devices with faults, virtual time, and any number of clients.
+ */
+// Imported eagerly, because virtual time would advance during the cluster's lazy import.
 import '../feed/quorum-feed.ts';
 import {
   type Clock,
@@ -19,15 +21,15 @@ import { type ClusterSettings, clusterSettings } from '../settings.ts';
 import { FilteredDevice } from './filtered-device.ts';
 
 export interface Faults {
-  /** Each call takes up to so long. */
+  /** The maximum delay of a call. */
   delayMsMax: number;
-  /** Chance that a call is lost on its way there. */
+  /** The probability that a request is lost. */
   loss: number;
-  /** Chance that a call is done and its answer lost. */
+  /** The probability that a call succeeds but its reply is lost. */
   answerLoss: number;
-  /** Nothing answers any more. */
+  /** Calls never return. */
   hanging: boolean;
-  /** Everything fails at once. */
+  /** Calls fail immediately. */
   down: boolean;
 }
 
@@ -35,7 +37,7 @@ export interface WorldDevice {
   readonly memory: MemoryDevice;
   readonly service: FilteredDevice;
   readonly faults: Faults;
-  /** Calls by method, for tests about cost. */
+  /** Call counts by method, for tests of cost. */
   readonly calls: Map<string, number>;
 }
 
@@ -43,7 +45,7 @@ export interface WorldOptions {
   readonly seed?: number;
   readonly devices?: number;
   readonly replicas?: number;
-  /** Erasure-coded blobs go in so many fragments to the first devices. */
+  /** The number of fragments of erasure-coded blobs, which go to the first devices. */
   readonly fragments?: number;
   /** Replaces the fixed placement. */
   readonly ring?: RingLike;
@@ -71,7 +73,7 @@ export class World {
     return device;
   }
 
-  /** Another process's view of the same devices; its wall clock may be off. */
+  /** Another client of the same devices, with an optional clock skew. */
   cluster(skewUs = 0): Cluster {
     const all = this.devices.map((_, index) => index);
     const { replicas = 3, fragments } = this.options;
@@ -95,7 +97,7 @@ export class World {
     });
   }
 
-  /** Lets virtual time run until the work is done. */
+  /** Advances virtual time until the work is done. */
   async run<T>(work: Promise<T>): Promise<T> {
     let done = false;
     const watched = work.finally(() => {
@@ -145,7 +147,6 @@ function skewed(clock: Clock, skewUs: number): Clock {
   };
 }
 
-/** What a promise came to, for tests of failures. */
 export async function thrownBy(work: Promise<unknown>): Promise<unknown> {
   try {
     await work;

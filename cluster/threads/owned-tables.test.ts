@@ -6,7 +6,7 @@ import { ownedTables } from './owned-tables.ts';
 const ref = { table: 'object', partition: 'c@1', sort: 'a' };
 const value = { meta: Buffer.from('one'), bytes: 3, body: Buffer.alloc(0) };
 
-/** Worker 0 writes a row of worker 1 under a lease of two seconds. Messages between them take `delayMs`. */
+/** Worker 0 writes a row of worker 1 under a two-second lease. Messages take `delayMs`. */
 function writeUnderLease(delayMs: number) {
   const world = new World();
   const { clock } = world;

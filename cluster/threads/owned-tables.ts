@@ -1,7 +1,8 @@
 /**
- * `Tables` for one of several workers. The worker that owns a row's slice runs its reads and plain writes, so a request crosses threads once, not
- * once for each replica, and one clock orders the row's writes. A compare-and-set runs where its change function is, under a lock of the
- * whole process. Workers therefore conflict no more than the requests of one thread do.
+ * `Tables` for one of several workers. The worker that owns a row's slice runs its reads and
+ * unconditional writes, so a request crosses threads once, and one clock orders the row's writes. A
+ * compare-and-set runs in the caller's thread under a process-wide lock. Workers therefore conflict
+ * no more than the requests of one thread.
  */
 import { type Clock, giveBack, type ThreadCalls, ThreadLocks } from '#common';
 import { epochOf, inEpoch, sliceOfPartition, type Version } from '#wire';
@@ -31,14 +32,14 @@ type PackedValue = readonly [meta: Buffer, bytes: number, body: Buffer];
 type Written =
   | readonly ['done', PackedVersion, previous: PackedRow | undefined, isFenceUnchecked: boolean]
   | readonly ['interrupted', WriteAttempts]
-  /** Nothing was written: the row is in a later epoch or time has passed, which only the caller's `allow` can judge. */
+  /** Nothing was written: the epoch or the time has advanced, so the caller must rerun `allow`. */
   | readonly ['ask-again'];
 
 class RetryAtCaller extends Error {}
 
-/** A lease that `allow` checks must end so much earlier, because a busy owner takes its version later. */
+/** A lease that `allow` checks must end this much earlier, as the owner takes its version later. */
 export const ownerLagMs = 200;
-/** So long the owner relies on the caller's `allow`. Those who wait for a lease add 100 ms to it. */
+/** How long the owner relies on the caller's `allow`. Waiters for a lease add 100 ms to it. */
 const allowedForUs = (ownerLagMs + 50) * 1000;
 
 export function ownedTables(
@@ -95,7 +96,7 @@ interface Owner {
   underLock(): Promise<WriteOutcome>;
 }
 
-/** `allow` is asked once, before the row is sent. Its time is the wall clock's, which all threads share. */
+/** Calls `allow` once, before sending the row, and passes on the wall time, which threads share. */
 async function writeAt(
   { threads, clock, owner, underLock }: Owner,
   ref: RowRef,

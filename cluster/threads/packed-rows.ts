@@ -1,4 +1,4 @@
-/** Rows and their references as arrays, which cross threads without the names of their fields. */
+/** Rows and references as tuples, which cross threads without their field names. */
 import { epochOf, inEpoch, type Version } from '#wire';
 import type { RowRef, StoredRow } from '../tables.ts';
 
