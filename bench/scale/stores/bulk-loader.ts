@@ -65,7 +65,7 @@ export async function openLoader(options: LoaderOptions): Promise<BulkLoader> {
   });
   const opened = await openIndex(location, {
     logger: silentLogger,
-    anew: false,
+    wipesIndex: false,
     batchEntries: 1024,
     hasLog: true,
   });
