@@ -7,12 +7,14 @@
  */
 import {
   type Address,
+  backoffMs,
   type Clock,
   Failure,
   Gate,
   type Logger,
   messageOf,
   type Random,
+  unlessLate,
 } from '#common';
 import type { DeviceService } from '../device-service.ts';
 import { dialGrpc } from '../grpc/grpc-links.ts';
@@ -121,7 +123,7 @@ class Connection implements NodeClient {
     const read = Promise.all(exchanges.map((exchange) => exchange.probe()));
     const { clock, settings } = this.parts;
     while (this.heartbeat.isResponsive)
-      if ((await Promise.race([read, clock.sleep(settings.heartbeatMs)])) !== undefined) return;
+      if ((await unlessLate(clock, settings.heartbeatMs, read)) !== undefined) return;
   }
 
   async close(): Promise<void> {
@@ -198,7 +200,7 @@ class Connection implements NodeClient {
       onWelcome: () => {
         attempts = 0;
       },
-      onLost: (failure) => clock.after(this.backoffMs(attempts), () => again(failure)),
+      onLost: (failure) => clock.after(this.reconnectDelayMs(attempts), () => again(failure)),
     });
   }
 
@@ -239,14 +241,14 @@ class Connection implements NodeClient {
     this.heartbeat.lost();
     const { clock, log } = this.parts;
     if (this.attempts === 0) log.warn({ err: failure }, 'lost the connection to a node');
-    clock.after(this.backoffMs(this.attempts++), () => {
+    clock.after(this.reconnectDelayMs(this.attempts++), () => {
       if (!this.closed) this.connect();
     });
   }
 
-  private backoffMs(attempts: number): number {
+  private reconnectDelayMs(attempts: number): number {
     const { settings, random } = this.parts;
-    const mostMs = Math.min(settings.reconnectMsMax, settings.reconnectMs * 2 ** attempts);
-    return mostMs * (0.5 + random.unit() / 2);
+    const backoff = { firstMs: settings.reconnectMs, maxMs: settings.reconnectMsMax };
+    return backoffMs(attempts, backoff, random);
   }
 }
