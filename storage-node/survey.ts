@@ -1,4 +1,4 @@
-/** Digests and validation of the replicator's queries, shared by disk and in-memory devices. */
+/** Digests and validation of device scans, shared by disk and in-memory devices. */
 import {
   type BlobKey,
   digestBytes,

@@ -1,9 +1,9 @@
-/** The cluster CA and the certificates that it issues: ECDSA on P-256, in PEM. The caller stores them. */
+/** The cluster CA and its certificates: ECDSA on P-256, in PEM. The caller stores them. */
 import { webcrypto, X509Certificate } from 'node:crypto';
 import { type Clock, type Random, randomHex } from '#common';
 import { nodeServerName } from './tls.ts';
 
-/** A certificate and its private key (PKCS #8), PEM. */
+/** A certificate and its PKCS #8 key, in PEM. */
 export interface CertificateAndKey {
   readonly certificate: string;
   readonly key: string;
@@ -19,9 +19,9 @@ export interface CaParts {
 
 export interface IssueParts {
   readonly authority: CertificateAndKey;
-  /** Whom the certificate names. */
+  /** The subject's common name. */
   readonly name: string;
-  /** Host names and IP addresses of a public listener; the name all nodes share is always there. */
+  /** Host names and IP addresses of a public listener, in addition to `nodeServerName`. */
   readonly hosts?: readonly string[];
   readonly clock: Clock;
   readonly random: Random;
@@ -33,7 +33,7 @@ const caDays = 3650;
 const certificateDays = 825;
 const dayUs = 86_400_000_000;
 
-/** Two hundred modules, which most processes never need: certificates are made once. */
+/** Loaded on demand: it has two hundred modules, and most processes issue no certificate. */
 async function loadX509(): Promise<typeof import('@peculiar/x509')> {
   await import('reflect-metadata');
   return await import('@peculiar/x509');
@@ -94,7 +94,7 @@ export async function issueCertificate(parts: IssueParts): Promise<CertificateAn
 
 const firstCertificate = 'urn:pileus:first-certificate:';
 
-/** The same subject and key for another period; also for the CA itself. */
+/** Issues the same subject and key for a new validity period. Also works for the CA. */
 export async function renewCertificate(
   certificate: string,
   { authority, clock, random, validDays }: Omit<IssueParts, 'name' | 'hosts'>,
@@ -121,7 +121,10 @@ export async function renewCertificate(
   return renewed.toString('pem');
 }
 
-/** The SHA-256 of a machine's first certificate, by which the cluster knows it. Renewals carry it, so it counts only for a verified certificate. */
+/**
+ * The SHA-256 of a machine's first certificate, which identifies it in the cluster. Renewals carry
+ * it as a name, so it can be trusted only in a verified certificate.
+ */
 export function lastingFingerprint(certificate: string | Buffer): string {
   const { subjectAltName = '', fingerprint256 } = new X509Certificate(certificate);
   const prefix = `URI:${firstCertificate}`;
@@ -153,7 +156,7 @@ const rsa = {
   publicExponent: new Uint8Array([1, 0, 1]),
 } as const;
 
-/** A self-signed certificate that lets `user` log on to a Windows guest: RSA, for clients, with the user's principal name. */
+/** A self-signed RSA client certificate with which `user` logs on to a Windows guest. */
 export async function issueLogonCertificate(parts: {
   readonly user: string;
   readonly clock: Clock;
@@ -191,7 +194,7 @@ async function keyOf(pem: string): Promise<webcrypto.CryptoKey> {
   return webcrypto.subtle.importKey('pkcs8', raw, algorithm, false, ['sign']);
 }
 
-/** 127 random bits: positive in DER whatever they are. */
+/** The leading zero digit keeps the number positive in DER. */
 function serialNumber(random: Random): string {
   return `0${randomHex(random, 16).slice(1)}`;
 }

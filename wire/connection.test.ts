@@ -70,7 +70,7 @@ describe('choosing a transport', () => {
 });
 
 describe.each([...transports, 'auto'] as const)('mutual TLS over %s', (transport) => {
-  it('lets nodes of the cluster talk, over TCP', async () => {
+  it('connects nodes of the cluster over TCP', async () => {
     const { node, other } = await identities('one');
     const settings = { transport };
     const options = { address: loopback, serverTls: node, clientTls: other, settings };
@@ -99,8 +99,8 @@ describe.each([...transports, 'auto'] as const)('mutual TLS over %s', (transport
   });
 });
 
-describe.each(transports)('greeting over %s', (transport) => {
-  it('says which devices are served', () =>
+describe.each(transports)('the handshake over %s', (transport) => {
+  it('reports the served devices', () =>
     within(nodePair({ settings: { transport } }), async ({ device, client }) => {
       await device.status();
       expect(client.devices).toEqual([deviceNumber]);
@@ -116,7 +116,7 @@ describe.each(transports)('greeting over %s', (transport) => {
     }));
 });
 
-/** A client that sends whatever it likes, and what status its stream ends with. */
+/** Sends arbitrary messages, and returns the status with which the stream ends. */
 async function rawStream(pair: NodePair, messages: readonly Buffer[]): Promise<grpc.StatusObject> {
   if (!('path' in pair.server.address)) throw new Error('a unix socket was expected');
   const client = new grpc.Client(
@@ -146,7 +146,7 @@ function messageOf(frames: readonly ((to: Encoder) => void)[], firstId = 0): Buf
 const hello = (protocol: number) => (to: Encoder) =>
   writeHello(to, { protocol, cluster: common.cluster, client: 'raw', devices: [], ringEpoch: 0 });
 
-describe('over gRPC bad input ends its stream with a clear status, and no other', () => {
+describe('over gRPC, bad input ends only its own stream, with a clear status', () => {
   const cases: readonly [string, readonly Buffer[], grpc.status, string][] = [
     [
       'garbage',
@@ -189,7 +189,7 @@ describe('over gRPC bad input ends its stream with a clear status, and no other'
     }),
   );
 
-  it('random bytes after a good greeting', () =>
+  it('random bytes after a valid handshake', () =>
     within(nodePair(overGrpc), async (pair) => {
       for (let round = 0; round < 50; round++) {
         const noise = random.bytes(1 + random.below(200));
@@ -204,7 +204,7 @@ describe('over gRPC bad input ends its stream with a clear status, and no other'
 });
 
 describe.each(transports)('a connection over %s', (transport) => {
-  it('fails what is in flight when it breaks, refuses while it is away, and comes back', async () => {
+  it('fails requests in flight when it breaks, rejects new ones, and reconnects', async () => {
     let hang = true;
     const arrived = Promise.withResolvers<void>();
     const settings = { transport, reconnectMs: 10, reconnectMsMax: 20 };
@@ -237,7 +237,7 @@ describe.each(transports)('a connection over %s', (transport) => {
     });
   });
 
-  it('ends a call at its deadline and goes on with others', () => {
+  it('fails a call at its deadline and continues with others', () => {
     const clock = new VirtualClock();
     return within(
       nodePair({
@@ -272,7 +272,7 @@ describe.each(transports)('a connection over %s', (transport) => {
       expect(await device.readRow(key, { body: false })).toBeUndefined();
     }));
 
-  it('forgets the half-written blobs of a client that leaves', () =>
+  it('aborts the unfinished blobs of a client that disconnects', () =>
     within(nodePair({ settings: { transport } }), async (pair) => {
       const writer = await pair.device.openBlob({ id: '1'.repeat(32), hash: 1 }, {});
       await writer.append([Buffer.alloc(1000)]);
@@ -281,7 +281,7 @@ describe.each(transports)('a connection over %s', (transport) => {
       expect((await pair.memory.status()).blobs).toBe(0);
     }));
 
-  it('ends when the blobs under way are whole, and begins no other meanwhile', () =>
+  it('closes after its unfinished blobs are committed, and starts no others', () =>
     within(nodePair({ settings: { transport } }), async ({ device, server, memory }) => {
       const writer = await device.openBlob({ id: '1'.repeat(32), hash: 1 }, {});
       const closed = server.close();
@@ -321,8 +321,8 @@ describe.each(transports)('a connection over %s', (transport) => {
 });
 
 describe('gRPC', () => {
-  it('has wide HTTP/2 windows on the serving side', async () => {
-    // Through private fields of grpc-js: should an upgrade move them, the server warns, and this fails.
+  it('has wide HTTP/2 windows on the server', async () => {
+    // This relies on private fields of grpc-js. If an upgrade moves them, the server warns.
     const warnings: unknown[] = [];
     const log: Logger = silentLogger.child({});
     log.warn = (...said: unknown[]) => {

@@ -1,11 +1,10 @@
-/** What every `DeviceService` must do: the disk store, its memory twin and the clients all pass this. */
+/** Contract tests for every `DeviceService`: on disk, in memory and remote. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { BlobKey, DeviceService, RowKey, RowWrite } from './device-service.ts';
 import { blobReadBytesMax, rowBodyBytesMax } from './device-service.ts';
 import { forgetContract, surveyContract } from './device-surveys.contract.ts';
 import { at, blobOf, gone, keyOf, patterned, refuses, writeOf } from './testing/requests.ts';
 
-/** A device to examine, and how to be rid of it. */
 export interface DeviceUnderTest {
   readonly device: DeviceService;
   close(): Promise<void>;
@@ -29,8 +28,8 @@ export function deviceServiceContract(
     describe('scans', () => scanContract(use));
     describe('blobs', () => blobContract(use));
     describe('fences', () => fenceContract(use));
-    describe('surveys', () => surveyContract(use));
-    describe('forgetting', () => forgetContract(use));
+    describe('device scans', () => surveyContract(use));
+    describe('purging', () => forgetContract(use));
     describe('bad input', () => boundsContract(use));
   });
 }
@@ -40,7 +39,7 @@ function rowContract(use: () => DeviceService): void {
     expect(await use().readRow(keyOf('a'), { body: true })).toBeUndefined();
   });
 
-  test('reads back what was accepted, with the body only when asked', async () => {
+  test('reads back an accepted row, with the body only on request', async () => {
     const write = writeOf('a', at(5), { body: patterned(4096, 1) });
     expect(await use().acceptRow(write)).toEqual({ outcome: 'ok', previous: undefined });
     const row = await use().readRow(write.key, { body: true });
@@ -58,13 +57,13 @@ function rowContract(use: () => DeviceService): void {
     expect(plain?.bodyLength).toBe(4096);
   });
 
-  test('a body asked for of a row without one is empty', async () => {
+  test('the requested body of a row without one is empty', async () => {
     await use().acceptRow(writeOf('a', at(1)));
     const row = await use().readRow(keyOf('a'), { body: true });
     expect(row?.body).toEqual(Buffer.alloc(0));
   });
 
-  test('the newest version stays, whatever the order', async () => {
+  test('the newest version wins, in any order of writes', async () => {
     await use().acceptRow(writeOf('a', at(5, 2)));
     expect(await use().acceptRow(writeOf('a', at(5, 1)))).toEqual({
       outcome: 'superseded',
@@ -86,7 +85,7 @@ function rowContract(use: () => DeviceService): void {
     });
   });
 
-  test('a tombstone is a row, and counts for nothing', async () => {
+  test('a tombstone is readable, but not counted in the totals', async () => {
     await use().acceptRow(writeOf('a', at(5), { bytes: 100 }));
     await use().acceptRow(writeOf('b', at(5), { bytes: 7 }));
     await use().acceptRow(writeOf('a', at(6), gone));
@@ -124,7 +123,7 @@ function rowContract(use: () => DeviceService): void {
     expect(await digest('never written')).toBe('0000000000000000');
   });
 
-  test('the largest body and a large meta come back whole', async () => {
+  test('the largest body and large metadata are read back intact', async () => {
     const write = writeOf('a', at(1), {
       meta: patterned(300_000, 3),
       body: patterned(rowBodyBytesMax, 4),
@@ -150,7 +149,7 @@ function prepareContract(use: () => DeviceService): void {
     expect(await use().acceptRow(writeOf('a', at(10)))).toMatchObject({ outcome: 'ok' });
   });
 
-  test('a promise answers with what is accepted, body and tombstone included', async () => {
+  test('a promise returns the accepted row with its body, or its tombstone', async () => {
     const body = patterned(100, 5);
     await use().acceptRow(writeOf('a', at(3), { body }));
     expect(await use().prepareRow(keyOf('a'), at(10))).toMatchObject({
@@ -164,7 +163,7 @@ function prepareContract(use: () => DeviceService): void {
     });
   });
 
-  test('an older ballot is refused, the same one promised again, a used one refused', async () => {
+  test('an older or used ballot is rejected, and a repeated one is promised again', async () => {
     await use().prepareRow(keyOf('a'), at(10));
     expect(await use().prepareRow(keyOf('a'), at(9))).toEqual({
       outcome: 'superseded',
@@ -188,7 +187,7 @@ function prepareContract(use: () => DeviceService): void {
     });
   });
 
-  test('a promise alone is no row', async () => {
+  test('a promise alone does not create a row', async () => {
     await use().prepareRow(keyOf('a'), at(10));
     const page = await use().scanRows({ table: 'objects', partition: 'p', hash: 7, limit: 10 });
     expect(page).toMatchObject({ rows: [], more: false, aggregate: { rows: 0 } });
@@ -208,7 +207,7 @@ function prepareContract(use: () => DeviceService): void {
   });
 }
 
-// In UTF-8 order, which is not JavaScript's: the last two would change places.
+// In UTF-8 order. JavaScript's order would swap the last two.
 const sorts = ['', 'a', 'a\u0000', 'a/b', 'b', 'é', '￰', '𐀀'];
 
 function scanContract(use: () => DeviceService): void {
@@ -224,12 +223,12 @@ function scanContract(use: () => DeviceService): void {
     await use().acceptRow(writeOf('y', at(2), { key: { ...keyOf('y'), table: 'objects2' } }));
   });
 
-  test('in UTF-8 order, of this partition key alone', async () => {
+  test("return only this partition key's rows, in UTF-8 order", async () => {
     expect(await scan({})).toEqual(sorts);
     expect(await scan({ reverse: true })).toEqual([...sorts].reverse());
   });
 
-  test('from, inclusive and until, both ways', async () => {
+  test('honor from, inclusive and until in both directions', async () => {
     expect(await scan({ from: 'a' })).toEqual(sorts.slice(2));
     expect(await scan({ from: 'a', inclusive: true })).toEqual(sorts.slice(1));
     expect(await scan({ from: 'a', until: 'b' })).toEqual(['a\u0000', 'a/b']);
@@ -243,7 +242,7 @@ function scanContract(use: () => DeviceService): void {
     expect(await scan({ from: 'zz', until: 'aa' })).toEqual([]);
   });
 
-  test('a limit says whether more follows', async () => {
+  test('report whether more rows follow the limit', async () => {
     const first = await use().scanRows({ ...partition, limit: 3 });
     expect(first.rows.map((row) => row.sort)).toEqual(sorts.slice(0, 3));
     expect(first.more).toBe(true);
@@ -252,7 +251,7 @@ function scanContract(use: () => DeviceService): void {
     expect(last.aggregate).toEqual(await use().aggregate('objects', 'p', 7));
   });
 
-  test('rows carry everything but bodies; tombstones are among them', async () => {
+  test('include tombstones, and omit bodies', async () => {
     await use().acceptRow(writeOf('a', at(3), { body: patterned(50, 1) }));
     await use().acceptRow(writeOf('b', at(3), gone));
     const { rows } = await use().scanRows({ ...partition, limit: 5 });
@@ -267,7 +266,7 @@ function scanContract(use: () => DeviceService): void {
     expect(rows[4]).toMatchObject({ sort: 'b', deleted: true });
   });
 
-  test('pages of a thousand rows join without gap or repeat', async () => {
+  test('return pages of a thousand rows without gaps or duplicates', async () => {
     const names = Array.from({ length: 1000 }, (_, i) => `n${String(i).padStart(4, '0')}`);
     await Promise.all(
       names.map((sort) => use().acceptRow(writeOf(sort, at(1), { key: keyOf(sort, 'many') }))),
@@ -290,7 +289,7 @@ function scanContract(use: () => DeviceService): void {
 function blobContract(use: () => DeviceService): void {
   const sizes = [0, 1, 65_536, 100_000, 1_048_576, 3_000_001];
   for (const size of sizes) {
-    test(`a blob of ${size} bytes comes back, whole and in parts`, async () => {
+    test(`a blob of ${size} bytes is read back whole and in parts`, async () => {
       const content = patterned(size, size);
       const key = blobOf('a1');
       await use().putBlob(key, [content.subarray(0, 10), content.subarray(10)], {});
@@ -307,13 +306,13 @@ function blobContract(use: () => DeviceService): void {
     });
   }
 
-  test('a missing blob', async () => {
+  test('a missing blob is reported as missing', async () => {
     expect(await use().statBlob(blobOf('1'))).toBeUndefined();
     await refuses(use().readBlob(blobOf('1'), 0, 1), 'missing', 'blob-missing');
     await use().deleteBlob(blobOf('1'));
   });
 
-  test('the same content again is fine, other content is a conflict', async () => {
+  test('rewriting the same content succeeds, and other content is a conflict', async () => {
     for (const size of [1000, 2_000_000]) {
       const key = blobOf(String(size));
       await use().putBlob(key, [patterned(size, 1)], {});
@@ -324,7 +323,7 @@ function blobContract(use: () => DeviceService): void {
     }
   });
 
-  test('a deleted blob is gone and may come back', async () => {
+  test('a deleted blob is missing, and can be stored again', async () => {
     for (const size of [1000, 2_000_000]) {
       const key = blobOf(String(size));
       await use().putBlob(key, [patterned(size, 1)], {});
@@ -336,7 +335,7 @@ function blobContract(use: () => DeviceService): void {
     }
   });
 
-  test('a streamed blob is seen only once committed', async () => {
+  test('a streamed blob is visible only after its commit', async () => {
     const content = patterned(5_000_123, 6);
     const key = blobOf('5');
     const writer = await use().openBlob(key, { lengthHint: content.length });
@@ -351,7 +350,7 @@ function blobContract(use: () => DeviceService): void {
     }
   });
 
-  test('chunks of a streamed blob may be written over as soon as they are released', async () => {
+  test('chunks of a streamed blob may be overwritten as soon as they are released', async () => {
     for (const [size, step] of [
       [5_000_123, 150_001],
       [100_000, 30_000],
@@ -376,7 +375,7 @@ function blobContract(use: () => DeviceService): void {
     }
   });
 
-  test('an aborted blob leaves nothing, a short one is stored all the same', async () => {
+  test('an aborted blob leaves nothing, and one shorter than its hint is stored', async () => {
     const aborted = await use().openBlob(blobOf('1'), {});
     await aborted.append([patterned(3_000_000, 1)]);
     await aborted.abort();
@@ -388,7 +387,7 @@ function blobContract(use: () => DeviceService): void {
     expect((await use().status()).blobs).toBe(1);
   });
 
-  test('lists by hash, then id', async () => {
+  test('blobs are listed by hash, then ID', async () => {
     const keys = [blobOf('2', 1), blobOf('1', 2), blobOf('3', 2), blobOf('0', 0xffffffff)];
     for (const key of [...keys].reverse()) await use().putBlob(key, [patterned(10, 1)], {});
     const expected = keys.map((key) => ({ ...key, length: 10 }));
@@ -405,7 +404,7 @@ function blobContract(use: () => DeviceService): void {
 }
 
 function fenceContract(use: () => DeviceService): void {
-  test('every row call below the epoch in force is refused', async () => {
+  test('every row call below the current epoch is rejected', async () => {
     const calls = (epoch: number) => {
       const key = { ...keyOf('a'), fence: { scope: 'rows', epoch } };
       return [
@@ -425,7 +424,7 @@ function fenceContract(use: () => DeviceService): void {
     expect(await stored()).toEqual(at(3));
   });
 
-  test('a version of a later epoch wins over any time', async () => {
+  test('a version of a later epoch wins over any timestamp', async () => {
     const later = { ...at(1), epoch: 2 ** 32 - 1 };
     const superseded = { outcome: 'superseded', by: later };
     await use().acceptRow(writeOf('a', at(100)));
@@ -451,7 +450,7 @@ function fenceContract(use: () => DeviceService): void {
     expect((await use().status()).blobs).toBe(3);
   });
 
-  test('a stream opened before the fence was raised does not get through', async () => {
+  test('a stream that was opened before the fence was raised cannot commit', async () => {
     for (const size of [100, 2_000_000]) {
       const key = blobOf(String(size));
       const epoch = size;

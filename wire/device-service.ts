@@ -1,48 +1,56 @@
 /**
- * What one storage device does for a cluster: rows and blobs. The disk store, its memory twin and the client
- * all are a `DeviceService`, and pass the same contract (`device-service.contract.ts`).
+ * The interface of a storage device: rows and blobs. The disk store, the in-memory device and the
+ * network client implement it, and pass the tests of `device-service.contract.ts`.
  *
- * Common to all methods: they throw `Failure`s of these kinds and codes:
- *   `busy` device-full, device-read-only, device-refilling, too-many-waiting · `corrupt` row-corrupt, blob-corrupt ·
- *   `closed` device-closed · `unreachable` disk-error, deadline-passed and whatever the connection says ·
- *   `denied` fenced, row-fenced · `missing` blob-missing · `conflict` blob-exists (other content) · `invalid` bad-request.
+ * All methods throw `Failure`s of these kinds and codes:
+ *
+ * - `busy`: device-full, device-read-only, device-refilling, too-many-waiting
+ * - `corrupt`: row-corrupt, blob-corrupt
+ * - `closed`: device-closed
+ * - `unreachable`: disk-error, deadline-passed and the connection's errors
+ * - `denied`: fenced, row-fenced
+ * - `missing`: blob-missing
+ * - `conflict`: blob-exists, if the content differs
+ * - `invalid`: bad-request
  */
 import type { DiskStatus } from './disk-status.ts';
 import type { SurveyReply, SurveyRequest } from './survey.ts';
 import type { Version } from './versions.ts';
 
 export interface RowKey {
-  /** Which table, `[a-z][a-z0-9-]{0,15}`. */
+  /** Matches `[a-z][a-z0-9-]{0,15}`. */
   readonly table: string;
-  /** Rows of one partition key live on the same replicas and are listed together. Well-formed, at most 1,024 bytes of UTF-8. */
+  /**
+   * Rows of a partition key share replicas and are listed together. At most 1,024 bytes of UTF-8.
+   */
   readonly partition: string;
-  /** Order inside the partition key, by UTF-8 bytes. Well-formed, at most 2,048 bytes. */
+  /** Orders the rows of a partition key, by UTF-8 bytes. At most 2,048 bytes. */
   readonly sort: string;
-  /** The upper 32 bits of the cluster's salted hash of (table, partition); its top `part_power` bits are the ring partition. */
+  /** 32 bits of the salted hash of (table, partition). The top bits are the ring partition. */
   readonly hash: number;
-  /** Not part of the key. The call is refused (`denied` row-fenced) if a higher epoch is in force for the scope. */
+  /** Not part of the key. The call fails as row-fenced if the scope has a higher epoch. */
   readonly fence?: Fence | undefined;
 }
 
 export interface Row {
   readonly sort: string;
   readonly version: Version;
-  /** A tombstone: the row is gone, and this says since when. Its `meta` is empty and `bytes` 0. */
+  /** Marks a tombstone, whose `meta` is empty and `bytes` 0. */
   readonly deleted: boolean;
-  /** Opaque to storage; at most `rowMetaBytesMax`. */
+  /** Opaque to storage. At most `rowMetaBytesMax`. */
   readonly meta: Buffer;
-  /** What the row counts for in its partition key's aggregate; a whole number below 2^53. */
+  /** The row's contribution to its partition key's aggregate, an integer below 2^53. */
   readonly bytes: number;
-  /** Length of the inline body, 0 for none. */
+  /** The length of the inline body, or 0. */
   readonly bodyLength: number;
-  /** The inline body, where it was asked for; at most `rowBodyBytesMax`. */
+  /** The inline body, if it was requested. At most `rowBodyBytesMax`. */
   readonly body?: Buffer;
 }
 
 export const rowMetaBytesMax = 4 * 1024 * 1024;
 export const rowBodyBytesMax = 64 * 1024;
 export const blobBytesMax = 64 * 1024 * 1024;
-/** The most that one `readBlob` returns. */
+/** The limit of one `readBlob`. */
 export const blobReadBytesMax = 1024 * 1024;
 export const scanRowsMax = 10_000;
 
@@ -53,30 +61,31 @@ export interface RowWrite {
   readonly deleted: boolean;
   readonly meta: Buffer;
   readonly bytes: number;
-  /** Empty for none. */
+  /** Empty if the row has no body. */
   readonly body: Buffer;
   /**
-   * What another device holds, brought by a reader or the replicator: taken although it is no newer than what this device was told to
-   * forget. A write of a coordinator's own is refused then (`superseded`), since it may be one that a forgotten tombstone came after.
+   * Marks a copy from another replica, which is exempt from the purge fence. A coordinator's own
+   * write below that fence is `superseded`, since a purged tombstone may have been newer.
    */
   readonly copied?: boolean;
-  /** Part of a deletion or trim, or needed to read stored data: a full device accepts it from its reserve. */
+  /** Allows a full device to use its reserve: for deletions, trims and a read's write-back. */
   readonly frees?: boolean;
 }
 
 /**
- * `ok`: on disk. `previous` is the row this one replaced (without body), if any. `refilling`: the device has forgotten what it held, so that it took
- * the row does not say that there is no newer one.
- * `superseded`: nothing changed, because a newer version was accepted or promised here: `by`.
- * Accepting the version that is there already is `ok` (a repeated or repairing write), and replaces a corrupt copy.
+ * - `ok`: the row is on disk. `previous` is the replaced row, without its body. With `refilling`,
+ *   the device has lost data, so a newer version may exist. Accepting the current version again is
+ *   `ok`, and replaces a corrupt copy.
+ * - `superseded`: nothing changed, because the newer version `by` was accepted or promised.
  */
 export type AcceptOutcome =
   | { readonly outcome: 'ok'; readonly previous: Row | undefined; readonly refilling?: true }
   | { readonly outcome: 'superseded'; readonly by: Version };
 
 /**
- * A CASPaxos prepare (Rystsov, "CASPaxos: Replicated State Machines without logs", 2018), durable before it answers.
- * `promised`: nothing older than the ballot will be accepted; `row` is what is accepted so far, body and tombstones included.
+ * The result of a durable CASPaxos prepare (Rystsov, "CASPaxos: Replicated State Machines without
+ * logs", 2018). After `promised`, nothing older than the ballot is accepted. `row` is the accepted
+ * row with its body, or its tombstone.
  */
 export type PrepareOutcome =
   | { readonly outcome: 'promised'; readonly row: Row | undefined }
@@ -86,13 +95,13 @@ export interface ScanRequest {
   readonly table: string;
   readonly partition: string;
   readonly hash: number;
-  /** Rows with `sort` > this, or ≥ this when `inclusive`; undefined starts at the (reverse: last) end. */
+  /** The start, exclusive unless `inclusive`. Defaults to the first row, or the last in reverse. */
   readonly from?: string;
   readonly inclusive?: boolean;
-  /** Rows with `sort` < this (when `reverse`: > this) only; exclusive. */
+  /** The exclusive end. */
   readonly until?: string;
   readonly reverse?: boolean;
-  /** Between 1 and `scanRowsMax`; tombstones count. */
+  /** 1 to `scanRowsMax`, counting tombstones. */
   readonly limit: number;
   /** As in `RowKey`. */
   readonly fence?: Fence | undefined;
@@ -101,59 +110,61 @@ export interface ScanRequest {
 export interface ScanPage {
   /** In order, tombstones included, without bodies. */
   readonly rows: readonly Row[];
-  /** True when rows may follow the last one. */
+  /** True if rows may follow the last one. */
   readonly more: boolean;
-  /** The aggregate at the instant of this scan's snapshot. */
+  /** The aggregate in this scan's snapshot. */
   readonly aggregate: Aggregate;
 }
 
-/** What a device holds under one partition key. */
+/** A device's totals and digest for one partition key. */
 export interface Aggregate {
   /** Rows that are not tombstones. */
   readonly rows: number;
-  /** Sum of their `bytes`. */
+  /** The sum of their `bytes`. */
   readonly bytes: number;
-  /** Order-independent digest of (sort, version) of all rows and tombstones: equal digests mean equal contents. 16 hex digits. */
+  /**
+   * An order-independent digest of (sort, version) of all rows and tombstones, in 16 hex digits.
+   */
   readonly digest: string;
 }
 
-/** Writes under a fence are refused (`denied` fenced) once a higher epoch was raised for the scope on this device. */
+/** A write with a fence is `denied` once the device has a higher epoch for its scope. */
 export interface Fence {
-  /** For example a volume's id. At most 64 bytes. */
+  /** For example a volume's ID. At most 64 bytes. */
   readonly scope: string;
   readonly epoch: number;
 }
 
-/** 16 bytes, or 20 of a fragment: see `BlobKey`. */
+/** 16 bytes, or 20 for a fragment. See `BlobKey`. */
 export const blobIdPattern: RegExp = /^[0-9a-f]{32}(?:[0-9a-f]{8})?$/;
 
 export interface BlobKey {
   /**
-   * 16 bytes as 32 lower-case hex digits; of a fragment of an erasure-coded blob 20 bytes, the last four of which say how it is coded, and
-   * which fragment it is. A device takes them as they are; but fragments are no copies of each other, and have no part in digests.
+   * 16 bytes in lowercase hex. An erasure-coded fragment adds 4 bytes for its code and index.
+   * Fragments are not replicas of each other, so digests exclude them.
    */
   readonly id: string;
-  /** The upper 32 bits of the cluster's salted hash of the first 16 bytes of the id. */
+  /** The upper 32 bits of the salted hash of the ID's first 16 bytes. */
   readonly hash: number;
 }
 
 export interface BlobWriteOptions {
   readonly fence?: Fence;
-  /** What is known of the length beforehand, to choose where to put it and to preallocate. `openBlob` is refused when the device has no space for so much. */
+  /** The expected length, used to choose the storage. `openBlob` fails if it does not fit. */
   readonly lengthHint?: number;
   /** As `RowWrite.frees`. */
   readonly frees?: boolean;
 }
 
-/** A blob being streamed in. Nothing of it can be seen until `commit` returns, and then all of it is on disk. */
+/** A streamed blob. It is invisible until `commit`, and complete on disk once that returns. */
 export interface BlobWriter {
   /**
-   * Resolves when the device can take more. The chunks may not be changed until `commit` or `abort` has returned, or until
-   * `onReleased` is called: nobody looks at these chunks any more. It may never be called.
+   * Resolves when the device can accept more. Do not modify the chunks until `commit` or `abort`
+   * has returned, or `onReleased` is called, which may never happen.
    */
   append(chunks: readonly Buffer[], onReleased?: () => void): Promise<void>;
   commit(): Promise<void>;
-  /** Forgets what was written; never throws. A commit that has begun goes on, and is waited for. */
+  /** Discards the blob, and never throws. Waits for a commit that has already started. */
   abort(): Promise<void>;
 }
 
@@ -164,9 +175,9 @@ export interface BlobInfo {
 }
 
 export interface BlobListRequest {
-  /** Those that come after this one only. */
+  /** The exclusive start. */
   readonly after?: BlobKey;
-  /** Hashes below this only; at most 2^32. */
+  /** The exclusive upper bound of the hashes, at most 2^32. */
   readonly until?: number;
   readonly limit: number;
 }
@@ -179,63 +190,68 @@ export interface DeviceStatus {
   readonly freeBytes: number;
   /** Bytes of log and blob files. */
   readonly usedBytes: number;
-  /** Of these, bytes that nothing refers to any more and compaction will give back. */
+  /** The part of `usedBytes` that compaction can reclaim. */
   readonly deadBytes: number;
   readonly rows: number;
   readonly blobs: number;
-  /** Records that failed their checksum and wait for repair. */
+  /** Records that failed their checksum and await repair. */
   readonly quarantined: number;
   /** Quarantined records that were replaced by an intact copy since the device was opened. */
   readonly healed?: number;
   /**
-   * It was put in place empty and does not yet hold what it should: it takes writes, but answers no reader and promises nothing
-   * (`busy` device-refilling), since what it does not have it may have forgotten.
+   * The device has lost data, or replaces one that has. It accepts writes, but fails reads and
+   * prepares as `busy` device-refilling.
    */
   readonly refilling?: boolean;
-  /** What became of the device that an operator should know: damage that it found in itself and repaired. */
+  /** A message for the operator, such as damage that the device has detected and repaired. */
   readonly notice?: string;
-  /** Absent from devices in memory, and from nodes of older releases. */
+  /** Absent for in-memory devices, and from nodes of older releases. */
   readonly disk?: DiskStatus;
 }
 
-/** What heartbeats show of the node that serves a device. */
+/** The heartbeat state of the node that serves a device. */
 export interface NodeContact {
-  /** False while the node is disconnected or silent. A hint for choosing replicas: a request may still succeed. */
+  /** False while the node is disconnected or silent. Only a hint: a request may still succeed. */
   readonly isResponsive: boolean;
   /** When `isResponsive` last changed. */
   readonly sinceUs: number;
-  /** The shortest recent round trip; undefined before the first. */
+  /** The shortest recent round trip. Undefined before the first. */
   readonly roundTripMs: number | undefined;
 }
 
 export interface DeviceService {
-  /** Of a device in another process. */
+  /** Set only for a remote device. */
   readonly contact?: NodeContact | undefined;
-  /** Of a device in another process: how fast its node has lately accepted streamed blobs, while it had any to accept. */
+  /** For a remote device: its node's recent throughput of streamed blobs, without idle time. */
   readonly uploadBytesPerMs?: number | undefined;
-  /** Of a device on another machine: how often there has been a connection. What failed over an earlier one says nothing of this one. */
+  /** For a remote device: a count of its connections, so that failures of earlier ones expire. */
   readonly connections?: number;
-  /** The row, tombstones included, or undefined when this device never saw it. `body`: also the inline body. */
+  /** Returns the row or its tombstone, or undefined if the device has neither. */
   readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined>;
   acceptRow(write: RowWrite): Promise<AcceptOutcome>;
   prepareRow(key: RowKey, ballot: Version): Promise<PrepareOutcome>;
   scanRows(request: ScanRequest): Promise<ScanPage>;
   aggregate(table: string, partition: string, hash: number, fence?: Fence): Promise<Aggregate>;
 
-  /** Stores a blob whole. Storing the same id again with the same content is fine. */
+  /** Stores a whole blob. Repeating it with the same content succeeds. */
   putBlob(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void>;
   openBlob(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter>;
-  /** Verified bytes from `offset`; `length` at most `blobReadBytesMax`; fewer only at the blob's end. Other readers may share them, so they must not be changed. */
+  /**
+   * Returns up to `blobReadBytesMax` verified bytes, and fewer than `length` only at the blob's
+   * end. Other readers may share them, so they must not be modified.
+   */
   readBlob(key: BlobKey, offset: number, length: number): Promise<Buffer>;
   statBlob(key: BlobKey): Promise<BlobInfo | undefined>;
-  /** A missing blob is fine. */
+  /** Succeeds if the blob does not exist. */
   deleteBlob(key: BlobKey): Promise<void>;
-  /** Blobs by (hash, id), for the replicator. */
+  /** In order of (hash, ID), for the replicator. */
   listBlobs(request: BlobListRequest): Promise<readonly BlobInfo[]>;
 
-  /** Durably refuses writes of the scope below `epoch`; returns the epoch in force, which may be higher. */
+  /**
+   * Durably rejects the scope's writes below `epoch`. Returns the current epoch, possibly higher.
+   */
   raiseFence(fence: Fence): Promise<number>;
   status(): Promise<DeviceStatus>;
-  /** For the replicator; a device that is being refilled answers it too. */
+  /** A device scan for the replicator. Also served during a refill, except for the change feed. */
   survey(request: SurveyRequest): Promise<SurveyReply>;
 }

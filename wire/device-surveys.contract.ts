@@ -1,4 +1,4 @@
-/** The part of a device's contract that is for those who keep copies whole. */
+/** Contract tests for device scans and purges, which the replicator uses. */
 import { expect, test } from 'vitest';
 import type { DeviceService, RowKey } from './device-service.ts';
 import type { SurveyRequest } from './survey.ts';
@@ -34,7 +34,7 @@ export function surveyContract(use: () => DeviceService): void {
     expect(await read(end.cursor, '', 'b2')).toMatchObject({ changes: [], hasGap: true });
   });
 
-  test('fragments are blobs of their own, beside their whole, and have no part in digests', async () => {
+  test('fragments are separate blobs, and are excluded from digests', async () => {
     const whole = blobOf('7', 0x90000000);
     const request = { what: 'digests', power: 1, first: 0, count: 2 } as const;
     await use().putBlob(whole, [patterned(10, 1)], {});
@@ -61,7 +61,7 @@ export function surveyContract(use: () => DeviceService): void {
     await refuses(use().statBlob({ ...whole, id: `${whole.id}01` }), 'invalid', 'bad-request');
   });
 
-  test('digests tell of rows and blobs in each share of the hashes, whatever the order they came in', async () => {
+  test('digests cover the rows and blobs of each hash range, in any order of writes', async () => {
     const empty = await digests();
     expect(empty).toEqual(Buffer.alloc(32));
     await use().acceptRow({ ...writeOf('a', at(1)), key: named('a', 1) });
@@ -97,7 +97,7 @@ export function surveyContract(use: () => DeviceService): void {
     expect(none.partitions).toEqual([]);
   });
 
-  test('lists versions, tombstones included, and only those of the buckets asked for', async () => {
+  test('lists versions, including tombstones, of only the requested buckets', async () => {
     const sorts = ['a', 'b', 'c', 'ö', '\u{1f600}'];
     for (const [index, sort] of sorts.entries())
       await use().acceptRow(writeOf(sort, at(index + 1)));
@@ -128,7 +128,7 @@ export function surveyContract(use: () => DeviceService): void {
     expect(found.sort()).toEqual([...sorts].sort());
   });
 
-  test('sends rows along with their versions, a page at a time', async () => {
+  test('returns rows with their versions, in pages', async () => {
     const body = patterned(3000, 1);
     const sorts = ['a', 'b', 'c', 'd'];
     for (const sort of sorts) await use().acceptRow(writeOf(sort, at(1), { body }));
@@ -145,7 +145,7 @@ export function surveyContract(use: () => DeviceService): void {
     expect(page.next).toBe('c');
   });
 
-  test('lists fences, and finds nothing bad in what is good', async () => {
+  test('lists fences, and a scrub reports no corruption in intact data', async () => {
     await use().raiseFence({ scope: 'v2', epoch: 4 });
     await use().raiseFence({ scope: 'v1', epoch: 3 });
     expect((await use().survey({ what: 'fences', limit: 9 })).fences).toEqual([
@@ -166,7 +166,7 @@ export function surveyContract(use: () => DeviceService): void {
     expect((await use().survey({ what: 'quarantined', limit: 9 })).quarantined).toEqual([]);
   });
 
-  test('refuses what no survey may ask', async () => {
+  test('rejects invalid requests', async () => {
     const bad = (request: SurveyRequest) =>
       refuses(use().survey(request), 'invalid', 'bad-request');
     await bad({ what: 'digests', power: 2, first: 3, count: 2 });
@@ -187,7 +187,7 @@ export function forgetContract(use: () => DeviceService): void {
   };
   const digest = async () => (await use().aggregate(table, partition, hash)).digest;
 
-  test('a row is gone without a trace, and only in the version that was named', async () => {
+  test('a row is purged without a trace, and only if it has the given version', async () => {
     const empty = await digest();
     await use().acceptRow(writeOf('a', at(5), { bytes: 7 }));
     expect(await purge('a', at(4))).toBe(0);
@@ -200,11 +200,11 @@ export function forgetContract(use: () => DeviceService): void {
     expect((await use().survey(everything)).partitions).toEqual([]);
     expect((await use().scanRows({ table, partition, hash, limit: 9 })).rows).toEqual([]);
     expect((await use().status()).rows).toBe(0);
-    // It was no tombstone: whoever brings it again may.
+    // It was not a tombstone, so the same version may be written again.
     expect(await use().acceptRow(writeOf('a', at(5)))).toMatchObject({ outcome: 'ok' });
   });
 
-  test('after a tombstone was forgotten only newer writes are taken, and copies', async () => {
+  test('after a tombstone is purged, only newer writes and replicated copies are accepted', async () => {
     await use().acceptRow(writeOf('a', at(5), tombstone));
     await use().acceptRow(writeOf('known', at(2)));
     const { versions } = await use().survey({
@@ -225,7 +225,7 @@ export function forgetContract(use: () => DeviceService): void {
     expect((await use().readRow(keyOf('a'), { body: false }))?.version).toEqual(at(6));
   });
 
-  test('a promise is kept by the time that a row leaves, deleted or not', async () => {
+  test('the purge fence honors the promise of a purged row, deleted or not', async () => {
     await use().acceptRow(writeOf('a', at(5), tombstone));
     await use().prepareRow(keyOf('a'), at(8));
     expect(await purge('a', at(5))).toBe(1);
@@ -237,7 +237,7 @@ export function forgetContract(use: () => DeviceService): void {
     expect(await use().acceptRow(writeOf('a', at(12)))).toMatchObject({ outcome: 'ok' });
   });
 
-  test('refuses more at a time than it may be asked', async () => {
+  test('rejects a purge of too many rows', async () => {
     const rows = Array.from({ length: 1001 }, () => ({ key: keyOf('a'), version: at(1) }));
     await refuses(use().survey({ what: 'forget', rows }), 'invalid', 'bad-request');
   });

@@ -1,12 +1,13 @@
-/** The disk below a device: its health, and what an operator needs to find it in the machine. */
+/** The health of a device's disk, and the details by which an operator can locate it. */
 
 /**
- * `slow`: it answers, but much later than the other disks of its machine. `hung`: calls are waiting
- * and none completes. `failing`: calls end in I/O errors.
+ * - `slow`: much higher latency than the machine's other disks.
+ * - `hung`: calls are waiting and none completes.
+ * - `failing`: calls end in I/O errors.
  */
 export type DiskHealth = 'healthy' | 'slow' | 'hung' | 'failing';
 
-/** What `smartctl` last reported. */
+/** The last report of `smartctl`. */
 export interface SmartStatus {
   /** The drive's overall self-assessment. */
   readonly passed: boolean;
@@ -19,7 +20,7 @@ export interface SmartStatus {
   readonly pendingSectors?: number;
   /** Uncorrectable errors of ATA and SCSI, or media errors of NVMe. */
   readonly mediaErrors?: number;
-  /** Of the rated endurance of flash. It may exceed 100. */
+  /** The consumed share of a flash drive's rated endurance. It may exceed 100. */
   readonly usedPercent?: number;
 }
 
@@ -40,21 +41,20 @@ export interface DiskStatus {
   /** When `health` last changed, or the process started. */
   readonly sinceUs: number;
   /**
-   * Requests fail at once, and the device's `state` is `failed`. An unhealthy disk stays in service
-   * when quorums need it.
+   * Requests fail immediately, and `state` is `failed`. A disk that quorums need stays in service.
    */
   readonly isSetAside: boolean;
-  /** Mean duration of recent disk calls; of a hung disk, how long it has completed none. */
+  /** The mean duration of recent disk calls, or the age of a hung disk's oldest call. */
   readonly latencyUs: number;
   /** Calls that ended in an I/O error. */
   readonly ioErrors: number;
-  /** How often the disk was found hung. */
+  /** How often the disk was detected as hung. */
   readonly timeouts: number;
   readonly mountPoint?: string;
   /** For example `xfs`. */
   readonly fileSystem?: string;
-  /** What is mounted, for example `/dev/sdb1` or `/dev/mapper/data-d1`. */
+  /** The mounted block device, for example `/dev/sdb1` or `/dev/mapper/data-d1`. */
   readonly blockDevice?: string;
-  /** Several below LVM or RAID; none below a file system without a block device. */
+  /** Several for LVM or RAID, and none for a file system without a block device. */
   readonly drives: readonly Drive[];
 }

@@ -34,7 +34,7 @@ describe.each([
   ['a unix socket', nodePair],
   ['TLS', tlsPair],
 ])('over %s', (_, connect) => {
-  test('a device gets large payloads in aligned memory, which returns when it has answered', async () => {
+  test('a device receives large payloads in aligned memory, which is released after its reply', async () => {
     const given: Buffer[] = [];
     const note = (chunks: readonly Buffer[]) => {
       expect(chunks.map((chunk) => isAligned(chunk) && isLent(chunk))).toEqual([true]);
@@ -66,7 +66,7 @@ describe.each([
 });
 
 test.each(['framed', 'grpc'] as const)(
-  'over %s, what a device lends to a reply is sent intact and then returns',
+  'over %s, a buffer that a device lends to a reply is sent intact and then released',
   async (transport) => {
     let lentCount = 0;
     const keep = (memory: Buffer) => {

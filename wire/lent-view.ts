@@ -1,10 +1,10 @@
 /** Payloads whose last consumer may return their memory to a pool (`common/lent-buffers.ts`). */
 import type { LentBuffers } from '#common';
 
-/** Smaller payloads may be stored in a pool, or beside others. */
+/** Smaller payloads may share their memory with other data. */
 export const lentBytesMin = 65_536;
 
-/** The same bytes as a loan of `buffers`, which must be what their message's memory came from, with nothing else in it. */
+/** Wraps `data` as a loan of `buffers`. Its memory must come from there, and be unshared. */
 export function lentView(data: Buffer, buffers: LentBuffers | undefined): Buffer {
   if (buffers === undefined || data.length < lentBytesMin) return data;
   const { buffer, byteOffset, length } = data;

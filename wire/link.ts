@@ -2,34 +2,34 @@
 import type { Failure, LentBuffers } from '#common';
 
 export interface LinkEvents {
-  /** A message of one frame or more; it belongs to the receiver. `payload` is its end, lent from the aligned pool (`codec/payload.ts`). */
+  /** The receiver owns the message. `payload` is its end, lent from the aligned pool. */
   message(message: Buffer, payload?: Buffer): void;
-  /** Called once, when nothing more will come; `why` is absent when the other end left in good order. */
+  /** Called once, at the end. `why` is absent if the peer closed cleanly. */
   ended(why?: unknown): void;
 }
 
 export type Sent = (error?: Error | null) => void;
 
 export interface Link {
-  /** Blank bytes that a message must begin with, for the link's own use. */
+  /** Blank bytes that each message must start with, for the transport's header. */
   readonly headBytes: number;
   /** A blob is sent in parts of at most this size. */
   readonly partBytesMax: number;
-  /** Where the memory of large messages comes from, when it may be given back. */
+  /** The pool of large received messages, if their memory may be returned to it. */
   readonly buffers?: LentBuffers;
-  /** Who is at the other end, for logs. */
+  /** The peer's address, for logs. */
   readonly peer: string;
-  /** Must be called in the turn in which the link was made. */
+  /** Must be called in the tick in which the transport was created. */
   start(events: LinkEvents): void;
-  /** Sends one message from several buffers. `sent` is called when it has been written, or with an error if it may not have been. */
+  /** Sends one message. `sent` is called once it is written, or with an error if it may not be. */
   write(pieces: readonly Buffer[], sent: Sent): void;
-  /** Stops reading, and so in time holds the other end back. */
+  /** Stops reading, which applies backpressure to the peer. */
   pause(): void;
   resume(): void;
-  /** Tells the other end why, and ends. */
+  /** Sends the reason to the peer, and closes. */
   refuse(why: Failure): void;
-  /** Ends when everything written has left. */
+  /** Closes after everything written has been sent. */
   end(): void;
-  /** Ends at once. */
+  /** Closes immediately. */
   destroy(): void;
 }

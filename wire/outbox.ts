@@ -1,4 +1,4 @@
-/** Batches the outgoing frames of one event loop iteration into a message. A single frame is not delayed. */
+/** Batches the frames of one event loop iteration into a message. A single frame is not delayed. */
 import { Encoder } from './codec/encoder.ts';
 import { writeFrame } from './codec/frames.ts';
 import type { Link } from './link.ts';
@@ -6,9 +6,9 @@ import type { Link } from './link.ts';
 export interface OutboxParts {
   readonly link: Link;
   readonly batchBytesMax: number;
-  /** More than a few calls are in flight: then waiting for the turn's end gathers more than it delays. */
+  /** Whether enough calls are in flight to make waiting for the iteration's end worthwhile. */
   readonly busy: () => boolean;
-  /** Called whenever something was sent. */
+  /** Called after each message is written. */
   readonly drained: () => void;
 }
 
@@ -26,12 +26,12 @@ export class Outbox {
     this.parts = parts;
   }
 
-  /** Bytes that have not left yet. */
+  /** Bytes that are not yet sent. */
   get pendingBytes(): number {
     return this.unsentBytes + (this.encoder?.length ?? 0);
   }
 
-  /** A frame in a message of its own; `left` when all its bytes have, and never if that is not certain. */
+  /** Sends a frame in its own message. Calls `left` only once its bytes are certainly written. */
   sendAlone(id: number, device: number, write: (to: Encoder) => void, left?: () => void): void {
     if (this.closed) return;
     this.flush();
@@ -42,7 +42,7 @@ export class Outbox {
 
   send(id: number, device: number, write: (to: Encoder) => void): void {
     if (this.closed) return;
-    // Sized like the message before: growing would copy, and a large one for each small frame would cost memory.
+    // Sized like the last message: growing costs a copy, and a large buffer wastes memory.
     const sizeBytes = Math.min(this.lastBytes, this.parts.batchBytesMax) + spareBytes;
     this.encoder ??= new Encoder(sizeBytes, this.parts.link.headBytes);
     writeFrame(this.encoder, id, device, write);

@@ -6,7 +6,7 @@ deviceServiceContract('a device over a framed socket', () => nodePair());
 deviceServiceContract('a device over TLS', () => tlsPair());
 deviceServiceContract('a device over gRPC', () => nodePair({ settings: { transport: 'grpc' } }));
 
-test('more whole blobs than the connection has space for wait their turn, and each keeps its bytes', async () => {
+test("whole blobs beyond the connection's capacity are queued, and arrive intact", async () => {
   const pair = await nodePair({ settings: { pendingBytesMax: 4 * 1024 * 1024 } });
   const blobs = Array.from({ length: 24 }, (_, hash) => ({
     key: { id: String(hash).padStart(32, '0'), hash },

@@ -14,8 +14,8 @@ const settings = {
   reconnectMsMax: 20,
 };
 
-describe('rings have epochs', () => {
-  it('a client of an older ring than may be is sent away, until it goes by a newer one', async () => {
+describe('ring epochs', () => {
+  it('a client with a stale ring is disconnected until it uses a newer one', async () => {
     const epochs = { current: 5, least: 0 };
     const server = await serveDevices({
       ...common,
@@ -51,7 +51,7 @@ describe('rings have epochs', () => {
     });
     await stale.announce(5);
     await until(() => stale.connected);
-    // On a connection that lasts, a second greeting does it.
+    // On an open connection, a second handshake updates the epoch.
     await current.announce(6);
     epochs.least = 6;
     server.endStale();

@@ -1,6 +1,7 @@
 /**
- * A device is divided into slices, so that several threads can store data on it. A key names its slice, and is therefore served by one
- * thread on all devices of a machine. Keys that name none, which include all keys of earlier releases, are in slice 0.
+ * Slices divide a device's keys, so that several threads can store data on it. A key names its
+ * slice, so one thread serves it on all devices of a machine. Keys that name none, including all
+ * keys of earlier releases, are in slice 0.
  */
 export const slicesMax = 32;
 
@@ -16,7 +17,7 @@ export function sliceOfPartition(table: string, partition: string): number {
   return at < 0 ? 0 : orFirst(Number(partition.slice(at + 1)));
 }
 
-/** Hex digits 24 to 29 of a blob ID. The slice follows, and the 96 bits before them stay random. */
+/** Hex digits 24 to 29 of a blob ID. The slice follows, and the first 96 bits stay random. */
 const blobTag = '511ced';
 const blobTagAt = 24;
 
@@ -25,7 +26,7 @@ export function blobIdInSlice(id: string, slice: number): string {
   return id.slice(0, blobTagAt) + blobTag + slice.toString(16).padStart(2, '0');
 }
 
-/** Also for fragments. A random ID names a slice by accident once in 2^27, so an older blob may be in slice 0 instead. */
+/** Also for fragments. An older, random ID names a slice once in 2^27, but is stored in slice 0. */
 export function sliceOfBlob(id: string): number {
   return id.startsWith(blobTag, blobTagAt) ? orFirst(Number.parseInt(id.slice(30, 32), 16)) : 0;
 }

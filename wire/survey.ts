@@ -1,8 +1,11 @@
-/** Surveys are the replicator's queries: digests, partition contents and corrupt records. They share one method, to keep `DeviceService` wrappers small. */
+/**
+ * Device scans, called surveys in the protocol, are the replicator's queries for digests, partition
+ * contents and corrupt records. They share one method, to keep `DeviceService` wrappers small.
+ */
 import type { Aggregate, BlobKey, Fence, Row, RowKey } from './device-service.ts';
 import type { Version } from './versions.ts';
 
-/** All rows of one partition key. */
+/** Identifies a partition key. */
 export interface PartitionName {
   readonly table: string;
   readonly partition: string;
@@ -12,13 +15,13 @@ export interface PartitionName {
 export const digestsMax = 4096;
 export const surveyEntriesMax = 10_000;
 export const surveyContentBytesMax = 4 * 1024 * 1024;
-/** Bytes of one digest: two lanes of 32 bits, little-endian. */
+/** A digest has two lanes of 32 bits, little-endian. */
 export const digestBytes = 8;
 
 export type SurveyRequest =
   /**
-   * One digest of rows and one of blobs (bad copies left out) for each of `count` ring partitions from `first`, of 2^`power`.
-   * With `within`: one digest for each of that partition key's 2^`power` buckets of sort keys from `first`, no blobs.
+   * A digest of rows and one of intact blobs for `count` of the 2^`power` ring partitions, from
+   * `first`. With `within`: a digest of rows for that partition key's hash buckets instead.
    */
   | {
       readonly what: 'digests';
@@ -27,7 +30,7 @@ export type SurveyRequest =
       readonly count: number;
       readonly within?: PartitionName;
     }
-  /** Partition keys with their aggregates, by (hash, name), `from` ≤ hash < `until` (at most 2^32). */
+  /** Partition keys and their aggregates, by (hash, name), for `from` ≤ hash < `until` ≤ 2^32. */
   | {
       readonly what: 'partitions';
       readonly from: number;
@@ -36,8 +39,8 @@ export type SurveyRequest =
       readonly limit: number;
     }
   /**
-   * The versions of a partition key's rows in order; with `buckets`, of those whose sort key falls in one (of 2^`power`). With `contentBytesMax`
-   * each comes with its row, as far as that is good and at hand, and a page ends when these come to so much.
+   * The row versions of a partition key, in order, optionally only in the given `buckets` of
+   * 2^`power`. With `contentBytesMax`, intact rows are included, and a page ends at that size.
    */
   | {
       readonly what: 'versions';
@@ -48,20 +51,21 @@ export type SurveyRequest =
       readonly buckets?: readonly number[];
       readonly contentBytesMax?: number;
     }
-  /** Rows and blobs that failed their checksum and wait for a good copy, after `after` (`next` of the page before). */
+  /** Rows and blobs that await repair. `after` is the previous page's `next`. */
   | { readonly what: 'quarantined'; readonly after?: string; readonly limit: number }
-  /** Fences in force, by scope. */
+  /** The current fences, by scope. */
   | { readonly what: 'fences'; readonly after?: string; readonly limit: number }
-  /** Reads stored bytes after `after` and checks them, about `bytesMax` of them; what is bad is quarantined. */
+  /** Verifies about `bytesMax` of stored data after `after`, and quarantines corrupt records. */
   | { readonly what: 'scrub'; readonly after?: string; readonly bytesMax: number }
   /**
-   * Forgets rows, each only while it has that very version. A tombstone that is forgotten leaves its time behind: rows that the device does
-   * not know must be newer, unless they are copies (`RowWrite.copied`). Rows that are live are forgotten by handoffs alone.
+   * Purges rows that still have exactly these versions. A purged tombstone raises the purge fence:
+   * writes of unknown rows must be newer, unless they are `copied`. Live rows are purged only from
+   * devices that are not their primaries.
    */
   | { readonly what: 'forget'; readonly rows: readonly ForgottenRow[] }
-  /** The device that was put in an empty one's place holds again what it should: it answers readers from now on. */
+  /** Ends the refill of a replaced device, which then serves reads. */
   | { readonly what: 'refilled' }
-  /** Reads the change feed, and turns it on if it is off. A device that is being refilled refuses. */
+  /** Reads the change feed, and enables it if it is off. Fails during a refill. */
   | ({ readonly what: 'feed' } & FeedRequest)
   | { readonly what: 'feed-stop' };
 
@@ -72,7 +76,7 @@ export interface FeedRequest {
   readonly after: string;
   /** Entries up to this cursor may be deleted. */
   readonly trim: string;
-  /** Random hex digits: the feed's ID, if this request turns it on. */
+  /** Random hex digits: the feed's ID, if this request enables it. */
   readonly newId: string;
   readonly limit: number;
 }
@@ -86,7 +90,7 @@ export interface FeedPage {
   readonly changes: readonly ChangedRow[];
   readonly cursor: string;
   readonly more: boolean;
-  /** The feed does not reach back to `after`; the page begins with its oldest entry. */
+  /** The feed does not reach back to `after`, so the page starts at its oldest entry. */
   readonly hasGap: boolean;
 }
 
@@ -99,7 +103,7 @@ export interface SurveyedVersion {
   readonly version: Version;
   /** Present for tombstones. */
   readonly deleted?: true;
-  /** With its body. */
+  /** The row, with its body. */
   readonly row?: Row;
 }
 
@@ -110,24 +114,27 @@ export interface ForgottenRow {
 
 export const forgottenMax = 1000;
 
-/** The fence that carries the time of the newest forgotten tombstone, so that it lasts as fences do. */
+/** The purge fence, whose epoch is the timestamp of the newest purged tombstone. */
 export const forgottenScope = 'rows-forgotten';
 
 export type Quarantined =
   | { readonly row: RowKey; readonly blob?: never }
   | { readonly blob: BlobKey; readonly row?: never };
 
-/** What was not asked for is empty. */
+/** Fields that do not belong to the request are empty. */
 export interface SurveyReply {
-  /** Rows' digest then blobs' digest per partition; with `within`, one per bucket. */
+  /** Per partition, the digest of rows and then of blobs. With `within`, one per bucket. */
   readonly digests: Buffer;
   readonly partitions: readonly SurveyedPartition[];
   readonly versions: readonly SurveyedVersion[];
   readonly quarantined: readonly Quarantined[];
   readonly fences: readonly Fence[];
-  /** There is more after this; undefined at the end. */
+  /** The cursor of the next page. Undefined at the end. */
   readonly next: string | undefined;
-  /** Versions: bytes of these rows' metas and bodies. Scrub: records that were read, their bytes, and how many of them were bad. Forget: rows that were forgotten. */
+  /**
+   * For `versions`, `bytes` is the size of the rows. For `scrub`, these are the records and bytes
+   * read, and the corrupt records. For `forget`, `records` is the number of purged rows.
+   */
   readonly records: number;
   readonly bytes: number;
   readonly bad: number;

@@ -12,7 +12,7 @@ export interface TlsIdentity {
   readonly key: string;
 }
 
-/** For unix sockets: no encryption, and both ends prove that they know the cluster's secret. Not for gRPC. */
+/** For Unix sockets: no encryption, and mutual proof of the cluster secret. Not for gRPC. */
 export interface SharedSecret {
   readonly secret: Buffer;
 }
@@ -20,10 +20,12 @@ export interface SharedSecret {
 /** `plaintext` is for tests: it gives full access to any client. */
 export type Tls = TlsIdentity | SharedSecret | 'plaintext';
 
-/** Every node's certificate carries this name, so that addresses may change without new certificates. */
+/**
+ * Every node's certificate has this name, so that addresses can change without new certificates.
+ */
 export const nodeServerName = 'node.pileus.internal';
 
-/** What the framed protocol is called in the TLS handshake. */
+/** The ALPN name of the framed protocol. */
 export const alpnFramed = 'pileus-wire/1';
 export const alpnGrpc = 'h2';
 
@@ -33,12 +35,12 @@ export const isProtocolRefused = (error: unknown): boolean =>
   'code' in error &&
   error.code === 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
 
-/** The suites of TLS 1.3, cheapest first. The certificates and the key exchange have 128 bits of security too. */
+/** The TLS 1.3 suites, cheapest first. Certificates and key exchange also give 128-bit security. */
 const ciphers = 'TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256';
 
 const knownToAll = Buffer.from('pileus');
 
-/** The secret to prove; where TLS or nothing protects a connection, one that everybody knows. */
+/** The handshake's secret. With TLS or plaintext it is a public constant. */
 export function secretOf(tls: Tls): Buffer {
   return typeof tls === 'object' && 'secret' in tls ? tls.secret : knownToAll;
 }
@@ -51,7 +53,7 @@ export interface TlsMaterial {
   readonly ciphers: string;
 }
 
-/** For Node's own TLS; undefined where there is to be none. */
+/** Options for `node:tls`. Undefined for a connection without TLS. */
 export function tlsMaterial(tls: Tls): TlsMaterial | undefined {
   if (tls === 'plaintext' || 'secret' in tls) return undefined;
   return { ca: tls.authority, cert: tls.certificate, key: tls.key, minVersion: 'TLSv1.3', ciphers };
@@ -67,7 +69,7 @@ export function clientCredentials(tls: Tls): Grpc.ChannelCredentials {
   );
 }
 
-/** gRPC has no proof of a secret, and must not go on without one. */
+/** gRPC cannot prove a shared secret, so that configuration is rejected. */
 export function grpcMaterial(tls: Tls): TlsMaterial | undefined {
   if (tls === 'plaintext' || !('secret' in tls)) return tlsMaterial(tls);
   const message = 'gRPC between nodes needs certificates. Set wire.transport to framed';

@@ -1,21 +1,21 @@
 /**
- * Row versions: hybrid logical timestamps (Kulkarni et al., "Logical Physical Clocks", 2014) in whole microseconds,
- * ties broken by the coordinator that made them. The same value serves as a CASPaxos ballot.
+ * Row versions, which also serve as CASPaxos ballots: hybrid logical timestamps in microseconds
+ * (Kulkarni et al., "Logical Physical Clocks", 2014), with ties broken by coordinator.
  */
 
 export interface Version {
-  /** Compared first, so a later epoch wins whatever the clocks say. 32 bits; absent for 0. */
+  /** Compared first, so a later epoch wins over any timestamp. 32 bits, and absent for 0. */
   readonly epoch?: number;
-  /** Microseconds since 1970, made unique and monotonic by the coordinator; below 2^53. */
+  /** Microseconds since 1970, below 2^53. The coordinator keeps them unique and increasing. */
   readonly timeUs: number;
   /** The coordinator's number, 32 bits. */
   readonly coordinator: number;
 }
 
-/** Older than every version that is ever written. */
+/** Older than every written version. */
 export const noVersion: Version = Object.freeze({ timeUs: 0, coordinator: 0 });
 
-/** Negative when `a` is older, positive when newer, 0 when they are the same. */
+/** Negative if `a` is older, positive if it is newer, and 0 if they are equal. */
 export function compareVersions(a: Version, b: Version): number {
   return epochOf(a) - epochOf(b) || a.timeUs - b.timeUs || a.coordinator - b.coordinator;
 }

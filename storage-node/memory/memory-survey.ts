@@ -1,4 +1,4 @@
-/** The in-memory device's answers to the replicator's queries. */
+/** The in-memory device's answers to device scans. */
 import { compareUtf8 } from '#common';
 import {
   emptySurvey,

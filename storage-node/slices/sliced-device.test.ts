@@ -135,7 +135,7 @@ async function fill(device: DeviceService): Promise<void> {
 }
 
 describe('with keys in all slices', () => {
-  test('replication queries and listings match those of a single store, page by page', async () => {
+  test('device scans and listings match those of a single store, page by page', async () => {
     const { device, stores } = await open();
     const twin = createMemoryDevice();
     const both = async <T>(ask: (one: DeviceService) => Promise<T>) => {

@@ -1,5 +1,5 @@
 /**
- * Merges the replies of a device's stores to a replication query. Cursors into store 0 have the
+ * Merges the replies of a device's stores to a device scan. Cursors into store 0 have the
  * same form as those of a device with a single store.
  */
 import { assert, compareUtf8 } from '#common';

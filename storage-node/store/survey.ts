@@ -1,5 +1,5 @@
 /**
- * Answers the replicator's queries from the index, in pages so that they do not block requests.
+ * Answers device scans from the index, in pages so that they do not block requests.
  * Digests cost one index entry per partition key and blob.
  */
 

@@ -1,4 +1,7 @@
-/** What messages between nodes cost to write and to read, by our codec and by protobufjs: `node wire/bench/codec-bench.ts`, µs of CPU each. */
+/**
+ * CPU microseconds to encode and decode messages, against protobufjs: `node
+ * wire/bench/codec-bench.ts`.
+ */
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { systemRandom } from '#common';

@@ -1,10 +1,10 @@
-/** The ways between two processes that the bench compares, and what both ends must agree on. */
+/** The transports that the benchmark compares, and the settings that both ends share. */
 import { type Address, defaultsOf, systemClock, systemRandom } from '#common';
 import { createAuthority, issueCertificate } from '../certificates.ts';
 import { wireSettings } from '../settings.ts';
 import type { Tls } from '../tls.ts';
 
-/** What the bench hands to the serving process, as JSON. */
+/** Passed to the server process as JSON. */
 export interface Variant {
   readonly name: string;
   readonly transport: 'framed' | 'grpc';
@@ -27,7 +27,6 @@ export async function variantsIn(folder: string): Promise<Variant[]> {
   ];
 }
 
-/** What both ends are made with. */
 export function shared({ transport, tls }: Variant) {
   const settings = { ...defaultsOf(wireSettings), transport };
   const security: Tls = tls;

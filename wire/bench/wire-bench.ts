@@ -1,6 +1,7 @@
 /**
- * What a call between two processes costs: `node wire/bench/wire-bench.ts [NAME-PART]`. CPU of both ends per call, a memory
- * device behind it (its own cost is measured without the wire and shown beside); the ways take turns within each call.
+ * CPU time of both ends per call between two processes: `node wire/bench/wire-bench.ts
+ * [NAME-PART]`. The in-memory device's own cost is shown separately, and the transports are
+ * interleaved.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

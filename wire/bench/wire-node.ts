@@ -1,4 +1,4 @@
-/** The serving process of the wire bench: one memory device; says where it listens, and its CPU time when asked. */
+/** The benchmark's server process: serves one device, and reports its address and CPU time. */
 import { silentLogger } from '#common';
 import { createMemoryDevice } from '#storage-node';
 import { serveDevices } from '../server/serve-devices.ts';

@@ -1,4 +1,4 @@
-/** The end that asks, over a connection whose other end serves calls. */
+/** The RPC client, over a connection whose other end serves calls. */
 import * as http2 from 'node:http2';
 import type { Duplex, Writable } from 'node:stream';
 import { Failure, messageOf } from '#common';
@@ -9,13 +9,13 @@ import { alive, type Heartbeat, sessionSettings, windowBytes } from './session.t
 export interface AskOptions {
   readonly signal?: AbortSignal;
   readonly news?: (news: unknown) => void;
-  /** Where the bytes go that come before the answer; it is ended when the answer is there. */
+  /** Receives the bytes that precede the result, and is ended when the result arrives. */
   readonly to?: Writable;
 }
 
 export class Asking {
   private readonly session: http2.ClientHttp2Session;
-  /** Resolves when the connection is gone. */
+  /** Resolves when the connection has closed. */
   readonly ended: Promise<void>;
 
   constructor(socket: Duplex, options: Heartbeat) {
@@ -53,7 +53,7 @@ export class Asking {
     }
   }
 
-  /** A call whose answer is followed by bytes both ways. */
+  /** A call whose result is followed by a byte stream in both directions. */
   async open(name: string, args: unknown): Promise<Duplex> {
     const stream = this.begin(name, args, undefined);
     const frames = readFrames(stream);
@@ -91,7 +91,7 @@ export class Asking {
     return stream;
   }
 
-  /** What the connection says of its end is not of interest: the other end is out of reach. */
+  /** Every transport error is reported as an unreachable host. */
   private failure(error: unknown, signal: AbortSignal | undefined): unknown {
     if (signal?.aborted === true && signal.reason !== undefined) return signal.reason;
     if (error instanceof Failure) return error;

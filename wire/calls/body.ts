@@ -5,13 +5,13 @@ import { bytesFrames, type Frame, kinds } from './frames.ts';
 
 export interface BodyParts {
   readonly frames: AsyncGenerator<Frame, void>;
-  /** Sends one frame; calls back when more may be sent. */
+  /** Sends one frame, and calls back when more may be sent. */
   send(frame: Buffer, done: (error?: Error | null) => void): void;
-  /** Nothing more is written. */
+  /** Ends the writable side. */
   end(done: () => void): void;
-  /** Either side lets go before its end. */
+  /** Called when the stream is destroyed. */
   drop(error: Error | null): void;
-  /** A frame that is not bytes: whether the body goes on, is over, or broken. */
+  /** Interprets a frame other than bytes: the body continues, has ended, or has failed. */
   other(frame: Frame): 'more' | 'over' | Failure;
 }
 

@@ -1,12 +1,12 @@
 /**
- * What travels on one stream of calls, in both directions: frames of a kind (1 byte), a length (4 bytes, big-endian) and a payload.
+ * The frames of an RPC stream: a kind (1 byte), a length (4 bytes, big-endian) and a payload.
  *
  * | kind | payload |
  * |---|---|
- * | 0 bytes | a piece of a body, as it is |
- * | 1 arguments | JSON; the first frame of whoever asks |
- * | 2 news | JSON, any number of times before the answer |
- * | 3 answer | JSON |
+ * | 0 bytes | a piece of the body |
+ * | 1 arguments | JSON; the caller's first frame |
+ * | 2 news | JSON; progress events before the result |
+ * | 3 answer | JSON; the result |
  * | 4 failure | JSON: `{kind, code, message}` |
  */
 import type { Readable } from 'node:stream';
@@ -22,9 +22,9 @@ export interface Frame {
 }
 
 const headerBytes = 5;
-/** Of one frame: a console's log as base64 is the largest. */
+/** The largest frame is a console log in base64. */
 const payloadBytesMax = 16 * 1024 * 1024;
-/** Bodies are cut into pieces of this size. */
+/** Bodies are split into frames of this size. */
 const pieceBytes = 256 * 1024;
 
 export function frameOf(kind: number, payload: Buffer): Buffer {
@@ -42,7 +42,7 @@ export function* bytesFrames(chunk: Buffer): Generator<Buffer> {
     yield frameOf(kinds.bytes, chunk.subarray(at, at + pieceBytes));
 }
 
-/** Frames as they come; holds one frame at most. */
+/** Yields frames as they arrive, and buffers at most one. */
 export async function* readFrames(from: Readable): AsyncGenerator<Frame, void> {
   let held: Buffer = Buffer.alloc(0);
   for await (const chunk of from) {
@@ -78,7 +78,7 @@ const FailureLine = Type.Object({
   message: Type.String(),
 });
 
-/** Facts are in the message already. */
+/** The failure's details are already part of its message. */
 export function failureFrame(error: unknown): Buffer {
   const { kind, code } = isFailure(error) ? error : { kind: 'bug', code: 'call-failed' };
   return jsonFrame(kinds.failure, { kind, code, message: messageOf(error) });

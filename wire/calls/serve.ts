@@ -1,6 +1,6 @@
 /**
- * The end that is asked: HTTP/2 over a connection that it may have made itself, a stream a call. So a process behind any wall connects to
- * the controller, and the controller asks.
+ * The RPC server: one HTTP/2 stream per call, on a connection that it may have opened itself. A
+ * process behind a firewall can therefore connect to the controller and serve its calls.
  */
 import * as http2 from 'node:http2';
 import type { Duplex } from 'node:stream';
@@ -10,20 +10,20 @@ import { failureFrame, jsonFrame, kinds, parsed, readFrames } from './frames.ts'
 import { alive, type Heartbeat, sessionSettings, windowBytes } from './session.ts';
 
 export interface CallContext {
-  /** Aborted when the asker lets go. */
+  /** Aborted when the caller cancels or disconnects. */
   readonly signal: AbortSignal;
-  /** Sent before the answer. */
+  /** Sends a progress event before the result. */
   tell(news: unknown): void;
-  /** What the asker sends, and what it is sent. */
+  /** The byte stream to and from the caller. */
   readonly body: Duplex;
-  /** Answers now; from here on the body alone goes on until the handler is done. */
+  /** Sends the result early. The body then continues until the handler returns. */
   accept(answer: unknown): void;
 }
 
 export type CallHandler = (args: unknown, context: CallContext) => Promise<unknown>;
 
 export interface Serving {
-  /** Resolves when the connection is gone. */
+  /** Resolves when the connection has closed. */
   readonly ended: Promise<void>;
   close(): void;
 }
@@ -53,7 +53,7 @@ async function answer(
 ): Promise<void> {
   const leave = new AbortController();
   stream.once('close', () => leave.abort());
-  // Who lets go of a stream is told by its closing.
+  // A stream error only means that the caller has left.
   stream.on('error', () => leave.abort());
   stream.respond({ ':status': 200 });
   const send = (frame: Buffer) => {
@@ -85,7 +85,7 @@ async function answer(
           'Only data frames may follow the arguments of an RPC call. Check that both nodes run the same version',
         ),
     });
-    // Whether anybody listens is the handler's business.
+    // The handler may not listen for errors of the body.
     body.on('error', () => leave.abort());
     const result = await handler(parsed(first.payload), {
       signal: leave.signal,

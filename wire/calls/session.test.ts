@@ -5,7 +5,7 @@ import { until } from '#common/testing/until';
 import { Asking } from './ask.ts';
 import { serveCalls } from './serve.ts';
 
-test('an end that is silent for fifteen seconds is gone, and what was asked of it fails', async () => {
+test('a peer that is silent for fifteen seconds is disconnected, and its calls fail', async () => {
   const clock = new VirtualClock();
   const silent = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
   const asking = new Asking(silent, { clock });

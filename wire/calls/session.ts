@@ -16,15 +16,15 @@ export interface Heartbeat {
 }
 
 const pingMs = 3_000;
-/** An end that has not answered for so long is gone, whatever the network says. */
+/** A peer that is silent for this long is disconnected, even if TCP reports no error. */
 const silentMs = 15_000;
 
-/** Asks the other end for signs of life; resolves when the connection is over. */
+/** Pings the peer periodically. Resolves when the connection has closed. */
 export function alive(session: Http2Session, socket: Duplex, { clock }: Heartbeat): Promise<void> {
-  // A session ends only when its socket closes, which a half-open one does not do by itself.
+  // A session ends only when its socket closes, which a half-open one never does by itself.
   if (socket.readableEnded) socket.destroy();
   else socket.once('end', () => socket.destroy());
-  // Counted in pings, so that a stall of this process is not blamed on the other end.
+  // Counted in pings, so that a stall of this process is not blamed on the peer.
   let unanswered = 0;
   let timer = clock.after(pingMs, beat);
   function beat(): void {

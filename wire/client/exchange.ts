@@ -1,6 +1,6 @@
 /**
- * One stream to a node, from greeting to loss: requests out, replies in. When it ends, for whatever reason, every request in
- * flight fails `unreachable` connection-lost, and its caller cannot know whether it was done.
+ * One connection to a node: sends requests and matches their replies. When it ends, every request
+ * in flight fails as `unreachable` connection-lost, with an unknown outcome.
  */
 import { type Clock, Failure, isFailure, type LentBuffers, type Timer } from '#common';
 import type { Decoder } from '../codec/decoder.ts';
@@ -12,16 +12,16 @@ import type { Link } from '../link.ts';
 import { Outbox } from '../outbox.ts';
 import type { WireSettings } from '../settings.ts';
 
-/** Takes one reply; true when the request is answered, false when more parts follow. */
+/** Handles one reply. Returns false if more parts follow. */
 export type TakeReply = (kind: number, content: Decoder, memory: ReplyMemory) => boolean;
 
-/** If `buffers` is set, the reply has its memory to itself, and that memory may be lent. */
+/** If `buffers` is set, the reply does not share its memory, which may therefore be lent. */
 export interface ReplyMemory {
   readonly buffers: LentBuffers | undefined;
 }
 
 export interface Sending {
-  /** In a message of its own. */
+  /** The request gets its own message. */
   readonly alone: boolean;
   /** The request or its reply is large enough to delay what follows it. */
   readonly isBulk: boolean;
@@ -38,7 +38,7 @@ export interface ExchangeParts {
   readonly clock: Clock;
   readonly settings: WireSettings;
   readonly onWelcome: (greeting: Greeting) => void;
-  /** A message has arrived after the handshake. */
+  /** Called for each message after the handshake. */
   readonly onMessage: () => void;
   readonly onLost: (failure: Failure) => void;
 }
@@ -53,7 +53,7 @@ interface Pending {
 const shared: ReplyMemory = { buffers: undefined };
 const sweepsPerTimeout = 16;
 const fewInFlight = 2;
-/** No ring has this device, so a node of any release answers for it without touching a disk. */
+/** No ring has this device, so a node of any release replies without touching a disk. */
 const probedDevice = 65_535;
 /** A device rejects this request for its empty `newId`, and changes nothing. */
 const releaseProbe = { what: 'feed', after: '', trim: '', newId: '', limit: 1 } as const;
@@ -65,7 +65,7 @@ const notUnderstood =
 export class Exchange {
   private readonly parts: ExchangeParts;
   private readonly outbox: Outbox;
-  // In the order of sending, and all with the same timeout: the first is always the next that is due.
+  // In send order. All have the same timeout, so the first is always the next to expire.
   private readonly pending = new Map<number, Pending>();
   private bulkCount = 0;
   private nextId = 1;
@@ -88,11 +88,11 @@ export class Exchange {
     link.start({
       message: (message) => this.receive(message),
       ended: (why) => {
-        const said =
+        const reason =
           why === undefined
             ? 'A storage node closed the connection. See its log'
             : 'The connection to a storage node was lost. Check the node and the network';
-        this.lose(said, why);
+        this.lose(reason, why);
       },
     });
     this.handshake = clock.after(settings.handshakeMs, () =>
@@ -102,7 +102,6 @@ export class Exchange {
     for (const device of parts.expectedDevices) this.checkRelease(device);
   }
 
-  /** Whether requests can still be sent. */
   get usable(): boolean {
     return this.lost === undefined;
   }
@@ -119,7 +118,10 @@ export class Exchange {
     return this.outbox.pendingBytes;
   }
 
-  /** Resolves to whether the node answered; it has then read everything sent before. Exempt from the limits on requests. */
+  /**
+   * Resolves to whether the node replied, which proves that it has read all earlier requests.
+   * Exempt from the request limits.
+   */
   probe(): Promise<boolean> {
     if (!this.usable) return Promise.resolve(false);
     return new Promise((resolve) => {
@@ -135,7 +137,7 @@ export class Exchange {
     });
   }
 
-  /** Sends a request; returns its id. Throws when it cannot be sent, and then nothing was. */
+  /** Sends a request and returns its ID. If this throws, nothing was sent. */
   request(
     device: number,
     write: (to: Encoder) => void,
@@ -143,7 +145,7 @@ export class Exchange {
     fail: (error: unknown) => void,
     { alone, isBulk } = batched,
   ): number {
-    this.checkRoom();
+    this.checkCapacity();
     const id = this.takeId();
     if (alone) this.outbox.sendAlone(id, device, write);
     else this.outbox.send(id, device, write);
@@ -158,7 +160,7 @@ export class Exchange {
     this.sweeper ??= this.sweepLater();
   }
 
-  private forget(id: number, { isBulk }: Pending): void {
+  private remove(id: number, { isBulk }: Pending): void {
     if (this.pending.delete(id) && isBulk) this.bulkCount -= 1;
   }
 
@@ -175,7 +177,7 @@ export class Exchange {
     this.outbox.send(id, device, (to) => writeSurvey(to, frameKind.survey, releaseProbe));
   }
 
-  /** From here on requests go by this ring. */
+  /** Reports the ring epoch that subsequent requests use. */
   announce(ringEpoch: number): void {
     if (this.lost !== undefined) return;
     const { cluster, client } = this.parts;
@@ -183,7 +185,7 @@ export class Exchange {
     this.outbox.send(0, 0, (to) => writeHello(to, greeting));
   }
 
-  private checkRoom(): void {
+  private checkCapacity(): void {
     if (this.lost !== undefined) throw this.lost;
     const { inFlightMax, pendingBytesMax } = this.parts.settings;
     if (this.pending.size < inFlightMax && this.outbox.pendingBytes < pendingBytesMax) return;
@@ -220,13 +222,13 @@ export class Exchange {
       return;
     }
     const pending = this.pending.get(id);
-    // Answered too late: its caller was told so.
+    // A late reply, whose request has already timed out.
     if (pending === undefined) return;
     if (kind === frameKind.failed) {
-      this.forget(id, pending);
+      this.remove(id, pending);
       pending.fail(readFailed(content));
     } else if (pending.take(kind, content, alone ? this.lendable : shared))
-      this.forget(id, pending);
+      this.remove(id, pending);
   }
 
   private takeWelcome(kind: number, content: Decoder): void {
@@ -260,7 +262,7 @@ export class Exchange {
     const nowMs = this.parts.clock.monotonicMs();
     for (const [id, pending] of this.pending) {
       if (pending.dueMs > nowMs) return;
-      this.forget(id, pending);
+      this.remove(id, pending);
       this.outbox.send(id, 0, (to) => writeEmpty(to, frameKind.cancel));
       pending.fail(
         new Failure(

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { VirtualClock } from '#common';
 import { Heartbeat } from './heartbeat.ts';
 
-test('a heartbeat measures the round trip, notices silence, and counts the return', async () => {
+test('a heartbeat measures the round trip, detects silence, and counts recoveries', async () => {
   const clock = new VirtualClock();
   let delayMs = 100;
   const probe = async () => {

@@ -1,6 +1,7 @@
 /**
- * Probes a node once per `heartbeatMs`, to notice silence long before the connection is given up and to measure the round trip.
- * Silence is counted in ticks, so a stall of this process is not blamed on the node.
+ * Probes a node once per `heartbeatMs`, to measure the round trip and detect silence before the
+ * connection times out. Silence is counted in ticks, so a stall of this process is not blamed on
+ * the node.
  */
 import type { Clock, Timer } from '#common';
 import type { NodeContact } from '../device-service.ts';
@@ -8,7 +9,7 @@ import type { NodeContact } from '../device-service.ts';
 export interface HeartbeatParts {
   readonly clock: Clock;
   readonly heartbeatMs: number;
-  /** Resolves to whether the node answered. */
+  /** Resolves to whether the node replied. */
   readonly probe: () => Promise<boolean>;
 }
 
@@ -20,7 +21,7 @@ export class Heartbeat implements NodeContact {
   isResponsive = true;
   sinceUs: number;
   roundTripMs: number | undefined;
-  /** How often the node has connected, or answered again after a silence. */
+  /** How often the node has connected, or responded again after a silence. */
   returns = 0;
   private readonly parts: HeartbeatParts;
   private samples: number[] = [];
@@ -67,7 +68,7 @@ export class Heartbeat implements NodeContact {
     const tickMs = heartbeatMs / ticksPerProbe;
     const stalledMs = clock.monotonicMs() + quietTicksMax * tickMs;
     return clock.after(tickMs, () => {
-      // This process was the silent one, and its own devices may have missed writes.
+      // This process was stalled, so its own devices may have missed writes.
       if (clock.monotonicMs() >= stalledMs) this.returns += 1;
       this.timer = this.tickLater();
       this.quietTicks += 1;

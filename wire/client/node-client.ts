@@ -1,9 +1,12 @@
 /**
  * The client of one node, which reconnects with exponential backoff. With `wire.transport: auto`:
  *
- * 1. The main connection is framed, on the node's unix socket or else over TLS. It is gRPC if the node refuses that protocol.
- * 2. If the node's welcome offers gRPC, a gRPC stream is opened to the same port. While it is up, it carries listings and control calls.
- * 3. Rows take the main connection, which costs less, unless they could queue behind blobs there: while a blob is in transit, and always to a distant node.
+ * 1. The main connection is framed, on the node's unix socket or else over TLS. It is gRPC if the
+ *    node refuses that protocol.
+ * 2. If the node's welcome offers gRPC, a gRPC stream is opened to the same port. While it is up,
+ *    it carries listings and control calls.
+ * 3. Rows take the main connection, which costs less, unless they could queue behind blobs there:
+ *    while a blob is in transit, and always to a distant node.
  */
 import {
   type Address,
@@ -30,15 +33,15 @@ import { UploadWindow } from './upload-window.ts';
 export interface NodeClientParts {
   readonly address: Address;
   readonly tls: Tls;
-  /** A unix socket of the node, if it should run on this machine: each attempt begins there. */
+  /** The node's Unix socket, if it may be on this machine. Every attempt tries it first. */
   readonly nearby?: Nearby;
   /** Both ends must name the same cluster. */
   readonly cluster: string;
-  /** Who calls, for the node's logs. */
+  /** The caller's name, for the node's logs. */
   readonly client: string;
-  /** The ring that requests go by at first; zero when left out. */
+  /** The initial ring epoch. Zero by default. */
   readonly ringEpoch?: number;
-  /** The node's devices by the cluster map. With them, a node of too old a release is never used. */
+  /** The node's devices in the cluster map. If given, a node of too old a release is refused. */
   readonly expectedDevices?: readonly number[];
   readonly settings: WireSettings;
   readonly clock: Clock;
@@ -52,26 +55,29 @@ export interface Nearby {
 }
 
 export interface NodeClient {
-  /** A device of the node, by its number in the ring. */
+  /** A device of the node, by its ID in the ring. */
   device(device: number): DeviceService;
-  /** The devices the node said it serves; empty until it was reached. */
+  /** The devices that the node reported. Empty until the first handshake. */
   readonly devices: readonly number[];
   readonly connected: boolean;
-  /** What control calls travel over now. */
+  /** The current transport of control calls. */
   readonly controlTransport: 'framed' | 'grpc';
-  /** Requests from here on go by this ring; nothing that began by an earlier one is under way. Resolves when the node knows that, or is silent. */
+  /**
+   * Reports that no request of an earlier ring is in flight. Resolves when the node has read that,
+   * or is silent.
+   */
   announce(ringEpoch: number): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Starts connecting at once; calls made before the node is reached wait for it, within their deadline. */
+/** Connects immediately. Earlier calls wait for the connection, within their deadlines. */
 export function connectNode(parts: NodeClientParts): NodeClient {
   return new Connection(parts);
 }
 
 type Route = 'nearby' | 'framed' | 'grpc';
 
-/** Of the round trip. On such a link, blobs that are requested after a row could delay its reply for long. */
+/** From this round trip on, blobs on the same connection could delay a row's reply for long. */
 const distantMsMin = 10;
 
 class Connection implements NodeClient {
@@ -160,7 +166,7 @@ class Connection implements NodeClient {
     return this.parts.nearby === undefined ? 'framed' : 'nearby';
   }
 
-  /** What to try at once when a route did not reach the node. */
+  /** The route to try immediately after one has failed to connect. */
   private nextRoute({ cause }: Failure): Route | undefined {
     if (this.route === 'nearby') return 'framed';
     return isProtocolRefused(cause) && this.parts.settings.transport === 'auto'
@@ -190,7 +196,7 @@ class Connection implements NodeClient {
     const { main } = this;
     const { clock, log } = this.parts;
     let attempts = failures;
-    const again = (failure: Failure) => {
+    const reconnect = (failure: Failure) => {
       if (main?.usable !== true) return;
       if (attempts === 1)
         log.warn({ err: failure }, 'gRPC to a node fails; all calls use the framed connection');
@@ -200,7 +206,7 @@ class Connection implements NodeClient {
       onWelcome: () => {
         attempts = 0;
       },
-      onLost: (failure) => clock.after(this.reconnectDelayMs(attempts), () => again(failure)),
+      onLost: (failure) => clock.after(this.reconnectDelayMs(attempts), () => reconnect(failure)),
     });
   }
 

@@ -1,4 +1,4 @@
-/** Puts the parts of a blob read together: one copy when there are several, none when there is one. */
+/** Reassembles the parts of a blob read. A single part is not copied. */
 import { giveBack } from '#common';
 import { badMessage, type Decoder } from '../codec/decoder.ts';
 import { lentView } from '../lent-view.ts';
@@ -14,7 +14,7 @@ export class PartReader {
     this.lengthMax = lengthMax;
   }
 
-  /** True when this was the last part. */
+  /** True if this was the last part. */
   take(content: Decoder, memory: ReplyMemory): boolean {
     let data: Buffer | undefined;
     let more = false;

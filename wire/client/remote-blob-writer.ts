@@ -49,7 +49,7 @@ export class RemoteBlobWriter implements BlobWriter {
   }
 
   async append(chunks: readonly Buffer[], onReleased?: () => void): Promise<void> {
-    // One for the loop itself, which may be slower than the answers.
+    // One extra for the loop itself, which may be slower than the replies.
     let unanswered = 1;
     const answered = () => {
       unanswered -= 1;
@@ -76,12 +76,12 @@ export class RemoteBlobWriter implements BlobWriter {
     try {
       await this.step((to) => this.writeNumber(to, frameKind.abortBlob));
     } catch (error) {
-      // Whatever kept the node from hearing of it, it forgets the blob when the connection ends.
+      // If the abort was not delivered, the node discards the blob when the connection ends.
       this.failure ??= { error };
     }
   }
 
-  /** `taken`: the node has all of it, so nothing of it is on its way any more. */
+  /** Calls `taken` when the node has acknowledged the part, so that its memory is free. */
   private sendPart({ pieces, length }: Part, taken: () => void): void {
     this.unansweredBytes += length;
     const write = (to: Encoder) => {
@@ -106,7 +106,7 @@ export class RemoteBlobWriter implements BlobWriter {
     });
   }
 
-  /** Waits until another part may go out. */
+  /** Waits until the window allows another part. */
   private async waitForWindow(): Promise<void> {
     while (this.failure === undefined && this.unansweredBytes > this.unansweredBytesMax())
       await new Promise<void>((resolve) => {
@@ -154,7 +154,7 @@ interface Part {
   length: number;
 }
 
-/** The same bytes in as few parts as may be. */
+/** Regroups the chunks into as few parts as possible, without copying. */
 function partsOf(chunks: readonly Buffer[], bytesMax: number): Part[] {
   const parts: Part[] = [];
   let last: Part | undefined;

@@ -1,4 +1,4 @@
-/** A device on another node: each method is a frame out and a frame in. */
+/** A `DeviceService` on another node. Each method sends a request frame and decodes the reply. */
 import type { Gate } from '#common';
 import type { Decoder } from '../codec/decoder.ts';
 import { badMessage } from '../codec/decoder.ts';
@@ -58,13 +58,13 @@ import type { UploadWindow } from './upload-window.ts';
 /** `blobs`: calls that carry or delete a blob. `rows`: calls for one row. `control`: all others. */
 export type Channel = 'control' | 'rows' | 'blobs';
 
-/** The connection to its node. */
+/** The connection to the device's node. */
 export interface DeviceWay {
-  /** Throws when there is none. */
+  /** Throws if there is no connection. */
   readonly exchange: (channel: Channel) => Exchange;
   readonly contact: NodeContact;
   readonly connections: () => number;
-  /** Counts the bytes of whole blobs that the node has not answered yet: they wait here, and leave room in the connection for others. */
+  /** Limits the unacknowledged bytes of whole blobs, which leaves capacity for other requests. */
   readonly wholeBlobs: Gate;
   readonly uploads: UploadWindow;
 }
@@ -80,7 +80,7 @@ const asSmallBlob: Route = { ...batched, channel: 'blobs' };
 const asLargeBlob: Route = { channel: 'blobs', alone: true, isBulk: true };
 const asBlobRead: Route = { ...asLargeBlob, alone: false };
 
-/** Up to this length a blob goes in one message: each message wakes both processes. */
+/** A blob up to this length is sent in one message, since each message wakes both processes. */
 const wholeBytesMax = 2 * 1024 * 1024;
 
 export class RemoteDevice implements DeviceService {
@@ -248,7 +248,7 @@ export class RemoteDevice implements DeviceService {
     );
   }
 
-  /** Opened, filled and committed without waiting in between: what fails first fails the whole. */
+  /** Pipelines the open with the appends, and then commits. Any failure aborts the blob. */
   private async putParts(
     key: BlobKey,
     chunks: readonly Buffer[],
@@ -314,7 +314,7 @@ function withLentBody(row: Row | undefined, { buffers }: ReplyMemory): Row | und
   return { ...row, meta: Buffer.from(row.meta), body: lentView(row.body, buffers) };
 }
 
-/** A reply that says nothing but that it was done. */
+/** Decodes a reply without content. */
 function nothing(): void {}
 
 function readInfos(content: Decoder, countMax: number): BlobInfo[] {

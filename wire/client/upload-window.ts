@@ -1,6 +1,6 @@
 /**
- * The unacknowledged parts of all streamed blobs on one connection. Each stream has a window of its own, but many streams together would overflow
- * the connection's queue, so they wait here. The window also measures the node's throughput.
+ * Limits the unacknowledged parts of all streamed blobs on one connection, whose windows together
+ * would overflow its queue. It also measures the node's throughput.
  */
 import { type Clock, Gate } from '#common';
 import type { WireSettings } from '../settings.ts';

@@ -35,7 +35,7 @@ function encoded(write: (to: Encoder) => void): Buffer {
   return encoder.finish();
 }
 
-/** What protobufjs, which knows the .proto file only, makes of our bytes. */
+/** Decodes our bytes with protobufjs, which knows only the .proto file. */
 function decodedByProto(message: Buffer): unknown {
   const decoded = batchType.toObject(batchType.decode(message), { longs: Number, bytes: String });
   return decoded.frame?.[0];
@@ -59,7 +59,7 @@ it('carries the fence and the epoch of a row write', () => {
   });
 });
 
-it('says whether a device that took a row has forgotten others', () => {
+it("carries the refilling flag in an accept's reply", () => {
   const replyOf = (refilling?: true) => {
     const reply = { outcome: 'ok', previous: undefined, ...(refilling ? { refilling } : {}) };
     const message = encoded((to) => writeRowReply(to, frameKind.accepted, undefined, reply));
@@ -91,23 +91,20 @@ it('carries `frees` with rows and blobs', () => {
 });
 
 describe('every frame', () => {
-  it.each(samples)(
-    '$name has the bytes it always had, and the .proto file explains them',
-    ({ name, write }) => {
-      const message = encoded(write);
-      expect(message.toString('hex')).toBe(golden[name]?.hex);
-      const content = name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-      expect(decodedByProto(message)).toEqual(golden[name]?.means);
-      const field = batchType.root.lookupType('pileus.storage.v1.Frame').fields;
-      const declared = Object.values(field).find(({ id }) => id === frameKind[name])?.name;
-      expect([content, name]).toContain(
-        declared?.replace(/[A-Z]/g, (l) => `_${l.toLowerCase()}`) ?? '',
-      );
-    },
-  );
+  it.each(samples)('$name matches its golden bytes and the .proto file', ({ name, write }) => {
+    const message = encoded(write);
+    expect(message.toString('hex')).toBe(golden[name]?.hex);
+    const content = name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+    expect(decodedByProto(message)).toEqual(golden[name]?.means);
+    const field = batchType.root.lookupType('pileus.storage.v1.Frame').fields;
+    const declared = Object.values(field).find(({ id }) => id === frameKind[name])?.name;
+    expect([content, name]).toContain(
+      declared?.replace(/[A-Z]/g, (l) => `_${l.toLowerCase()}`) ?? '',
+    );
+  });
 
-  it('is read back from what another encoder makes of it', () => {
-    // protobufjs writes lengths in as few bytes as they need; both forms are valid.
+  it('is decoded from the output of another encoder', () => {
+    // protobufjs writes minimal length prefixes. Both forms are valid.
     for (const { write, name } of samples) {
       const ours = encoded(write);
       const theirs = Buffer.from(batchType.encode(batchType.decode(ours)).finish());
@@ -139,7 +136,7 @@ const rowWrite = fc.record({
 });
 
 describe('codecs', () => {
-  it('bring back what was written, many frames to a message', () => {
+  it('round-trip many frames in one message', () => {
     fc.assert(
       fc.property(fc.array(rowWrite, { maxLength: 20 }), (writes) => {
         const encoder = new Encoder(16);
@@ -153,7 +150,7 @@ describe('codecs', () => {
     );
   });
 
-  it('never throw anything but a bad-message Failure, whatever the bytes', () => {
+  it('throw only bad-message failures, for any input', () => {
     const readers = [readRowWrite, readRow, readScan, readScanPage, readStatus];
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(4), (raw, which) => {
@@ -167,7 +164,7 @@ describe('codecs', () => {
     );
   });
 
-  it('leave nothing of a frame that could not be written', () => {
+  it('leave no trace of a frame that could not be encoded', () => {
     const encoder = new Encoder();
     writeFrame(encoder, 1, 3, (to) => to.end(to.begin(frameKind.done)));
     const before = encoder.length;
@@ -180,7 +177,7 @@ describe('codecs', () => {
     expect(framesOf(encoder.finish())).toHaveLength(1);
   });
 
-  it('leave large payloads where they are, and write the same bytes', () => {
+  it('do not copy large payloads, and produce the same bytes', () => {
     const large = Buffer.alloc(70_000, 3);
     const encoder = new Encoder(16, 4);
     const blob = (to: Encoder) => {

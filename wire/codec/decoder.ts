@@ -1,6 +1,6 @@
 /**
- * Reads protobuf (proto3) from outside: every length and number is checked, and anything odd is an `invalid` bad-message.
- * Bytes are views on the message, not copies.
+ * Decodes untrusted protobuf (proto3). Every length and number is checked, and a violation is an
+ * `invalid` bad-message. Byte fields are views on the message, not copies.
  */
 import { isUtf8 } from 'node:buffer';
 import { Failure } from '#common';
@@ -23,7 +23,7 @@ export class Decoder {
   private at: number;
   private type = varintType;
 
-  /** `payload`: the value of the last field, which continues `buffer` and counts towards `end` (`payload.ts`). */
+  /** `payload` is the last field's value, which follows `buffer` and counts towards `end`. */
   constructor(buffer: Buffer, start = 0, end = buffer.length, payload?: Buffer) {
     this.payload = payload;
     this.buffer = buffer;
@@ -36,7 +36,7 @@ export class Decoder {
     return this.at >= this.end;
   }
 
-  /** Of what it reads, in bytes. */
+  /** The size of the whole message in bytes. */
   get length(): number {
     return this.end - this.start;
   }
@@ -72,7 +72,7 @@ export class Decoder {
     return value;
   }
 
-  /** Repeated numbers, packed or one by one. */
+  /** A repeated field, packed or not. */
   uints(): number[] {
     if (this.type !== lengthType) return [this.uint32()];
     const packed = this.message();

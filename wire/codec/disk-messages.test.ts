@@ -33,7 +33,7 @@ function encoded(status: DeviceStatus): Decoder {
   return from;
 }
 
-test('a status carries its disk, and none from a node that sends none', () => {
+test('a status carries its disk, if the node sends one', () => {
   expect(readStatus(encoded({ ...bare, disk }).message())).toStrictEqual({ ...bare, disk });
   expect(readStatus(encoded(bare).message())).toStrictEqual(bare);
 });

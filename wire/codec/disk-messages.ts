@@ -1,4 +1,4 @@
-/** `DiskStatus` to bytes and back. Field numbers are those of `proto/device.proto`. */
+/** The codec of `DiskStatus`. Field numbers are those of `proto/device.proto`. */
 import type { DiskHealth, DiskStatus, Drive, SmartStatus } from '../disk-status.ts';
 import type { Decoder } from './decoder.ts';
 import type { Encoder } from './encoder.ts';
@@ -73,7 +73,7 @@ export function readDisk(from: Decoder): DiskStatus {
   return disk;
 }
 
-/** A later release may know more ways of being unhealthy. */
+/** A later release may have more unhealthy states. */
 const healthOf = (text: string): DiskHealth => healths.find((one) => one === text) ?? 'failing';
 
 function readDrive(from: Decoder): Drive {

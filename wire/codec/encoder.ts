@@ -1,20 +1,21 @@
 /**
- * Writes protobuf (proto3) straight into one growing buffer. Lengths of nested messages are not known beforehand, so
- * they are reserved as 4 bytes and filled in afterwards as an overlong varint, which every decoder accepts.
+ * Encodes protobuf (proto3) directly into one growing buffer. The length of a nested message is
+ * unknown in advance, so 4 bytes are reserved and later filled with an overlong varint, which every
+ * decoder accepts.
  *
- * Large payloads are not copied: they stay where they are, as pieces between those of the buffer. Their owner may not change
- * them until the message has left.
+ * Large payloads are referenced instead of copied. Their owner must not change them until the
+ * message has been sent.
  */
 import { assert, Failure } from '#common';
 
 const lengthBytes = 4;
-/** Room beyond a large field, for what follows it. */
+/** Extra capacity after a large field, for the fields that follow. */
 const spareBytes = 256;
 const lengthMax = 2 ** 28 - 1;
-/** Copying less than this is cheaper than one piece more to write. */
+/** Below this size, a copy is cheaper than another buffer in the write. */
 export const outsideBytesMin = 16 * 1024;
 
-/** A payload that is outside the buffer: where in the buffer it belongs, and what was written before it. */
+/** A referenced payload: its offset in the buffer, and the message length before it. */
 interface Outside {
   readonly at: number;
   readonly before: number;
@@ -35,19 +36,19 @@ export class Encoder {
     this.headBytes = headBytes;
   }
 
-  /** Of the message, without its head. */
+  /** The message's length, without the reserved head. */
   get length(): number {
     return this.at - this.headBytes + this.outsideBytes;
   }
 
-  /** What was written, head included, in one piece; the encoder must not be used any more. */
+  /** Returns the head and message in one buffer. The encoder must not be used afterwards. */
   finish(): Buffer {
     const pieces = this.pieces();
     const [first] = pieces;
     return pieces.length === 1 && first !== undefined ? first : Buffer.concat(pieces);
   }
 
-  /** The same in pieces, the first of which holds the head. */
+  /** Returns the message as a list of buffers, the first of which holds the head. */
   pieces(): Buffer[] {
     // Invariant: space was reserved for every byte. A write past the end would be lost silently.
     assert(this.at <= this.buffer.length, 'the message fits its buffer');
@@ -61,7 +62,7 @@ export class Encoder {
     return pieces;
   }
 
-  /** Forgets everything after `length`. */
+  /** Discards everything after `length`. */
   rewind(length: number): void {
     for (let last = this.outside.at(-1); last !== undefined; last = this.outside.at(-1)) {
       if (last.before < length) break;
@@ -79,7 +80,7 @@ export class Encoder {
     this.varint(value);
   }
 
-  /** One of several numbers in a field, 0 included. */
+  /** Writes a number even if it is 0, for repeated fields and explicit presence. */
   element(field: number, value: number): void {
     this.uint(field, value);
     if (value !== 0) return;
@@ -99,7 +100,7 @@ export class Encoder {
     this.at = this.buffer.writeUInt32LE(value, this.at);
   }
 
-  /** A whole number below 2^53. */
+  /** An integer below 2^53. */
   fixed64(field: number, value: number): void {
     if (!(value >= 0 && Number.isSafeInteger(value))) throw unfit(field);
     this.reserve(13);
@@ -109,7 +110,7 @@ export class Encoder {
   }
 
   string(field: number, value: string): void {
-    // A lone surrogate would arrive as another character, and so name another row.
+    // A lone surrogate would arrive as another character, and so identify another row.
     if (!value.isWellFormed()) throw unfit(field);
     this.reserve(value.length * 3 + 5 + lengthBytes);
     this.varint(field * 8 + 2);
@@ -124,13 +125,13 @@ export class Encoder {
     this.payload(value);
   }
 
-  /** Bytes that are in several pieces, as one field. */
+  /** Writes several buffers as one bytes field. */
   chunks(field: number, pieces: readonly Buffer[], length: number): void {
     this.header(field, length);
     for (const piece of pieces) this.payload(piece);
   }
 
-  /** Opens a nested message; hand the result to `end`. */
+  /** Opens a nested message. Pass the result to `end`. */
   begin(field: number): number {
     this.reserve(5 + lengthBytes);
     this.varint(field * 8 + 2);

@@ -1,4 +1,4 @@
-/** The messages of the change feed, which travel inside surveys. */
+/** The codec of the change feed's messages, which are nested in device scans. */
 import type { RowKey } from '../device-service.ts';
 import { type ChangedRow, type FeedPage, type FeedRequest, surveyEntriesMax } from '../survey.ts';
 import { noVersion } from '../versions.ts';

@@ -1,4 +1,4 @@
-/** Frames: one request or reply each, many to a message. The numbers are those of `Frame` in `proto/device.proto`. */
+/** Frames: one request or reply each, many per message. See `Frame` in `proto/device.proto`. */
 import { badMessage, Decoder } from './decoder.ts';
 import type { Encoder } from './encoder.ts';
 
@@ -40,10 +40,10 @@ export const frameKind = {
 
 export const protocolVersion = 1;
 
-/** The gRPC method that carries everything. */
+/** The single gRPC method that carries all frames. */
 export const exchangePath = '/pileus.storage.v1.Device/Exchange';
 
-/** The largest message that either end takes: a row at its limits, or a page of a listing. */
+/** Large enough for a row of the maximum size, or a page of a listing. */
 export const messageBytesMax = 16 * 1024 * 1024;
 
 export interface Frame {
@@ -51,11 +51,11 @@ export interface Frame {
   readonly device: number;
   readonly kind: number;
   readonly content: Decoder;
-  /** No other frame came in the same message. */
+  /** The frame was the only one in its message. */
   readonly alone: boolean;
 }
 
-/** Writes one frame; when `write` throws, nothing of it is left. */
+/** Writes one frame. If `write` throws, the partial frame is removed. */
 export function writeFrame(
   to: Encoder,
   id: number,
@@ -75,12 +75,12 @@ export function writeFrame(
   }
 }
 
-/** A frame whose content has no fields. */
+/** Writes a frame content without fields. */
 export function writeEmpty(to: Encoder, kind: number): void {
   to.end(to.begin(kind));
 }
 
-/** Calls `take` for each frame of a message. `payload` is its end, if that was received separately. */
+/** Calls `take` for each frame. `payload` is the message's end, if received separately. */
 export function readFrames(message: Buffer, take: (frame: Frame) => void, payload?: Buffer): void {
   const batch = new Decoder(message, 0, message.length + (payload?.length ?? 0), payload);
   let count = 0;

@@ -1,4 +1,4 @@
-/** The parts of frames that carry rows and blobs, to bytes and back. Field numbers are those of `proto/device.proto`. */
+/** The codec of rows, blobs and device status. Field numbers are those of `proto/device.proto`. */
 import { Failure } from '#common';
 import type {
   Aggregate,

@@ -1,6 +1,6 @@
 /**
- * Finds the bytes to be stored in a request that has a message to itself, so that they can be received into memory of their own.
- * It only looks: whatever it does not recognise is received whole, and the decoder judges it.
+ * Locates the payload in a single-request message, so that it can be received into aligned memory.
+ * It validates nothing: an unrecognized message is received whole and left to the decoder.
  */
 import { outsideBytesMin } from './encoder.ts';
 import { frameKind } from './frames.ts';
@@ -8,7 +8,7 @@ import { frameKind } from './frames.ts';
 /** Smaller payloads are copied into a message with other frames. */
 export const payloadBytesMin = outsideBytesMin;
 
-/** By the kind of request. */
+/** The payload's field number, by frame kind. */
 const payloadFields: Readonly<Record<number, number>> = {
   [frameKind.acceptRow]: 6,
   [frameKind.putBlob]: 2,
@@ -20,11 +20,11 @@ const lengthType = 2;
 
 interface Field {
   readonly number: number;
-  /** Of its value, in the message. */
+  /** The offset of the field's value in the message. */
   readonly start: number;
 }
 
-/** Where the payload begins, if that is within `prefix` and it runs to the end of the message. */
+/** The payload's offset, if it starts within `prefix` and extends to the message's end. */
 export function findPayload(prefix: Buffer, messageBytes: number): number | undefined {
   const frame = lastField(prefix, 0, messageBytes, 1);
   if (frame?.number !== 1) return undefined;

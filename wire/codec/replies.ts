@@ -1,4 +1,4 @@
-/** Greetings, failures and the replies that fit several requests. */
+/** The codec of handshakes, failures, and the requests and replies for single rows. */
 import { Failure, type FailureKind, messageOf } from '#common';
 import type { AcceptOutcome, PrepareOutcome, Row, RowKey } from '../device-service.ts';
 import { noVersion, type Version } from '../versions.ts';
@@ -10,9 +10,9 @@ import { readKey, readRow, readVersionField, writeRow, writeVersionField } from 
 export interface Greeting {
   readonly protocol: number;
   readonly cluster: string;
-  /** Hello: who calls. Welcome: empty. */
+  /** The caller's name in a hello. Empty in a welcome. */
   readonly client: string;
-  /** Welcome: the devices that are served. Hello: none. */
+  /** The served devices in a welcome. Empty in a hello. */
   readonly devices: readonly number[];
   /** Welcome: the same port serves both transports. */
   readonly offersGrpc?: boolean;
@@ -33,7 +33,7 @@ export function writeWelcome(to: Encoder, greeting: Greeting): void {
   const start = to.begin(frameKind.welcome);
   to.uint(1, greeting.protocol);
   to.string(2, greeting.cluster);
-  // A list of packed numbers would need a nested length as well; devices are few.
+  // Not packed, which would need a nested length. There are few devices.
   for (const device of greeting.devices) to.element(3, device);
   to.uint(4, greeting.ringEpoch);
   to.bool(5, greeting.offersGrpc === true);
@@ -130,7 +130,7 @@ export function readPrepare(from: Decoder): { readonly key: RowKey; readonly bal
   return { key, ballot };
 }
 
-/** `row`, `accepted` and `prepared` share a layout: a row, what superseded the request, and whether the device is being refilled. */
+/** `row`, `accepted` and `prepared` share this layout. */
 export function writeRowReply(
   to: Encoder,
   kind: number,

@@ -1,4 +1,4 @@
-/** Surveys, to bytes and back: one flat message each way, of which each question uses a part. */
+/** The codec of device scans: one flat message each way, of which each kind uses some fields. */
 
 import type { Aggregate, Fence, Row } from '../device-service.ts';
 import {

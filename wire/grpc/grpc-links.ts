@@ -1,4 +1,4 @@
-/** gRPC as a link: a bidirectional stream whose messages are batches of frames. */
+/** The gRPC transport: a bidirectional stream whose messages are batches of frames. */
 
 import type { Address, Failure } from '#common';
 import { exchangePath, messageBytesMax } from '../codec/frames.ts';

@@ -1,4 +1,4 @@
-/** Serves devices over gRPC, a link per stream, on connections that the node's listener has accepted and authenticated. */
+/** Serves devices over gRPC, on connections that the node's listener has authenticated. */
 
 import type { Socket } from 'node:net';
 import type { Logger } from '#common';
@@ -18,12 +18,12 @@ export interface GrpcServerParts {
 
 export interface GrpcServer {
   accept(socket: Socket): void;
-  /** Health checks answer `NOT_SERVING` from now on. */
+  /** Makes health checks return `NOT_SERVING`. */
   leave(): void;
   close(): void;
 }
 
-/** Per connection; a node opens one. */
+/** Per connection. A node opens only one. */
 const streamsMax = 32;
 
 export function createGrpcServer(parts: GrpcServerParts): GrpcServer {

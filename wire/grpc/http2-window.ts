@@ -1,11 +1,10 @@
 /**
- * grpc-js gives clients a setting for the HTTP/2 window and servers none (1.14): an upload then stops every 64 KiB for a
- * round trip. The session under a call is reached through two private fields; when they are not there any more,
- * this says so, and a test fails, instead of uploads becoming slow unnoticed.
+ * Sets the server's HTTP/2 window, for which grpc-js 1.14 has no option. By default an upload
+ * stalls for a round trip every 64 KiB. This uses private fields, and a test fails if they move.
  */
 import type { Http2Session } from 'node:http2';
 
-/** Widens the windows of the session that carries the call; false when it could not be found. */
+/** Widens the windows of the call's session. False if the session was not found. */
 export function widenWindow(call: unknown, windowBytes: number): boolean {
   const session = sessionOf(call);
   if (session === undefined) return false;
@@ -19,7 +18,7 @@ export function widenWindow(call: unknown, windowBytes: number): boolean {
 
 function sessionOf(call: unknown): Http2Session | undefined {
   let at: unknown = call;
-  // The call holds an intercepting call, which (after any interceptors) holds the stream, which knows its session.
+  // The call holds an intercepting call, which holds the stream, which holds the session.
   for (const name of ['call', 'stream', 'session']) at = fieldOf(at, name);
   return isSession(at) ? at : undefined;
 }

@@ -1,4 +1,6 @@
-/** grpc-js, loaded at its first use: a cloud on one machine never uses it, and it costs time at every start and several MB. */
+/**
+ * Loads grpc-js on demand. It costs startup time and several MB, and one machine never needs it.
+ */
 import { createRequire } from 'node:module';
 import type * as Grpc from '@grpc/grpc-js';
 

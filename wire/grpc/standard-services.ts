@@ -1,6 +1,4 @@
-/**
- * gRPC health checks and server reflection. Their libraries parse `.proto` files and take several MB, so each is loaded by the first call that needs it.
- */
+/** gRPC health checks and reflection. Their libraries take several MB, so each loads on demand. */
 
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -21,7 +19,7 @@ interface Method {
 const load = createRequire(import.meta.url);
 const checkedServices = ['', 'pileus.storage.v1.Device'];
 
-/** Returns how to report that the server is shutting down. */
+/** Returns a function that reports the server as shutting down. */
 export function addStandardServices(server: Grpc.Server): () => void {
   let status: Health.ServingStatus = 'SERVING';
   let health: Health.HealthImplementation | undefined;

@@ -1,6 +1,6 @@
 /**
- * Declares operator calls: the schema of each call's arguments and the type of its result. A module
- * has a table of its own calls, and `server/` joins the tables.
+ * Declares operator calls: each call's argument schema and result type. Every module has its own
+ * table, and `server/` joins them.
  */
 import { type Static, type TObject, type TProperties, Type } from 'typebox';
 import type { Progress } from './protocol.ts';

@@ -1,6 +1,7 @@
 /**
- * How the command line talks to a running cloud: one HTTP POST a call on `run/control.sock` (owner only), answered
- * with lines of JSON: any number of `{progress}`, then one `{result}` or one `{failure}`.
+ * The protocol between the command line and a running cloud: one HTTP POST per call on
+ * `run/control.sock` (owner only). The response is JSON lines: any number of `{progress}`, then one
+ * `{result}` or `{failure}`.
  */
 import type { Facts, FailureKind } from '#common';
 

@@ -1,4 +1,4 @@
-/** The result of a remote call. Only the caller knows whether the function is async, returns an async iterable, or is a listener. */
+/** The result of a remote call, which the caller may await, iterate or ignore. */
 
 type CallResult = Promise<unknown> & AsyncIterable<unknown>;
 

@@ -20,7 +20,7 @@ async function linkTo<Root>(
   return { server, client, remote: await client.root<Root>() };
 }
 
-test('messages are read whole however the stream is cut', () => {
+test('messages are reassembled however the stream is split', () => {
   const messages = [{ a: 1 }, Buffer.alloc(70_000, 7), undefined, 'text'];
   const bytes = Buffer.concat(messages.flatMap(frameOf));
   for (const size of [1, 3, 4, 5, 4_096, bytes.length]) {
@@ -40,7 +40,7 @@ test('plain data is copied, whatever its keys', async () => {
   await expect(remote.echo({ at: new URL('http://a') })).rejects.toThrow('class=URL at=0.at');
 });
 
-test('a failure keeps its kind, code, facts and cause, and comes back as itself', async () => {
+test('a failure keeps its kind, code, details and cause, and returns as the same object', async () => {
   const cause = Object.assign(new Error('no space'), { code: 'ENOSPC' });
   const failure = new Failure('busy', 'full', 'It is full', { facts: { id: 3 }, cause });
   const { remote } = await linkTo({
@@ -81,7 +81,7 @@ test('an iterable is pulled item by item, and closed when its reader leaves', as
   expect(events).toEqual(['made 0', 'made 1', 'closed']);
 });
 
-test('a signal is followed, with its reason', async () => {
+test('an abort is propagated with its reason', async () => {
   const wait = (signal: AbortSignal) =>
     new Promise((resolve) => {
       if (signal.aborted) resolve(signal.reason);
@@ -116,7 +116,7 @@ test('when the other process ends, calls fail, signals abort and iterators close
   await closed.promise;
 });
 
-test('references are released when their stand-ins are garbage', async () => {
+test('references are released when their proxies are garbage-collected', async () => {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
   const { remote, server, client } = await linkTo({
@@ -129,7 +129,7 @@ test('references are released when their stand-ins are garbage', async () => {
     collect();
     return server.lentCount + client.lentCount;
   };
-  // `get` itself stays, and the engine may hold the last of the loop.
+  // `get` itself remains, and V8 may retain the loop's last value.
   await until(async () => expect(await lent()).toBeLessThan(4));
   expect(await (await remote.get(signal)).read()).toBe(1);
 });

@@ -1,6 +1,6 @@
 /**
- * Calls between two processes, over one stream (docs/formats/member-calls.md).
- * Plain data is copied; these are passed by reference:
+ * Calls between two processes, over one stream (docs/formats/member-calls.md). Plain data is
+ * copied; these are passed by reference:
  *
  * | Passed | Arrives as |
  * |---|---|
@@ -9,8 +9,9 @@
  * | an `AbortSignal` | one that follows it |
  * | an error | a copy |
  *
- * What is passed back to its own process arrives as the original. A reference is released when its proxy is collected as garbage.
- * When the stream ends, calls fail `unreachable`, signals abort and open iterators are closed.
+ * What is passed back to its own process arrives as the original. A reference is released when its
+ * proxy is collected as garbage. When the stream ends, calls fail `unreachable`, signals abort and
+ * open iterators are closed.
  */
 import type { Duplex } from 'node:stream';
 import { Failure } from '#common/failure';
@@ -32,20 +33,20 @@ type Message = { readonly id: number } & (
   | { readonly type: 'release' }
 );
 
-/** What the other process holds a reference to. */
+/** A value to which the other process holds a reference. */
 interface Lent {
   readonly value: object;
   iterator?: AsyncIterator<unknown> | undefined;
-  /** Undoes what lending it began. */
+  /** Removes any listener that lending added. */
   readonly release?: () => void;
 }
 
 export interface LinkOptions {
-  /** For failures: what runs at the other end, such as `control plane`. */
+  /** The peer's name in failures, such as `control plane`. */
   readonly peer: string;
-  /** What the other end gets from `root()`. */
+  /** Returns the value that the peer gets from `root()`. */
   readonly root: () => Promise<unknown>;
-  /** Hears failures that no caller waits for. */
+  /** Receives the failures that no caller awaits. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -58,10 +59,12 @@ export class Link {
   private readonly stream: Duplex;
   private readonly options: LinkOptions;
   private readonly lent = new Map<number, Lent>();
-  private readonly standIns = new WeakMap<object, number>();
+  private readonly proxies = new WeakMap<object, number>();
   private readonly signals = new Map<number, WeakRef<AbortSignal>>();
   private readonly controllers = new WeakMap<AbortSignal, AbortController>();
-  /** The arguments of calls being answered: a signal must not be collected while a call only listens to it. */
+  /**
+   * Retains the arguments of running calls, so that a signal with only listeners is not collected.
+   */
   private readonly answering = new Set<unknown[]>();
   private readonly calls = new Map<number, PromiseWithResolvers<unknown>>();
   private readonly garbage = new FinalizationRegistry<number>((id) => this.release(id));
@@ -83,10 +86,10 @@ export class Link {
   }
 
   root<Root>(): Promise<Root> {
-    return this.ask('apply', rootId, []) as Promise<Root>;
+    return this.call('apply', rootId, []) as Promise<Root>;
   }
 
-  /** How many references the other end holds. */
+  /** The number of references that the peer holds. */
   get lentCount(): number {
     return this.lent.size - 1;
   }
@@ -95,10 +98,10 @@ export class Link {
     this.stream.destroy();
   }
 
-  private ask(type: Action, target: number, values: readonly unknown[]): Promise<unknown> {
+  private call(type: Action, target: number, values: readonly unknown[]): Promise<unknown> {
     const call = Promise.withResolvers<unknown>();
     try {
-      if (!this.isOpen) throw this.gone();
+      if (!this.isOpen) throw this.endedFailure();
       const id = ++this.lastId;
       this.send({ type, id, target, body: this.pack(values) });
       this.calls.set(id, call);
@@ -119,10 +122,10 @@ export class Link {
   private take(message: Message): void {
     const { id } = message;
     if (message.type === 'release') {
-      this.forget(id);
+      this.revoke(id);
       return;
     }
-    // At once: a release of what it refers to may be the next message.
+    // Unpack synchronously: the next message may release a reference in this one.
     const body = unpack(message.body, (reference) => this.resolve(reference));
     if ('target' in message) void this.answer(message, body as unknown[]);
     else if (message.type === 'abort') this.abort(id, body);
@@ -149,8 +152,8 @@ export class Link {
   }
 
   private lentAs(id: number): Lent {
-    const found = this.lent.get(id);
-    if (found !== undefined) return found;
+    const lent = this.lent.get(id);
+    if (lent !== undefined) return lent;
     throw new Failure(
       'bug',
       'released-reference',
@@ -163,7 +166,7 @@ export class Link {
   }
 
   private refer(value: object): Reference | undefined {
-    const theirs = this.standIns.get(value);
+    const theirs = this.proxies.get(value);
     if (theirs !== undefined) return { kind: 'yours', id: theirs };
     if (typeof value === 'function') return { kind: 'function', id: this.lend({ value }) };
     if (Symbol.asyncIterator in value) return { kind: 'iterable', id: this.lend({ value }) };
@@ -171,9 +174,9 @@ export class Link {
       return { kind: 'error', id: this.lend({ value }), error: describeError(value) };
     if (!(value instanceof AbortSignal)) return undefined;
     if (value.aborted) return { kind: 'aborted', reason: this.pack(value.reason) };
-    const tell = () => this.send({ type: 'abort', id, body: this.pack(value.reason) });
-    const id = this.lend({ value, release: () => value.removeEventListener('abort', tell) });
-    value.addEventListener('abort', tell, { once: true });
+    const notify = () => this.send({ type: 'abort', id, body: this.pack(value.reason) });
+    const id = this.lend({ value, release: () => value.removeEventListener('abort', notify) });
+    value.addEventListener('abort', notify, { once: true });
     return { kind: 'signal', id };
   }
 
@@ -187,19 +190,19 @@ export class Link {
       return AbortSignal.abort(unpack(reference.reason, (inner) => this.resolve(inner)));
     const { id } = reference;
     if (reference.kind === 'yours') return this.lentAs(id).value;
-    const standIn = this.standInFor(reference);
-    this.standIns.set(standIn, id);
-    this.garbage.register(standIn, id);
-    return standIn;
+    const proxy = this.proxyFor(reference);
+    this.proxies.set(proxy, id);
+    this.garbage.register(proxy, id);
+    return proxy;
   }
 
-  private standInFor(reference: Exclude<Reference, { kind: 'aborted' }>): object {
+  private proxyFor(reference: Exclude<Reference, { kind: 'aborted' }>): object {
     const { id } = reference;
     if (reference.kind === 'error') return reviveError(reference.error);
     if (reference.kind === 'signal') return this.signalFor(id);
     if (reference.kind === 'iterable') return this.iterableFor(id);
     return (...values: unknown[]) =>
-      callResult(this.ask('apply', id, values), (error) => {
+      callResult(this.call('apply', id, values), (error) => {
         // The end of the other process is reported once, through `ended`.
         if (this.isOpen) this.options.onError(error);
       });
@@ -207,9 +210,9 @@ export class Link {
 
   private iterableFor(id: number): AsyncIterableIterator<unknown> {
     const iterator: AsyncIterableIterator<unknown> = {
-      next: () => this.ask('next', id, []) as Promise<IteratorResult<unknown>>,
+      next: () => this.call('next', id, []) as Promise<IteratorResult<unknown>>,
       return: async () => {
-        if (this.isOpen) await this.ask('return', id, []);
+        if (this.isOpen) await this.call('return', id, []);
         return done;
       },
       [Symbol.asyncIterator]: () => iterator,
@@ -234,7 +237,7 @@ export class Link {
     this.send({ type: 'release', id });
   }
 
-  private forget(id: number): void {
+  private revoke(id: number): void {
     const lent = this.lent.get(id);
     this.lent.delete(id);
     lent?.release?.();
@@ -243,14 +246,14 @@ export class Link {
 
   private end(): void {
     this.isOpen = false;
-    for (const call of this.calls.values()) call.reject(this.gone());
+    for (const call of this.calls.values()) call.reject(this.endedFailure());
     this.calls.clear();
-    for (const id of this.signals.keys()) this.abort(id, this.gone());
+    for (const id of this.signals.keys()) this.abort(id, this.endedFailure());
     this.signals.clear();
-    for (const id of this.lent.keys()) this.forget(id);
+    for (const id of this.lent.keys()) this.revoke(id);
   }
 
-  private gone(): Failure {
+  private endedFailure(): Failure {
     const { peer } = this.options;
     return new Failure(
       'unreachable',

@@ -1,15 +1,15 @@
-/** Takes out of a value what cannot be copied to another process, and puts proxies back in its place. */
+/** Replaces the parts of a value that cannot be serialized by references, and restores them. */
 import { Failure } from '#common/failure';
 
 type Path = readonly (string | number)[];
 
 export interface Packed<Reference> {
   readonly value: unknown;
-  /** Kept beside the value, so that no user's data can pass for one. */
+  /** Kept outside the value, so that user data can never be mistaken for a reference. */
   readonly references: readonly (readonly [Path, Reference])[];
 }
 
-/** `refer` returns undefined for what is to be copied. Maps and sets hold plain data only. */
+/** `refer` returns undefined for a part that is copied. Maps and sets hold plain data only. */
 export function pack<Reference>(
   value: unknown,
   refer: (part: object) => Reference | undefined,

@@ -1,10 +1,10 @@
-/** The blobs that one client is writing: each a chain of steps in the order in which its frames came. */
+/** The blobs that one client is streaming. Each runs its steps in the order of their frames. */
 import { Failure, giveBack } from '#common';
 import type { BlobOpening } from '../codec/messages.ts';
 import type { BlobWriter, DeviceService } from '../device-service.ts';
 
 interface OpenWriter {
-  /** Rejects if the blob could not be opened; the open request reports the error. */
+  /** Rejects if the blob could not be opened. The open request reports the error. */
   readonly opened: Promise<BlobWriter>;
   /** The last step. */
   tail: Promise<BlobWriter>;
@@ -23,7 +23,7 @@ export class OpenWriters {
     return this.writers.size;
   }
 
-  /** No others from here on. */
+  /** Rejects new blobs from now on. */
   leave(): void {
     this.isLeaving = true;
   }
@@ -75,7 +75,7 @@ export class OpenWriters {
     }
   }
 
-  /** A writer that is gone already has nothing to abort. */
+  /** Succeeds if the writer has already ended. */
   async abort(id: number): Promise<void> {
     const entry = this.writers.get(id);
     this.writers.delete(id);
@@ -95,7 +95,7 @@ export class OpenWriters {
     throw new Failure('invalid', 'no-such-writer', message);
   }
 
-  /** After a step that failed, so do all that follow. */
+  /** After a failed step, all later steps fail too. */
   private async step(entry: OpenWriter, run: (writer: BlobWriter) => Promise<void>): Promise<void> {
     const next = entry.tail.then(async (writer) => {
       await run(writer);

@@ -1,4 +1,4 @@
-/** From a request's frame to the device's method and the reply's frame. */
+/** Decodes a request frame, calls the device, and encodes the reply. */
 import { Failure, giveBack, isFailure } from '#common';
 import { badMessage, type Decoder } from '../codec/decoder.ts';
 import type { Encoder } from '../codec/encoder.ts';
@@ -29,7 +29,7 @@ import type { OpenWriters } from './open-writers.ts';
 
 type Write = (to: Encoder) => void;
 
-/** Writes the reply's frame, possibly with a row's body that is lent, or is a blob's data, which goes out in parts. */
+/** A frame, a frame with a lent row body, or blob data that is sent in parts. */
 export type Reply =
   | Write
   | { readonly write: Write; readonly body: Buffer }
@@ -41,7 +41,7 @@ export interface Asked {
   readonly writers: OpenWriters;
 }
 
-/** Reads the request at once (throws when it is garbled), and answers when the device has. */
+/** Throws synchronously if the request is malformed. Resolves when the device has replied. */
 export function answer({ frame, device, writers }: Asked): Promise<Reply> {
   const handle = handlers[frame.kind];
   if (handle === undefined) throw badMessage('an unknown request');
@@ -60,7 +60,7 @@ type Handler = (request: Request) => Promise<Reply>;
 
 const done: Reply = (to) => writeEmpty(to, frameKind.done);
 
-// Each reads its content before it waits for anything, so that garbage ends the stream and not just the request.
+// Each decodes before any await, so that a malformed request ends the whole connection.
 const handlers: Readonly<Record<number, Handler>> = {
   [frameKind.readRow]: ({ device, content }) => {
     const { key, body } = readReadRow(content);
@@ -141,7 +141,7 @@ function rowReply(kind: number, row: Row | undefined): Reply {
   return row?.body === undefined ? write : { write, body: row.body };
 }
 
-/** Returns a lent payload to its pool when the device has answered. A device that could not be reached may still be reading it. */
+/** Returns a lent payload to its pool after the reply. An unreachable device may still read it. */
 function stored<T>(
   payload: Buffer,
   storing: Promise<T>,
@@ -159,13 +159,13 @@ function stored<T>(
   );
 }
 
-/** A failure of finding the writer is the request's, not the stream's. */
+/** An unknown writer fails only the request, not the connection. */
 async function chained(run: () => Promise<void>): Promise<Reply> {
   await run();
   return done;
 }
 
-// A page of rows with large metas would not fit a message: it is cut, and the caller asks on from there.
+// Rows with large metadata could exceed a message, so the page is truncated and sets `more`.
 const pageBytesMax = 4 * 1024 * 1024;
 
 function fitting(page: ScanPage): ScanPage {

@@ -1,4 +1,4 @@
-/** Serves devices to other nodes: a session per connection, over frames on a socket or over gRPC. */
+/** Serves devices to other nodes, with one session per framed connection or gRPC stream. */
 import { type Address, type Clock, type Logger, pollUntil, type Random } from '#common';
 import type { DeviceService } from '../device-service.ts';
 import type { Link } from '../link.ts';
@@ -8,13 +8,13 @@ import { type Tls, tlsMaterial } from '../tls.ts';
 import { type RingEpochs, Session } from './session.ts';
 
 export interface ServeParts {
-  /** By the ring's device numbers. */
+  /** By device ID. */
   readonly devices: ReadonlyMap<number, DeviceService>;
-  /** Port 0 takes a free one. */
+  /** Port 0 selects a free port. */
   readonly address: Address;
   readonly tls: Tls;
   readonly cluster: string;
-  /** Left out: every client's ring will do. */
+  /** By default every client's ring is accepted. */
   readonly ringEpochs?: RingEpochs;
   readonly settings: WireSettings;
   readonly clock: Clock;
@@ -23,11 +23,11 @@ export interface ServeParts {
 }
 
 export interface DeviceServer {
-  /** Where it listens. */
+  /** The bound address. */
   readonly address: Address;
-  /** The oldest ring that clients may go by has changed: those who go by an older one are sent away. */
+  /** Disconnects the clients whose ring is older than `RingEpochs.least`. */
   endStale(): void;
-  /** Lets requests in flight and blobs under way end for a moment, then ends every connection. The devices stay open. */
+  /** Briefly waits for requests and blobs in flight, then disconnects. The devices stay open. */
   close(): Promise<void>;
 }
 
@@ -51,7 +51,7 @@ export async function serveDevices(parts: ServeParts): Promise<DeviceServer> {
 const anyRing: RingEpochs = Object.freeze({ current: 0, least: 0 });
 
 const closeWaitMs = 2000;
-/** A blob that was begun while another machine was away may have too few copies without this one. */
+/** A blob that was started while another machine was down may need this one for its quorum. */
 const blobsWaitMs = 10_000;
 const closeStepMs = 10;
 

@@ -1,9 +1,7 @@
 /**
- * One client's stream on the serving side. Frames are taken up in order; replies leave when they are ready, all of one turn in
- * one message. When too much is in flight or the client does not read its replies, the stream is not read any further,
- * and HTTP/2 holds the client back.
- *
- * What cannot be understood ends this stream with a status that says why, and nothing else.
+ * The server side of one connection. Requests start in order, and replies are batched as they
+ * become ready. Reading pauses while too much is in flight, or the client does not read its
+ * replies. A malformed message ends only this connection, with a reason.
  */
 import {
   assert,
@@ -28,7 +26,7 @@ import type { WireSettings } from '../settings.ts';
 import { OpenWriters } from './open-writers.ts';
 import { answer, type Reply } from './requests.ts';
 
-/** The ring that this node knows, and the oldest that its clients may go by. Zero where nobody tells. */
+/** This node's ring epoch, and the oldest that clients may use. Zero if unknown. */
 export interface RingEpochs {
   readonly current: number;
   readonly least: number;
@@ -53,7 +51,7 @@ export class Session {
   private readonly outbox: Outbox;
   private readonly writers: OpenWriters;
   private readonly cancelled = new Set<number>();
-  /** What is being worked on, and the bytes that each request came with. */
+  /** The requests in progress, with their sizes. */
   private readonly ids = new Map<number, number>();
   private heldBytes = 0;
   private readonly handshake: Timer;
@@ -95,17 +93,17 @@ export class Session {
     return this.ids.size;
   }
 
-  /** Blobs that are being written. */
+  /** The number of blobs that are being streamed. */
   get writing(): number {
     return this.writers.size;
   }
 
-  /** Takes no new blobs; those that are being written may go on. */
+  /** Rejects new blobs. Those in progress may finish. */
   leave(): void {
     this.writers.leave();
   }
 
-  /** Ends the stream of one that goes by a ring older than may be. */
+  /** Disconnects the client if its ring is stale. */
   endStale(): void {
     if (this.greeted && this.isStale) this.refuse(this.staleness());
   }
@@ -120,7 +118,6 @@ export class Session {
     return new Failure('denied', 'stale-ring', message, { facts });
   }
 
-  /** Ends the stream from this side. */
   end(): void {
     if (this.ended) return;
     this.finish();
@@ -144,7 +141,7 @@ export class Session {
       return;
     }
     if (frame.id === 0 && frame.kind === frameKind.hello) {
-      // Goes by another ring from here on.
+      // A repeated handshake reports a new ring epoch.
       this.ringEpoch = readGreeting(frame.kind, frame.content).ringEpoch;
       return;
     }
@@ -249,7 +246,10 @@ export class Session {
     } while (at < data.length);
   }
 
-  /** Ends the loan of `payload` once it is copied or sent. A large one has a message to itself, whose memory the receiver can reuse. */
+  /**
+   * Returns `payload` to its pool once it is copied or sent. A large one gets its own message,
+   * whose memory the receiver can reuse.
+   */
   private sendWith(id: number, write: (to: Encoder) => void, payload: Buffer): void {
     if (payload.length >= payloadBytesMin) {
       this.outbox.sendAlone(id, 0, write, () => giveBack(payload));
@@ -259,7 +259,7 @@ export class Session {
     giveBack(payload);
   }
 
-  /** Reads on, or stops reading, as the amount in flight allows. */
+  /** Pauses or resumes reading, for backpressure. */
   private pace(): void {
     if (this.ended) return;
     const { inFlightMax, pendingBytesMax } = this.parts.settings;

@@ -1,4 +1,4 @@
-/** The calling end of a socket link: a unix socket, or TCP with mutual TLS. */
+/** Opens the client side of a framed connection: a Unix socket, or TCP with mutual TLS. */
 import * as nodeNet from 'node:net';
 import * as nodeTls from 'node:tls';
 import { type Address, type Clock, type Random, renderAddress } from '#common';
@@ -31,7 +31,7 @@ export function dialSocket(target: SocketTarget): Link {
     link.attach(nodeNet.connect({ ...endpoint, onread }));
     return link;
   }
-  // Node's types do not list `onread` for TLS; its documentation does.
+  // Node documents `onread` for TLS, but its types omit it.
   const options: nodeTls.ConnectionOptions & { onread: typeof onread } = {
     ...endpoint,
     ...material,

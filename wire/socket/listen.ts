@@ -1,4 +1,4 @@
-/** A node's listener. Over TLS one port serves both transports, and ALPN selects one for each connection. */
+/** A node's listener. Over TLS one port serves both transports, selected by ALPN. */
 import * as nodeNet from 'node:net';
 import * as nodeTls from 'node:tls';
 import {
@@ -30,9 +30,9 @@ export interface ListenParts {
 
 export interface Listener {
   readonly address: Address;
-  /** Tells health checks that the node is shutting down. */
+  /** Makes health checks report that the node is shutting down. */
   leave(): void;
-  /** Stops listening and cuts what is still connected. */
+  /** Stops listening and destroys the remaining connections. */
   close(): Promise<void>;
 }
 
@@ -96,11 +96,11 @@ function createServer(
     if (transport === 'grpc' || socket.alpnProtocol === alpnGrpc) return acceptGrpc(socket);
     const link = linkOf(parts, links, socket);
     link.attach(socket);
-    // Otherwise Node allocates a buffer for every TLS record, and V8 marks the whole heap after every 64 MiB of them.
+    // Otherwise Node allocates for every TLS record, which causes a full GC every 64 MiB.
     readInto(socket, { received: (bytes) => link.receive(bytes) });
   });
   let { cert } = material;
-  // Its owner renews `tls` in place.
+  // The caller renews the certificate in `tls` in place.
   server.prependListener('connection', () => {
     const now = tlsMaterial(parts.tls) ?? material;
     if (now.cert !== cert) server.setSecureContext(now);

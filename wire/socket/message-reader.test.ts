@@ -18,7 +18,7 @@ function framed(message: Buffer): Buffer {
   return Buffer.concat([length, message]);
 }
 
-/** Gives the bytes as a socket would: into what the reader offers, so many at a time. */
+/** Delivers the bytes as a socket does: into the reader's buffer, in reads of the given sizes. */
 function feed(reader: MessageReader, bytes: Buffer, steps: readonly number[]): void {
   for (let at = 0, turn = 0; at < bytes.length; turn++) {
     const target = reader.room();
@@ -39,7 +39,7 @@ const steps = fc.array(
 );
 
 describe('messages from a socket', () => {
-  it('are the same however the bytes are cut', () => {
+  it('are the same however the bytes are split', () => {
     fc.assert(
       fc.property(
         fc.array(sizes, { maxLength: 6 }),
@@ -57,7 +57,7 @@ describe('messages from a socket', () => {
               reader.push(stream.subarray(at, end));
               at = end;
             }
-          // A length of 0 is a sign of life, not a message.
+          // A length of 0 is a keepalive, not a message.
           expect(seen.map(({ length }) => length)).toEqual(lengths.filter((length) => length > 0));
           const expected = Buffer.concat(sent);
           expect(Buffer.concat(seen).equals(expected)).toBe(true);
@@ -67,14 +67,14 @@ describe('messages from a socket', () => {
     );
   });
 
-  it('larger than may be are refused before memory is taken', () => {
+  it('above the size limit are rejected before memory is allocated', () => {
     for (const head of ['ffffffff', '00030d41']) {
       const refused = () => readerInto([]).push(Buffer.from(head, 'hex'));
       expect(refused).toThrow('exceeds the size limit');
     }
   });
 
-  it('that are cut short stay unseen, and nothing is taken after a stop', () => {
+  it('that are truncated are not delivered, and none is after a stop', () => {
     const seen: Buffer[] = [];
     const reader = readerInto(seen);
     reader.push(Buffer.from('0000000501020304', 'hex'));
@@ -84,7 +84,7 @@ describe('messages from a socket', () => {
     expect(seen).toEqual([]);
   });
 
-  it('never break anything but with a bad-message Failure, whatever the bytes', () => {
+  it('fail only as bad-message, for any input', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 }), (chunks) => {
         const reader = readerInto([]);
@@ -130,7 +130,7 @@ describe('payloads', () => {
   /** Tags, lengths, the id and the device. */
   const framingBytes = 25;
 
-  it('that end a request are received aligned, and no byte changes', () => {
+  it('at the end of a request are received unchanged into aligned memory', () => {
     fc.assert(
       fc.property(fc.array(shape, { minLength: 1, maxLength: 4 }), steps, (shapes, cuts) => {
         const sent = shapes.map(messageOf);
@@ -155,7 +155,7 @@ describe('payloads', () => {
     );
   });
 
-  it('behind a damaged head lose no byte either', () => {
+  it('after a damaged header lose no byte', () => {
     const whole = messageOf({
       kind: frameKind.putBlob,
       leadBytes: 4,

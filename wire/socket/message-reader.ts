@@ -1,10 +1,10 @@
 /**
- * Cuts what comes from a socket into messages: 4 bytes of length, big-endian, then so many bytes. A length of 0 says only
- * that the other end is alive. Bytes of a large message are received where they will stay; small ones are copied
- * out of a buffer that is used again and again.
+ * Splits a socket's bytes into messages, each with a 4-byte big-endian length. Length 0 is a
+ * keepalive. Large messages are received into their final buffer, and small ones are copied from a
+ * reused one.
  *
- * The payload of a request goes into aligned memory of its own, from which a device can write it without a copy. To find it, the
- * first bytes of a large message are collected before its memory is chosen.
+ * A request's payload goes into aligned memory, from which a device writes it without a copy. To
+ * locate it, the prefix of a large message is buffered before its memory is chosen.
  */
 import { alignedPool, giveBack, type LentBuffers } from '#common';
 import { badMessage } from '../codec/decoder.ts';
@@ -12,16 +12,16 @@ import { findPayload, payloadBytesMin } from '../codec/payload.ts';
 
 export const lengthBytes = 4;
 const receiveBytes = 64 * 1024;
-/** Below this, a message gets a slice of Node's pool. */
+/** Smaller messages get a slice of Node's buffer pool. */
 const ownMemoryMin = 4096;
-/** Less than this is not worth a read of its own. */
+/** A smaller remainder is not worth a separate read. */
 const directBytesMin = 16 * 1024;
-/** Holds a key and the metadata of nearly every row. */
+/** Large enough for the key and metadata of nearly every row. */
 const prefixBytes = 2048;
 
 export interface MessageReaderParts {
   readonly bytesMax: number;
-  /** Memory of large messages. */
+  /** The pool for large messages. */
   readonly buffers: LentBuffers;
   readonly take: (message: Buffer, payload?: Buffer) => void;
 }
@@ -33,7 +33,7 @@ export class MessageReader {
   private headFilled = 0;
   private readonly prefix = Buffer.alloc(prefixBytes);
   private messageBytes = 0;
-  /** What is being filled: the prefix, a whole message, or a payload. */
+  /** The buffer being filled: the prefix, a whole message, or a payload. */
   private message: Buffer | undefined;
   private beforePayload: Buffer | undefined;
   private filled = 0;
@@ -43,7 +43,7 @@ export class MessageReader {
     this.parts = parts;
   }
 
-  /** Where the next bytes should be put. */
+  /** The buffer for the next read. */
   room(): Buffer {
     const { message, filled } = this;
     if (message === undefined || this.stopped || message.length - filled < directBytesMin)
@@ -51,13 +51,13 @@ export class MessageReader {
     return message.subarray(filled);
   }
 
-  /** So many bytes were put at the beginning of `room`, which is what `room()` gave. */
+  /** Call after `count` bytes were read into `target`, the buffer that the reader offered. */
   arrived(target: Buffer, count: number): void {
     if (target.buffer === this.received.buffer) this.push(this.received.subarray(0, count));
     else this.grow(count);
   }
 
-  /** Takes bytes that are elsewhere; they are copied. Throws a bad-message Failure, and then it is of no more use. */
+  /** Copies bytes from another buffer. After a bad-message failure the reader is unusable. */
   push(bytes: Buffer): void {
     for (let at = 0; at < bytes.length && !this.stopped; ) {
       if (this.message === undefined) {
@@ -70,12 +70,12 @@ export class MessageReader {
     }
   }
 
-  /** Takes no more, not even what was pushed already. */
+  /** Delivers no more messages, not even from bytes that were already pushed. */
   stop(): void {
     this.stopped = true;
   }
 
-  /** For when the socket is closed, and so cannot write into `room` any more. */
+  /** Call only once the socket is closed, and can no longer write into the buffer. */
   close(): void {
     this.stop();
     if (this.message !== undefined) giveBack(this.message);

@@ -23,15 +23,15 @@ function endOf(side: 'client' | 'server', secret = Buffer.from(golden.secret, 'h
 
 const sentBy = ({ sent }: End) => sent.map((bytes) => bytes.toString('hex'));
 
-describe('the greeting of a socket', () => {
-  it('has the bytes it always had, and keeps what follows', () => {
+describe('the socket handshake', () => {
+  it('matches its golden bytes, and keeps the data that follows', () => {
     const server = endOf('server');
     const client = endOf('client');
     expect(sentBy(server)).toEqual([golden.serverHello]);
     expect(client.proof.push(Buffer.from(golden.serverHello, 'hex'))).toBeUndefined();
     expect(sentBy(client)).toEqual([golden.clientHello]);
     const hello = Buffer.from(golden.clientHello, 'hex');
-    // One byte at a time, and the first bytes of a message at the end.
+    // One byte at a time, followed by the start of a message.
     for (const byte of hello.subarray(0, -1))
       expect(server.proof.push(Buffer.of(byte))).toBeUndefined();
     const rest = server.proof.push(Buffer.concat([hello.subarray(-1), Buffer.from('next')]));
@@ -40,7 +40,7 @@ describe('the greeting of a socket', () => {
     expect(client.proof.push(Buffer.from(golden.serverProof, 'hex'))?.length).toBe(0);
   });
 
-  it('fails for who does not know the secret, on either side', () => {
+  it('fails on either side without the secret', () => {
     const server = endOf('server');
     const stranger = endOf('client', Buffer.alloc(32, 9));
     stranger.proof.push(Buffer.from(golden.serverHello, 'hex'));
@@ -52,15 +52,15 @@ describe('the greeting of a socket', () => {
     expect(() => client.proof.push(seededRandom(1).bytes(32))).toThrow('the cluster secret');
   });
 
-  it('cannot be answered with what was heard before', () => {
+  it('cannot be replayed', () => {
     const server = endOf('server');
-    // An old hello was made for another nonce of the server's.
+    // The recorded hello was computed for another server nonce.
     const old = Buffer.from(golden.clientHello, 'hex');
     old[old.length - 1] = (old.at(-1) ?? 0) ^ 1;
     expect(() => server.proof.push(old)).toThrow('the cluster secret');
   });
 
-  it('names a strange protocol and another version', () => {
+  it('reports an unknown protocol and another version', () => {
     const http = Buffer.from('GET / HTTP/1.1\r\n'.repeat(10));
     expect(() => endOf('server').proof.push(http)).toThrow('does not speak');
     const newer = Buffer.from(golden.serverHello, 'hex');

@@ -1,11 +1,12 @@
 /**
- * How the two ends of a socket begin: which protocol they speak, and a proof that both know the same secret, so that who
- * happens upon a unix socket can neither use it nor stand in for it. Over TLS certificates prove more already, and
- * the secret is one that everybody knows.
+ * The socket handshake: a protocol version, and mutual proof of a shared secret, so that a process
+ * that finds the Unix socket can neither use nor impersonate it. Over TLS, certificates
+ * authenticate both ends and the secret is a public constant.
  *
- *   1. server → client   magic and version (8 bytes), its nonce (32)
- *   2. client → server   magic and version (8), its nonce (32), HMAC-SHA-256 (32) of "client", the server's nonce, its nonce
- *   3. server → client   HMAC-SHA-256 (32) of "server", the client's nonce, its nonce
+ * 1. Server: magic and version (8 bytes), nonce (32).
+ * 2. Client: magic and version, nonce, and the HMAC-SHA-256 of "client", the server's nonce and its
+ *    own.
+ * 3. Server: the HMAC-SHA-256 of "server", the client's nonce and its own.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { Failure } from '#common';
@@ -36,7 +37,7 @@ export class Proof {
     if (this.parts.side === 'server') this.parts.send(Buffer.concat([magic, this.parts.nonce]));
   }
 
-  /** Undefined while more is needed; then the bytes that follow the proof. Throws when the other end cannot prove itself. */
+  /** Returns the bytes after the handshake, or undefined until then. Throws on a wrong proof. */
   push(bytes: Buffer): Buffer | undefined {
     this.collected = Buffer.concat([this.collected, bytes]);
     if (this.parts.side === 'client' && this.peerNonce === undefined) this.answerServer();
@@ -86,7 +87,7 @@ export class Proof {
     throw new Failure('denied', 'bad-proof', message);
   }
 
-  /** What `prover` must show: it knows the secret, and has seen the other's nonce. */
+  /** The HMAC that shows that `prover` has the secret and has seen the other side's nonce. */
   private prove(prover: 'client' | 'server'): Buffer {
     const { side, nonce, secret } = this.parts;
     const peer = this.peerNonce ?? Buffer.alloc(0);

@@ -1,4 +1,4 @@
-/** What hostile, silent and departing ends do to a real unix socket. */
+/** Malformed, silent and disconnecting peers on a real Unix socket. */
 import { statSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
@@ -38,7 +38,7 @@ interface Heard {
   readonly proved: boolean;
 }
 
-/** Proves itself (unless `raw`), sends what it is given, and tells what it heard until the server ended the connection. */
+/** Authenticates unless `raw`, sends the bytes, and returns all that the server sent. */
 function stranger(path: string, sends: Buffer, raw = false, onProved = () => {}): Promise<Heard> {
   return new Promise((resolve) => {
     const socket: Socket = connect({ path });
@@ -73,7 +73,7 @@ function messageOf(...frames: readonly ((to: Encoder) => void)[]): Buffer {
 const hello = (protocol: number) => (to: Encoder) =>
   writeHello(to, { protocol, cluster: common.cluster, client: 'raw', devices: [], ringEpoch: 0 });
 
-/** Why the server ended the connection: the last message it sent. */
+/** The server's last message, which gives its reason for closing. */
 function reasonOf({ bytes }: Heard): string {
   let said = '';
   for (let at = 0; at < bytes.length; ) {
@@ -86,7 +86,7 @@ function reasonOf({ bytes }: Heard): string {
   return said;
 }
 
-describe('a framed socket tells why it ends', () => {
+describe('a framed socket reports why it closes', () => {
   const cases: readonly [string, Buffer, string][] = [
     ['a length of 4 GiB', Buffer.from('ffffffff00', 'hex'), 'exceeds the size limit'],
     ['garbage', Buffer.from('0000000affffffffffffffffffff', 'hex'), 'Malformed'],
@@ -110,16 +110,16 @@ describe('a framed socket tells why it ends', () => {
 });
 
 describe('a framed socket', () => {
-  it('ends at once for who cannot prove himself, and serves others', () =>
+  it('closes immediately on a failed handshake, and serves other clients', () =>
     within(nodePair(), async (pair) => {
       const noise = Buffer.alloc(5000, 'GET / HTTP/1.1\r\n');
       const heard = await stranger(pathOf(pair), noise, true);
-      // The server's own greeting and nothing after it.
+      // Only the server's own hello.
       expect(heard.bytes.length).toBe(40);
       expect((await pair.device.status()).state).toBe('ok');
     }));
 
-  it('ends for who proves himself and then says nothing, or half a message', () => {
+  it('closes if an authenticated peer sends nothing, or half a message', () => {
     const clock = new VirtualClock();
     return within(nodePair({ clock, settings: { handshakeMs: 100 } }), async (pair) => {
       await pair.device.status();
@@ -130,7 +130,7 @@ describe('a framed socket', () => {
     });
   });
 
-  it('lets a client with the wrong secret do nothing', () =>
+  it('rejects a client with the wrong secret', () =>
     within(
       nodePair({
         serverTls: { secret: Buffer.alloc(32, 1) },
@@ -143,7 +143,7 @@ describe('a framed socket', () => {
       },
     ));
 
-  it('uses memory again only after it was given back', () =>
+  it('reuses memory only after it was returned', () =>
     within(nodePair(), async ({ device }) => {
       const keyOf = (index: number) => ({ id: String(index).padStart(32, '0'), hash: index });
       const read = (index: number) => device.readBlob(keyOf(index), 0, 300_000);
@@ -159,7 +159,7 @@ describe('a framed socket', () => {
       expect(third.equals(Buffer.alloc(300_000, 3))).toBe(true);
     }));
 
-  it('is the first choice, and TCP the second without a rest', () =>
+  it('is tried first, with an immediate fallback to TCP', () =>
     within(nodePair({ address: { host: '127.0.0.1', port: 0 } }), async ({ server }) => {
       const settings = {
         ...defaultsOf(wireSettings),
@@ -176,19 +176,19 @@ describe('a framed socket', () => {
       await client.close();
     }));
 
-  it('is open to its user alone', () =>
+  it('is accessible only to its owner', () =>
     within(nodePair(), async (pair) => {
       expect(statSync(pathOf(pair)).mode & 0o777).toBe(0o600);
     }));
 
-  it('refuses one connection too many', () =>
+  it('rejects a connection beyond the limit', () =>
     within(nodePair({ settings: { connectionsMax: 1 } }), async (pair) => {
       await pair.device.status();
       const heard = await stranger(pathOf(pair), Buffer.alloc(0), true);
       expect(heard.bytes.length).toBe(0);
     }));
 
-  it('stays while both ends are well and idle', () => {
+  it('stays open while both ends are healthy and idle', () => {
     const clock = new VirtualClock();
     return within(nodePair({ clock, settings: { keepaliveMs: 100 } }), async (pair) => {
       await pair.device.status();
@@ -198,7 +198,7 @@ describe('a framed socket', () => {
     });
   });
 
-  it('holds a sender back while it works, and loses nothing', () =>
+  it('applies backpressure while it is busy, and loses nothing', () =>
     within(
       nodePair({
         settings: { pendingBytesMax: 1_048_576 },
@@ -218,7 +218,7 @@ describe('a framed socket', () => {
     ));
 });
 
-/** A server that greets and then says nothing more; `upTo` says how far it goes. */
+/** A server that falls silent after the step `upTo`. */
 async function silentServer(upTo: 'nothing' | 'welcome') {
   const sockets: Socket[] = [];
   const server = createServer((socket) => {
@@ -256,7 +256,7 @@ describe('a server that falls silent', () => {
   it.each([
     ['before its handshake', 'nothing', { handshakeMs: 100 }],
     ['after it', 'welcome', { keepaliveMs: 100 }],
-  ] as const)('%s is given up', async (_, upTo, quick) => {
+  ] as const)('%s is disconnected', async (_, upTo, quick) => {
     const server = await silentServer(upTo);
     const settings = { ...defaultsOf(wireSettings), ...quick };
     const { address } = server;

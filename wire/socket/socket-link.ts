@@ -1,6 +1,7 @@
 /**
- * The framed transport. Writes are queued until the handshake (`proof.ts`) completes; then length-prefixed messages flow both ways.
- * An empty message is sent as a keepalive after `keepaliveMs`, and twice that much silence closes the connection.
+ * The framed transport. Writes are queued until the handshake (`proof.ts`) completes. An empty
+ * message is sent as a keepalive after `keepaliveMs`, and twice that much silence closes the
+ * connection.
  */
 import type { Socket } from 'node:net';
 import { type Clock, Failure, LentBuffers, type Random, type Timer } from '#common';
@@ -28,9 +29,11 @@ interface Waiting {
 }
 
 const nonceBytes = 32;
-/** Intervals of silence after which the other end is given up. */
+/** The number of silent intervals after which the peer is disconnected. */
 const silenceMax = 2;
-/** Node.js encrypts a TLS socket's whole backlog into one buffer that it never shrinks, so further messages wait in the link. */
+/**
+ * Node encrypts a TLS socket's backlog into a buffer that never shrinks, so the rest queues here.
+ */
 const tlsBacklogBytesMax = 512 * 1024;
 const alive = Buffer.alloc(lengthBytes);
 const neverSent = new Failure(
@@ -41,7 +44,7 @@ const neverSent = new Failure(
 
 export class SocketLink implements Link {
   readonly headBytes = lengthBytes;
-  // Whole reads of a blob: its bytes are not copied here, and arrive in one buffer there.
+  // A whole blob read: it is sent without a copy, and arrives in one buffer.
   readonly partBytesMax = blobReadBytesMax;
   readonly peer: string;
   readonly buffers: LentBuffers;
@@ -73,11 +76,11 @@ export class SocketLink implements Link {
     this.proof = new Proof({ side: parts.side, secret: parts.secret, nonce, send });
   }
 
-  /** For a socket that reads into buffers of its receiver's. */
+  /** For a socket that reads directly into the reader's buffers. */
   readonly onread = {
     buffer: (): Buffer => this.reader.room(),
     callback: (count: number, target: Uint8Array): boolean => {
-      // Node hands back what `buffer` gave.
+      // Node passes back the result of `buffer`.
       this.guarded(() => this.arrived(target as Buffer, count));
       return !this.paused;
     },
@@ -96,7 +99,7 @@ export class SocketLink implements Link {
     this.beatLater();
   }
 
-  /** For a socket that reads elsewhere; the bytes are copied during the call. */
+  /** For a socket with its own read buffer. The bytes are copied during the call. */
   receive(bytes: Buffer): void {
     this.guarded(() => this.takeBytes(bytes));
   }
@@ -134,7 +137,7 @@ export class SocketLink implements Link {
     this.ending = true;
     this.reader.stop();
     this.endWriting();
-    // So that the other end's goodbye is noticed.
+    // Keep reading, to detect when the peer closes.
     this.resume();
   }
 
@@ -162,7 +165,7 @@ export class SocketLink implements Link {
     if (rest.length > 0) this.reader.push(rest);
   }
 
-  /** Whatever cannot be read ends this connection, and says why. */
+  /** Malformed input closes this connection, with a reason. */
   private guarded(work: () => void): void {
     try {
       work();
@@ -173,7 +176,7 @@ export class SocketLink implements Link {
     }
   }
 
-  /** Also true of a closed socket, where a write fails at once. */
+  /** Also true for a closed socket, where a write fails immediately. */
   private get canWrite(): boolean {
     const { proof, socket } = this;
     if (proof !== undefined) return false;

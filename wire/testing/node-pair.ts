@@ -1,4 +1,4 @@
-/** A memory device served over a real unix socket or loopback, and the way to it. */
+/** An in-memory device served over a real Unix socket or loopback, and a client for it. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ export const common = {
   cluster: 'test-cluster',
 };
 
-/** Limits that no pause of a loaded machine reaches. */
+/** Timeouts that no stall of a loaded machine reaches. */
 export const patientSettings = {
   handshakeMs: 600_000,
   keepaliveMs: 600_000,
@@ -40,7 +40,7 @@ export interface NodePairOptions {
   readonly clientTls?: Tls;
   readonly clientCluster?: string;
   readonly settings?: Partial<WireSettings>;
-  /** Where the client's differ. */
+  /** Overrides for the client. */
   readonly clientSettings?: Partial<WireSettings>;
   readonly log?: Logger;
   readonly service?: (device: MemoryDevice) => DeviceService;
@@ -50,7 +50,7 @@ export interface NodePair {
   readonly memory: MemoryDevice;
   readonly server: DeviceServer;
   readonly client: NodeClient;
-  /** Device 3 over the wire. */
+  /** The client of device 3. */
   readonly device: DeviceService;
   close(): Promise<void>;
 }

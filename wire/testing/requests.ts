@@ -1,4 +1,4 @@
-/** Requests for contracts of devices, in few words. */
+/** Request builders for the device contract tests. */
 import { expect } from 'vitest';
 import { Failure, type FailureKind } from '#common';
 import type { BlobKey, RowKey, RowWrite } from '../device-service.ts';

@@ -1,4 +1,4 @@
-/** One frame of every kind, for the golden bytes and for checking the codecs against the .proto file. */
+/** One frame of every kind, for the golden bytes and the checks against the .proto file. */
 
 import { Failure } from '#common';
 import type { Encoder } from '../codec/encoder.ts';
