@@ -30,7 +30,6 @@ export interface BlobOptions {
 /** `unknown`: a replica was unreachable and may still read the chunks, so do not reuse them. */
 export type Release = 'free' | 'unknown';
 
-/** Streams a blob of at most `blobBytesMax` to its replicas. */
 export interface ClusterBlobWriter {
   readonly id: string;
   /**
@@ -74,16 +73,10 @@ export interface FencedBlobs {
   exists(id: string, fence?: Fence): Promise<boolean>;
   /** One round trip. Records are numbered from 0, and the writer must stop after a failure. */
   append(journal: string, index: number, record: Buffer, fence: Fence): Promise<void>;
-  /**
-   * Returns the longest gapless prefix, which includes every acknowledged record. A second read may
-   * differ in an unacknowledged last record.
-   */
+  /** The gapless prefix, with every acknowledged record and possibly an unacknowledged one. */
   readJournal(journal: string, fence: Fence): Promise<Buffer[]>;
   /** The blob IDs of that prefix, for garbage collection. */
   journalBlobs(journal: string): Promise<string[]>;
-  /**
-   * Deletes all records. The writer passes `count`, since a listing would miss records that a slow
-   * replica has not committed yet.
-   */
+  /** The writer passes `count`, as a listing misses what a slow replica has yet to commit. */
   trim(journal: string, count?: number): Promise<void>;
 }

@@ -48,7 +48,6 @@ export interface DeviceHealth {
 
 export interface ClusterHealth {
   readonly devices: readonly DeviceHealth[];
-  /** Queued and running read repairs. */
   readonly repairsPending: number;
 }
 
@@ -67,9 +66,7 @@ export interface Cluster {
    * moves. Resolves when all operations that started under earlier rings have ended.
    */
   follow(ring: RingLike | Placement, devices: ReadonlyMap<number, DeviceService>): Promise<void>;
-  /**
-   * Stops background work. Calls in flight end by their deadlines. The caller closes the devices.
-   */
+  /** Stops background work. Calls in flight continue, and the devices stay open. */
   close(): Promise<void>;
 }
 

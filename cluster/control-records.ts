@@ -40,10 +40,7 @@ export class ControlRecords<S extends TSchema> {
     await this.tables.put(this.refOf(id), encode(value), { mode: 'strict' });
   }
 
-  /**
-   * Compare-and-set. `change` returns undefined to keep the record. It may use a full device's
-   * reserve, because deletions raise the generation too.
-   */
+  /** Undefined from `change` keeps the record. May use the reserve, as deletions need it. */
   async update(
     id: string,
     change: (present: Static<S> | undefined) => Static<S> | undefined,

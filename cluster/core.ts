@@ -1,6 +1,4 @@
-/**
- * Shared state of the cluster client: replicas, version clock, deadlines, settings and counters.
- */
+/** Shared state of the cluster client: replicas, clocks, deadlines, settings and counters. */
 
 import {
   backoffMs,

@@ -1,7 +1,4 @@
-/**
- * Counts operations in flight per ring epoch, so that a ring change can wait for them. An operation
- * may span two consecutive rings, but not three.
- */
+/** Counts operations per ring epoch, so that none spans more than two consecutive rings. */
 
 interface Epoch {
   underWay: number;

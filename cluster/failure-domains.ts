@@ -15,7 +15,6 @@ type DomainOf = (device: number) => unknown;
 
 export interface Dispersion {
   readonly domainOf: DomainOf;
-  /** How many of a write's targets may be in this domain. */
   limitOf(domain: unknown): number;
 }
 

@@ -60,7 +60,6 @@ export class Fences {
 interface Cover {
   /** How many devices of each set must store a fence. */
   readonly needed: readonly number[];
-  /** The sets each device belongs to. */
   readonly setsOf: ReadonlyMap<number, readonly number[]>;
 }
 

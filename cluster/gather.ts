@@ -1,6 +1,4 @@
-/**
- * Sends requests to replicas: to all until a quorum decides, or to as few as needed with hedging.
- */
+/** Sends requests to replicas: to all until a quorum decides, or to a few with hedging. */
 
 import { isFailure } from '#common';
 import { deviceSuspended, type Spare } from './handoff.ts';
@@ -25,13 +23,11 @@ export interface Gathering<T> {
   readonly send: (replica: Replica) => Promise<T>;
   /** Counts one reply in the quorum. An exception counts as the replica's failure. */
   readonly sort: (replica: Replica, reply: T) => void;
-  /** Returns a replacement for a failed device, if there is one. */
   readonly spare?: Spare | undefined;
   /** Called once, when `send` will not be called again. That may be long after the verdict. */
   readonly onLastSent?: (() => void) | undefined;
 }
 
-/** The replicas for a write, and the replacements for those that fail. */
 export interface Asked {
   readonly replicas: readonly Replica[];
   readonly spare?: Spare;
@@ -133,7 +129,6 @@ export interface HedgedRequest<T> {
   readonly kind: CallClass;
   /** In order of preference. */
   readonly candidates: readonly Replica[];
-  /** The number of replies that are needed. */
   readonly needed: number;
   /** `whole`: one replica, or its substitute, also returns the body. */
   readonly send: (replica: Replica, whole: boolean) => Promise<T>;
@@ -149,7 +144,6 @@ export interface HedgedOutcome<T> {
   readonly enough: boolean;
   readonly answers: readonly Answer<T>[];
   readonly failures: readonly ReplicaFailure[];
-  /** Candidates that received no request. */
   readonly unasked: readonly Replica[];
 }
 
@@ -185,7 +179,6 @@ export function readOrder(
   return last.length === 0 ? good : good.concat(last.sort(byProspect));
 }
 
-/** Nearest first, but devices that are down come last. */
 function byProspect(one: Replica, other: Replica): number {
   const fartherMs = one.distanceMs - other.distanceMs;
   return Number(one.isDown) - Number(other.isDown) || Math.trunc(fartherMs / nearMs);

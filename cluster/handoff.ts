@@ -94,7 +94,6 @@ export function searchedHandoffs(core: Core, hash: number): readonly Replica[] {
   return handoffs;
 }
 
-/** The failure of a suspended device that was skipped. */
 export function deviceSuspended(device: number): Failure {
   const facts = { device };
   const message = 'The device is suspended after repeated failures. Check `pileus status`';

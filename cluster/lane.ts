@@ -36,7 +36,6 @@ export class Lane {
     this.enqueue(0, () => this.open());
   }
 
-  /** All queued steps have succeeded. */
   get isCaughtUp(): boolean {
     return this.failure === undefined && this.steps.length === 0;
   }

@@ -15,9 +15,7 @@ import type { Deadline } from './timer-wheel.ts';
 /** The memory that a process's streams buffer for their slowest devices. */
 export interface StreamLag {
   readonly streamBytesMax: number;
-  /**
-   * Above this total, a stream continues only when all its devices have caught up or were dropped.
-   */
+  /** Above this total, a stream waits until all its devices have caught up or are dropped. */
   readonly totalBytesMax: number;
   totalBytes: number;
 }
@@ -29,7 +27,6 @@ const paceShareMin = 0.25;
 
 export class Lanes {
   readonly all: readonly Lane[];
-  /** Devices that were dropped for being slow. */
   readonly stragglers: Replica[] = [];
   private readonly core: Core;
   private readonly needed: number;
@@ -42,7 +39,6 @@ export class Lanes {
   private heldMs = 0;
   private accountedMs = 0;
 
-  /** `needed` is the quorum. */
   constructor(core: Core, lanes: readonly Omit<LaneParts, 'progress'>[], needed: number) {
     this.core = core;
     this.needed = needed;
@@ -50,7 +46,6 @@ export class Lanes {
     this.all = lanes.map((parts) => new Lane({ ...parts, progress }));
   }
 
-  /** The devices that have the blob on disk. */
   get holders(): Replica[] {
     return this.all.filter((lane) => lane.committed).map(({ replica }) => replica);
   }
@@ -122,9 +117,7 @@ export class Lanes {
     });
   }
 
-  /**
-   * With many streams every device is late in turn. Dropping them would under-replicate all blobs.
-   */
+  /** With many streams each device is late in turn. Dropping them would degrade all blobs. */
   private isOverloaded({ replica, lagBytes }: Lane): boolean {
     const isWithinLimit = lagBytes > 0 && lagBytes <= this.core.streamLag.streamBytesMax;
     return isWithinLimit && replica.isMakingProgress && this.keepsPace(replica);

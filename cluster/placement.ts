@@ -4,7 +4,6 @@ import type { FailureDomains } from './failure-domains.ts';
 export interface Placement {
   /** The device IDs of a hash's primaries. The hash's upper bits are the ring partition. */
   primariesOf(hash: number): readonly number[];
-  /** The device IDs of its handoffs, in order of preference. */
   handoffsOf(hash: number): Iterable<number>;
   /** Every distinct set of primaries that any writer may use, all of which a fence must cover. */
   replicaSets(): Iterable<readonly number[]>;

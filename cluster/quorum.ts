@@ -10,7 +10,6 @@ import type { Version } from '#wire';
 import { compareVersions } from '#wire';
 
 export interface Thresholds {
-  /** The number of acceptances for success. */
   readonly majority: number;
   /** The smallest number of replicas that intersects every majority. */
   readonly blocking: number;
@@ -28,7 +27,6 @@ const listed: readonly Thresholds[] = [
   { majority: 4, blocking: 4 },
 ];
 
-/** Majority is ⌊n/2⌋+1, and `blocking` is n − majority + 1. */
 export function thresholdsOf(replicas: number): Thresholds {
   const known = listed[replicas];
   if (known !== undefined) return known;
@@ -59,7 +57,6 @@ export class Quorum<T> {
   readonly thresholds: Thresholds;
   readonly answers: Answer<T>[] = [];
   readonly failures: ReplicaFailure[] = [];
-  /** The newest version that a rejection reported. */
   newestRefusal: Version | undefined;
   /** A replica rejected the request because of a row fence. */
   isFenced = false;
@@ -107,7 +104,6 @@ export class Quorum<T> {
     return this.total - this.answers.length - this.refusals - this.lost;
   }
 
-  /** A majority has accepted or rejected. */
   get hasHeardMajority(): boolean {
     const fenced = this.failures.filter(
       ({ error }) => error instanceof Failure && error.code === 'row-fenced',
@@ -115,7 +111,6 @@ export class Quorum<T> {
     return this.answers.length + this.refusals + fenced.length >= this.thresholds.majority;
   }
 
-  /** Every replica that has replied is full. */
   get isFull(): boolean {
     if (this.answers.length + this.refusals > 0 || this.failures.length === 0) return false;
     return this.failures.every(

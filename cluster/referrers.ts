@@ -1,7 +1,4 @@
-/**
- * Declares the blob references in rows, for garbage collection. Each module registers its tables,
- * and a row of an unknown table stops the collection.
- */
+/** Blob references in rows, for garbage collection, which stops at an unregistered table. */
 import { Failure } from '#common';
 
 export interface ReferringRow {

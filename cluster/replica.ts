@@ -94,7 +94,6 @@ export class Replica {
     return this.parts.service.contact !== undefined;
   }
 
-  /** Its node does not answer heartbeats. */
   get isSilent(): boolean {
     return this.parts.service.contact?.isResponsive === false;
   }
@@ -155,7 +154,6 @@ export class Replica {
     return this.refillingUntilMs > 0 && this.parts.clock.monotonicMs() < this.refillingUntilMs;
   }
 
-  /** Records that the device lost a hedge. */
   overtaken(): void {
     this.overtakenInRow += 1;
   }
@@ -255,7 +253,6 @@ export function afterGrace(replicas: Iterable<Replica>, expire: () => void): Dea
   return longest?.afterGrace(expire);
 }
 
-/** Converts a synchronous exception into a rejection. */
 function started<T>(
   run: (service: DeviceService) => Promise<T>,
   service: DeviceService,
@@ -267,7 +264,6 @@ function started<T>(
   }
 }
 
-/** Whether the failure is one that a healthy device can return. */
 export function isReply(error: unknown): boolean {
   return (
     isFailure(error) &&

@@ -54,7 +54,6 @@ export function ringPlacement(ring: RingLike): Placement {
   };
 }
 
-/** See `Placement.stayingOf`. */
 export function stayingPrimaries(
   { before, after }: RingLike,
   partition: number,

@@ -56,7 +56,6 @@ export interface StoredRow {
   readonly body?: Buffer;
 }
 
-/** A row, or the version of its tombstone. */
 export interface FoundRow {
   readonly row: StoredRow | undefined;
   /** Available until the tombstone is purged. */
@@ -103,9 +102,7 @@ export interface WriteOptions {
 }
 
 export interface UpdateOptions extends Pick<WriteOptions, 'resume'> {
-  /** Passes the current row to the change with its body. */
   readonly body?: boolean;
-  /** As in `WriteOptions`. */
   readonly frees?: boolean;
   /** Skips the initial read, for a caller that has just read the row and expects to change it. */
   readonly wasRead?: boolean;
@@ -169,7 +166,6 @@ export interface ListRequest {
   readonly skip?: (row: StoredRow) => boolean;
   /** The page may end early, with `stoppedAfter`, after this many deleted or skipped rows. */
   readonly skippedMax?: number;
-  /** Lists these partition keys instead of `partition`. */
   readonly spread?: Spread;
   readonly fence?: Fence | undefined;
 }
@@ -237,16 +233,12 @@ export interface Tables {
   list(request: ListRequest): Promise<ListPage>;
   /** Totals of one partition key. They are exact, except for a large key under write load. */
   totals(table: string, partition: string, fence?: Fence): Promise<PartitionTotals>;
-  /**
-   * Afterwards no operation below the fence's epoch reaches a majority for these partition keys.
-   */
+  /** Afterwards no operation of an older epoch reaches a majority for these partition keys. */
   raiseFence(
     fence: Fence,
     over: readonly Pick<RowRef, 'table' | 'partition'>[],
   ): Promise<RaisedFence>;
-  /**
-   * Moves a page of rows, once all processes are at the step `carry`. Safe to repeat concurrently.
-   */
+  /** Moves a page of rows, once all processes are at `carry`. Safe to repeat concurrently. */
   carry(request: CarryRequest): Promise<Carried>;
 }
 

@@ -38,7 +38,6 @@ class ListNode {
 
 export class Deadline extends ListNode {
   readonly expire: () => void;
-  /** The remaining full rotations of the wheel. */
   rounds: number;
 
   constructor(rounds: number, expire: () => void) {
@@ -64,7 +63,6 @@ export class TimerWheel {
     this.coarse = new Wheel(clock, coarseTickMs);
   }
 
-  /** Calls `expire` once, about `delayMs` from now, unless cancelled. */
   add(delayMs: number, expire: () => void): Deadline {
     return (delayMs < coarseDelayMsMin ? this.fine : this.coarse).add(delayMs, expire);
   }

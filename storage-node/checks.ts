@@ -129,7 +129,7 @@ export function checkBlobList({ after, until = 2 ** 32, limit }: BlobListRequest
     throw badRequest(`The blob listing limit must be 1 to ${blobListMax}`, { limit });
 }
 
-export function totalLength(chunks: readonly Buffer[]): number {
+export function totalLength(chunks: readonly Uint8Array[]): number {
   let total = 0;
   for (const chunk of chunks) total += chunk.length;
   return total;

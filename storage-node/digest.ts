@@ -23,7 +23,6 @@ export interface Counted {
   readonly version: Version;
 }
 
-/** Adds (`sign` 1) or subtracts (`sign` -1) one row or tombstone. */
 export function count(sums: Sums, sort: string, row: Counted, sign: 1 | -1): void {
   if (!row.deleted) {
     sums.rows += sign;

@@ -51,7 +51,6 @@ export function refilling(): Failure {
   return new Failure('busy', 'device-refilling', 'The device is being refilled. Retry later');
 }
 
-/** The failure that a write gets from a device in this state. */
 export function refusalOf(state: Exclude<DeviceState, 'ok'>): Failure {
   switch (state) {
     case 'full':

@@ -10,7 +10,6 @@ export function mix(hash: number, unit: number, c1: number, c2: number): number 
   return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe6546b64) | 0;
 }
 
-/** The finalizer. `length` counts the mixed units. */
 export function finishMix(mixed: number, length: number): number {
   let hash = mixed ^ length;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
@@ -18,7 +17,6 @@ export function finishMix(mixed: number, length: number): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/** Mixes in the UTF-16 units of a string. */
 export function mixText(hash: number, text: string): number {
   let mixed = hash;
   for (let at = 0; at < text.length; at++)

@@ -12,7 +12,6 @@ export interface RegisterState {
 
 export type AcceptDecision =
   | { readonly decision: 'write' }
-  /** The same version was accepted before. */
   | { readonly decision: 'repeated' }
   | { readonly decision: 'superseded'; readonly by: Version };
 

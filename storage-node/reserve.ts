@@ -1,10 +1,7 @@
 /** Which writes a full device still accepts. Shared by the disk and in-memory devices. */
 import type { BlobWriteOptions, RowWrite } from '#wire';
 
-/**
- * The fraction of the reserve that each class of write must leave free. The order ensures that no
- * class can starve one that frees space more directly.
- */
+/** The reserve that each class must leave, so that it cannot starve one that frees more space. */
 const floors = {
   data: 1,
   /** A row that replaces one of similar size. Compaction reclaims the old record. */

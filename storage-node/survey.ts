@@ -25,7 +25,6 @@ export function bucketOf(sort: string, power: number): number {
   return shareOf(finishMix(mixText(bucketSeed, sort), sort.length), power);
 }
 
-/** The upper `power` bits. */
 export function shareOf(hash: number, power: number): number {
   return power === 0 ? 0 : hash >>> (32 - power);
 }

@@ -3,14 +3,12 @@ import { webcrypto, X509Certificate } from 'node:crypto';
 import { type Clock, type Random, randomHex } from '#common';
 import { nodeServerName } from './tls.ts';
 
-/** A certificate and its PKCS #8 key, in PEM. */
 export interface CertificateAndKey {
   readonly certificate: string;
   readonly key: string;
 }
 
 export interface CaParts {
-  /** Names the cluster in the CA's subject. */
   readonly cluster: string;
   readonly clock: Clock;
   readonly random: Random;
@@ -19,7 +17,6 @@ export interface CaParts {
 
 export interface IssueParts {
   readonly authority: CertificateAndKey;
-  /** The subject's common name. */
   readonly name: string;
   /** Host names and IP addresses of a public listener, in addition to `nodeServerName`. */
   readonly hosts?: readonly string[];

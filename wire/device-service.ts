@@ -20,9 +20,7 @@ import type { Version } from './versions.ts';
 export interface RowKey {
   /** Matches `[a-z][a-z0-9-]{0,15}`. */
   readonly table: string;
-  /**
-   * Rows of a partition key share replicas and are listed together. At most 1,024 bytes of UTF-8.
-   */
+  /** Its rows share replicas and are listed together. At most 1,024 bytes of UTF-8. */
   readonly partition: string;
   /** Orders the rows of a partition key, by UTF-8 bytes. At most 2,048 bytes. */
   readonly sort: string;
@@ -41,7 +39,6 @@ export interface Row {
   readonly meta: Buffer;
   /** The row's contribution to its partition key's aggregate, an integer below 2^53. */
   readonly bytes: number;
-  /** The length of the inline body, or 0. */
   readonly bodyLength: number;
   /** The inline body, if it was requested. At most `rowBodyBytesMax`. */
   readonly body?: Buffer;
@@ -50,7 +47,6 @@ export interface Row {
 export const rowMetaBytesMax = 4 * 1024 * 1024;
 export const rowBodyBytesMax = 64 * 1024;
 export const blobBytesMax = 64 * 1024 * 1024;
-/** The limit of one `readBlob`. */
 export const blobReadBytesMax = 1024 * 1024;
 export const scanRowsMax = 10_000;
 
@@ -61,7 +57,6 @@ export interface RowWrite {
   readonly deleted: boolean;
   readonly meta: Buffer;
   readonly bytes: number;
-  /** Empty if the row has no body. */
   readonly body: Buffer;
   /**
    * Marks a copy from another replica, which is exempt from the purge fence. A coordinator's own
@@ -103,14 +98,12 @@ export interface ScanRequest {
   readonly reverse?: boolean;
   /** 1 to `scanRowsMax`, counting tombstones. */
   readonly limit: number;
-  /** As in `RowKey`. */
   readonly fence?: Fence | undefined;
 }
 
 export interface ScanPage {
   /** In order, tombstones included, without bodies. */
   readonly rows: readonly Row[];
-  /** True if rows may follow the last one. */
   readonly more: boolean;
   /** The aggregate in this scan's snapshot. */
   readonly aggregate: Aggregate;
@@ -122,9 +115,7 @@ export interface Aggregate {
   readonly rows: number;
   /** The sum of their `bytes`. */
   readonly bytes: number;
-  /**
-   * An order-independent digest of (sort, version) of all rows and tombstones, in 16 hex digits.
-   */
+  /** An order-independent digest of (sort, version) of all rows and tombstones: 16 hex digits. */
   readonly digest: string;
 }
 
@@ -152,7 +143,6 @@ export interface BlobWriteOptions {
   readonly fence?: Fence;
   /** The expected length, used to choose the storage. `openBlob` fails if it does not fit. */
   readonly lengthHint?: number;
-  /** As `RowWrite.frees`. */
   readonly frees?: boolean;
 }
 
@@ -194,14 +184,10 @@ export interface DeviceStatus {
   readonly deadBytes: number;
   readonly rows: number;
   readonly blobs: number;
-  /** Records that failed their checksum and await repair. */
   readonly quarantined: number;
   /** Quarantined records that were replaced by an intact copy since the device was opened. */
   readonly healed?: number;
-  /**
-   * The device has lost data, or replaces one that has. It accepts writes, but fails reads and
-   * prepares as `busy` device-refilling.
-   */
+  /** The device has lost data. It accepts writes, but fails reads and prepares as `busy`. */
   readonly refilling?: boolean;
   /** A message for the operator, such as damage that the device has detected and repaired. */
   readonly notice?: string;
@@ -213,7 +199,6 @@ export interface DeviceStatus {
 export interface NodeContact {
   /** False while the node is disconnected or silent. Only a hint: a request may still succeed. */
   readonly isResponsive: boolean;
-  /** When `isResponsive` last changed. */
   readonly sinceUs: number;
   /** The shortest recent round trip. Undefined before the first. */
   readonly roundTripMs: number | undefined;
@@ -247,9 +232,7 @@ export interface DeviceService {
   /** In order of (hash, ID), for the replicator. */
   listBlobs(request: BlobListRequest): Promise<readonly BlobInfo[]>;
 
-  /**
-   * Durably rejects the scope's writes below `epoch`. Returns the current epoch, possibly higher.
-   */
+  /** Durably rejects the scope's writes below `epoch`. Returns the highest epoch so far. */
   raiseFence(fence: Fence): Promise<number>;
   status(): Promise<DeviceStatus>;
   /** A device scan for the replicator. Also served during a refill, except for the change feed. */

@@ -7,9 +7,7 @@
  */
 export type DiskHealth = 'healthy' | 'slow' | 'hung' | 'failing';
 
-/** The last report of `smartctl`. */
 export interface SmartStatus {
-  /** The drive's overall self-assessment. */
   readonly passed: boolean;
   readonly checkedUs: number;
   readonly temperatureCelsius?: number;
@@ -26,7 +24,6 @@ export interface SmartStatus {
 
 /** A whole disk at the bottom of the block device stack. */
 export interface Drive {
-  /** For example `/dev/sdb` or `/dev/nvme0n1`. */
   readonly path: string;
   readonly model?: string;
   readonly serial?: string;
@@ -40,18 +37,13 @@ export interface DiskStatus {
   readonly health: DiskHealth;
   /** When `health` last changed, or the process started. */
   readonly sinceUs: number;
-  /**
-   * Requests fail immediately, and `state` is `failed`. A disk that quorums need stays in service.
-   */
+  /** Requests fail immediately, and `state` is `failed`. Never set if quorums need the disk. */
   readonly isSetAside: boolean;
   /** The mean duration of recent disk calls, or the age of a hung disk's oldest call. */
   readonly latencyUs: number;
-  /** Calls that ended in an I/O error. */
   readonly ioErrors: number;
-  /** How often the disk was detected as hung. */
   readonly timeouts: number;
   readonly mountPoint?: string;
-  /** For example `xfs`. */
   readonly fileSystem?: string;
   /** The mounted block device, for example `/dev/sdb1` or `/dev/mapper/data-d1`. */
   readonly blockDevice?: string;

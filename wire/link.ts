@@ -13,11 +13,9 @@ export type Sent = (error?: Error | null) => void;
 export interface Link {
   /** Blank bytes that each message must start with, for the transport's header. */
   readonly headBytes: number;
-  /** A blob is sent in parts of at most this size. */
   readonly partBytesMax: number;
   /** The pool of large received messages, if their memory may be returned to it. */
   readonly buffers?: LentBuffers;
-  /** The peer's address, for logs. */
   readonly peer: string;
   /** Must be called in the tick in which the transport was created. */
   start(events: LinkEvents): void;
@@ -26,10 +24,8 @@ export interface Link {
   /** Stops reading, which applies backpressure to the peer. */
   pause(): void;
   resume(): void;
-  /** Sends the reason to the peer, and closes. */
   refuse(why: Failure): void;
   /** Closes after everything written has been sent. */
   end(): void;
-  /** Closes immediately. */
   destroy(): void;
 }

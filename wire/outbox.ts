@@ -8,7 +8,6 @@ export interface OutboxParts {
   readonly batchBytesMax: number;
   /** Whether enough calls are in flight to make waiting for the iteration's end worthwhile. */
   readonly busy: () => boolean;
-  /** Called after each message is written. */
   readonly drained: () => void;
 }
 
@@ -26,7 +25,6 @@ export class Outbox {
     this.parts = parts;
   }
 
-  /** Bytes that are not yet sent. */
   get pendingBytes(): number {
     return this.unsentBytes + (this.encoder?.length ?? 0);
   }

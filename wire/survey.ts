@@ -5,7 +5,6 @@
 import type { Aggregate, BlobKey, Fence, Row, RowKey } from './device-service.ts';
 import type { Version } from './versions.ts';
 
-/** Identifies a partition key. */
 export interface PartitionName {
   readonly table: string;
   readonly partition: string;
@@ -53,7 +52,6 @@ export type SurveyRequest =
     }
   /** Rows and blobs that await repair. `after` is the previous page's `next`. */
   | { readonly what: 'quarantined'; readonly after?: string; readonly limit: number }
-  /** The current fences, by scope. */
   | { readonly what: 'fences'; readonly after?: string; readonly limit: number }
   /** Verifies about `bytesMax` of stored data after `after`, and quarantines corrupt records. */
   | { readonly what: 'scrub'; readonly after?: string; readonly bytesMax: number }
@@ -101,9 +99,7 @@ export interface SurveyedPartition extends PartitionName {
 export interface SurveyedVersion {
   readonly sort: string;
   readonly version: Version;
-  /** Present for tombstones. */
   readonly deleted?: true;
-  /** The row, with its body. */
   readonly row?: Row;
 }
 

@@ -20,12 +20,9 @@ export interface SharedSecret {
 /** `plaintext` is for tests: it gives full access to any client. */
 export type Tls = TlsIdentity | SharedSecret | 'plaintext';
 
-/**
- * Every node's certificate has this name, so that addresses can change without new certificates.
- */
+/** Every node's certificate has this name, so that addresses can change without a new one. */
 export const nodeServerName = 'node.pileus.internal';
 
-/** The ALPN name of the framed protocol. */
 export const alpnFramed = 'pileus-wire/1';
 export const alpnGrpc = 'h2';
 

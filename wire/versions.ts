@@ -8,7 +8,6 @@ export interface Version {
   readonly epoch?: number;
   /** Microseconds since 1970, below 2^53. The coordinator keeps them unique and increasing. */
   readonly timeUs: number;
-  /** The coordinator's number, 32 bits. */
   readonly coordinator: number;
 }
 

@@ -1,7 +1,4 @@
-/**
- * CPU cost of the cluster client over three in-memory devices: `node
- * cluster/bench/cluster-bench.ts`.
- */
+/** CPU cost of the cluster client: `node cluster/bench/cluster-bench.ts`. */
 import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
 import { createMemoryDevice } from '#storage-node';
 import { createCluster } from '../cluster.ts';

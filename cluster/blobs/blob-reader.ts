@@ -88,10 +88,7 @@ export class BlobReader {
   }
 }
 
-/**
- * How many primaries must lack a blob to prove it absent. During a move, writers with the old ring
- * use one primary fewer.
- */
+/** How many primaries must lack a blob to prove it absent. The old ring has one fewer. */
 export function lackingNeeded(primaries: ReplicaSet): number {
   const { length, newcomers } = primaries;
   const smallest = newcomers === undefined ? length : length - 1;

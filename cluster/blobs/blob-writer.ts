@@ -37,7 +37,6 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
     this.lanes = new Lanes(core, lanes, thresholdsOf(primaries.length).majority);
   }
 
-  /** Resolves when a majority has opened the blob. */
   opened(): Promise<void> {
     return this.lanes.caughtUp();
   }

@@ -29,10 +29,7 @@ export class ChunkReaders {
     return storing;
   }
 
-  /**
-   * Call when the put has its outcome. A slow machine must not exhaust the caller's buffer pool, so
-   * after its grace period the chunks are released as `unknown`.
-   */
+  /** Stragglers get only a grace period, so a slow machine cannot exhaust the buffer pool. */
   end(): void {
     if (this.onReleased === undefined) return;
     this.grace = afterGrace(this.remote, () => {

@@ -1,7 +1,4 @@
-/**
- * Deletes journals. A device that missed a deletion is retried, or repair would restore the
- * records.
- */
+/** Deletes journals. Missed deletions are retried, or repair would restore the records. */
 import { isFailure, type Timer } from '#common';
 import type { BlobKey } from '#wire';
 import type { Core } from '../core.ts';
@@ -11,10 +8,7 @@ import type { Replica } from '../replica.ts';
 import { listRecords, recordKey, recordsAtOnce } from './journal-records.ts';
 
 const retryMs = 10_000;
-/**
- * The oldest are kept, since a device has only records from before its failure. Garbage collection
- * deletes the others.
- */
+/** Keeps the oldest, since a failed device lacks later ones. Garbage collection does the rest. */
 const unfinishedMax = 1024;
 
 export class JournalTrimmer {

@@ -10,7 +10,6 @@ import { Failure } from '#common';
 export interface Code {
   /** Data fragments: the number that a read needs. */
   readonly k: number;
-  /** Parity fragments: the number that may be lost. */
   readonly m: number;
 }
 
@@ -55,10 +54,7 @@ export function fragmentOf(id: string): { readonly blobId: string; readonly inde
   return { blobId: id.slice(0, codedIdDigits), index: byteAt(id, codedIdDigits) };
 }
 
-/**
- * The write quorum: all data fragments and half of the parity, so 5 of 4+2 and 10 of 8+4. As with a
- * majority of replicas, half of the redundancy may be lost or late.
- */
+/** The write quorum, such as 5 of 4+2. As with replicas, half the redundancy may be missing. */
 export function fragmentsToWrite({ k, m }: Code): number {
   return k + Math.ceil(m / 2);
 }

@@ -255,7 +255,6 @@ function afterTwoReleases(onReleased: BlobOptions['onReleased']): (how: Release)
   };
 }
 
-/** Reads the length from the first intact fragment among `indexes`. */
 async function lengthAt(
   key: CodedKey,
   replica: Replica,

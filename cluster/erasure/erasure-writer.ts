@@ -1,7 +1,4 @@
-/**
- * Streams an erasure-coded blob: buffers a segment, computes its parity, sends each device its
- * part, and waits until enough devices have accepted theirs.
- */
+/** Streams an erasure-coded blob, one segment at a time, with backpressure from a quorum. */
 import { crc32c, Failure } from '#common';
 import { bytesOf, checkBlobBytes } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
@@ -34,7 +31,6 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
   private readonly lanes: Lanes;
   private pending: Buffer[] = [];
   private pendingBytes = 0;
-  /** Called when the buffered segment is released. */
   private releases: (() => void)[] = [];
   private length = 0;
   private sum = 0;
@@ -60,7 +56,6 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
     this.lanes = new Lanes(core, lanes, needed);
   }
 
-  /** Resolves when enough devices have opened their fragment. */
   opened(): Promise<void> {
     return this.lanes.caughtUp();
   }

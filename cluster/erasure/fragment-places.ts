@@ -7,7 +7,6 @@ import type { Replica } from '../replica.ts';
 import { type Code, fragmentId } from './code.ts';
 import { type FragmentRing, fragmentPlacement } from './fragment-ring.ts';
 
-/** Returns the placement for blobs of `width` fragments. */
 export type PlaceFragments = (width: number) => FragmentPlacement;
 
 export interface FragmentPlacement extends Placement {
@@ -15,7 +14,6 @@ export interface FragmentPlacement extends Placement {
   formerOf?(hash: number): readonly number[];
 }
 
-/** A device that may hold a fragment. */
 export interface Place {
   readonly replica: Replica;
   readonly index: number;
@@ -48,7 +46,6 @@ export function ownersOf<T>(owners: readonly T[], fragments: number): T[] {
   );
 }
 
-/** The key of an erasure-coded blob. */
 export interface CodedKey {
   readonly id: string;
   readonly code: Code;
@@ -69,7 +66,6 @@ export class FragmentPlaces {
     this.placementOf = placementOf;
   }
 
-  /** Switches to another ring. */
   follow(placementOf: PlaceFragments): void {
     this.placementOf = placementOf;
     this.generation += 1;
@@ -77,7 +73,6 @@ export class FragmentPlaces {
     this.known = new Map();
   }
 
-  /** One device for each fragment. */
   owners({ code, hash }: CodedKey): readonly Replica[] {
     const width = code.k + code.m;
     const devices = this.ring(width).primariesOf(hash);

@@ -23,7 +23,6 @@ export interface FragmentDevice {
 export interface FragmentRing {
   readonly devices: readonly (FragmentDevice | undefined)[];
   partitionOf(hash: number): number;
-  /** The previous ring, during a change. */
   readonly before?: FragmentRing;
 }
 
@@ -172,7 +171,6 @@ const weightOf = ({ weight }: FragmentDevice) => Math.max(weight, 1e-9);
 const seedOf = (partition: number, fragment: number) => mix(mix(0x9e3779b9, partition), fragment);
 const unitOf = (seed: number, id: number) => (mix(seed, id) + 1) / 2 ** 32;
 
-/** MurmurHash3's body and finalizer for one word. */
 function mix(state: number, word: number): number {
   let value = Math.imul(word, 0xcc9e2d51);
   value = Math.imul((value << 15) | (value >>> 17), 0x1b873593);

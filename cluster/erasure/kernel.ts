@@ -1,11 +1,8 @@
-/**
- * Runs the kernel of `kernel-module.ts` over fragments of any length and in any number of pieces.
- */
+/** Runs the SIMD kernel over fragments of any length and in any number of pieces. */
 import { loadWasm, wasmMemory, wasmPageBytes } from '#common/webassembly';
 import { multiply } from './field.ts';
 import { kernelModule, strideBytes } from './kernel-module.ts';
 
-/** A byte sequence in several buffers. */
 export type Pieces = readonly Buffer[];
 
 type Sum = (input: number, output: number, tables: number, length: number) => void;
@@ -98,7 +95,6 @@ class PieceReader {
     this.pieces = pieces;
   }
 
-  /** Pads with zeroes beyond the last piece. */
   copyTo(target: Buffer, at: number, bytes: number): void {
     const end = at + ((bytes + 15) & ~15);
     let to = at;

@@ -11,7 +11,6 @@ import type { Code } from './code.ts';
 export const segmentBytes = 1024 * 1024;
 const alignment = 16;
 
-/** The bytes that a segment of `length` adds to each fragment. */
 export function runBytes({ k }: Pick<Code, 'k'>, length: number): number {
   return Math.ceil(length / k / alignment) * alignment;
 }

@@ -19,14 +19,12 @@ import { coderOf } from './segments.ts';
 export interface SegmentReadParts {
   readonly key: CodedKey;
   readonly owners: readonly Replica[];
-  /** Batches of other locations that may hold fragments. */
   readonly elsewhere: () => Iterator<readonly Place[], void, undefined>;
   readonly wheel: TimerWheel;
   readonly runs: readonly Run[];
 }
 
 export interface SegmentBytes {
-  /** One for each run. */
   readonly pieces: readonly Buffer[];
   readonly way: 'whole' | 'recovered';
 }
@@ -47,7 +45,6 @@ class SegmentRead {
   private readonly until: number;
   /** Columns in flight that are not known to be slow. */
   private readonly expected = new Set<number>();
-  /** Fragments whose columns may be requested next. */
   private candidates: number[] = [];
   private readonly failures: ReplicaFailure[] = [];
   private waiting = 0;
@@ -146,7 +143,6 @@ class SegmentRead {
     else if (this.isDegraded && this.waiting === 0) this.runOut();
   }
 
-  /** Starts to read other fragments, for reconstruction. */
   private degrade(): void {
     if (this.done) return;
     this.isDegraded = true;

@@ -16,7 +16,6 @@ export function coderOf({ k, m }: Code): ReedSolomon {
 
 const zeroes = Buffer.alloc(4096);
 
-/** Returns the segment's part of each fragment, in order. */
 export function encodeSegment(code: Code, segment: Pieces): Pieces[] {
   const run = runBytes(code, bytesOf(segment));
   const cutter = new Cutter(segment);
@@ -34,7 +33,6 @@ function padded(pieces: Buffer[], missing: number): Pieces {
   return pieces;
 }
 
-/** Reads consecutive byte ranges from a list of chunks. */
 export class Cutter {
   private readonly chunks: Pieces;
   private chunk = 0;

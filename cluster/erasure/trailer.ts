@@ -7,12 +7,10 @@ export const trailerBytes = 64;
 const magic = 'PILEUSEC';
 
 export interface Trailer {
-  /** The ID of the whole blob. */
   readonly blobId: string;
   readonly code: Code;
   readonly index: number;
   readonly blobLength: number;
-  /** CRC32C of the blob's bytes. */
   readonly blobSum: number;
 }
 

@@ -21,9 +21,7 @@ import type { FeedCursors, FeedPass, FeedReader } from './change-feed.ts';
 const pageEntries = 2_000;
 /** How long a pass waits for the remaining devices once it has enough of them. */
 const stragglerMs = 50;
-/**
- * A write without a quorum after this long has failed. If repair completes it, other feeds list it.
- */
+/** After this long the write has failed. If repair completes it, other feeds list it. */
 const unconfirmedMsMax = 60_000;
 const unconfirmedMax = 100_000;
 const reportedMax = 20_000;

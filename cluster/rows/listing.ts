@@ -51,9 +51,7 @@ export async function listRows(
 }
 
 class ListingWalk {
-  /** Set at the first row beyond the listing's range. */
   ended = false;
-  /** Rows that were deleted, or that the request skips. */
   skipped = 0;
   private readonly request: ListRequest;
   private readonly prefix: string;
@@ -108,7 +106,6 @@ class ListingWalk {
     return { entries: more ? this.entries.slice(0, limit) : this.entries, more };
   }
 
-  /** Returns the row's common prefix, if any. */
   private takeRow(row: Row): string | undefined {
     if (!row.sort.startsWith(this.prefix)) {
       // Forward scans stop at the prefix's end. Reverse scans find its start by passing it.

@@ -123,10 +123,7 @@ export class ReplicatedTables implements Tables {
     return this.locks.within(nameOf(key), () => this.change(key, change, options));
   }
 
-  /**
-   * Reads first: if nothing changes, as with a held lease or a failed condition, no ballot is
-   * needed.
-   */
+  /** Reads first, so that an update that changes nothing needs no ballot. */
   private async change(
     key: RowKey,
     change: RowChange,
@@ -144,7 +141,6 @@ export class ReplicatedTables implements Tables {
     return write();
   }
 
-  /** See `Cluster.renew`. */
   async renew(ref: RowRef, held: Row): Promise<void> {
     const key = keyOf(this.core.hasher, ref);
     await this.locks.within(nameOf(key), () =>

@@ -21,10 +21,7 @@ export function isRowFenced(error: unknown): boolean {
   return isFailure(error) && error.code === 'row-fenced';
 }
 
-/**
- * Sends the fence to every device, since any may be a handoff. Only a majority of each hash's
- * primaries must store it.
- */
+/** Goes to every device, as any may be a handoff. Needs a majority of each hash's primaries. */
 export async function raiseRowFence(
   core: Core,
   fence: Fence,

@@ -60,13 +60,10 @@ interface RegisterUpdate extends Pick<UpdateOptions, 'resume' | 'onVersion'> {
   readonly frees?: boolean | undefined;
 }
 
-/** The result of a successful prepare. */
 interface Promised {
   readonly ballot: Version;
   readonly present: Row | undefined;
-  /** The current row is already on a majority. */
   readonly settled: boolean;
-  /** Accepts under this ballot may use the reserve of full devices. */
   readonly frees: boolean;
 }
 
@@ -112,10 +109,7 @@ export class RowRegister {
     throw contended('Too many concurrent changes to the row. Retry the request', key);
   }
 
-  /**
-   * Returns the newest row once a majority holds it. A read waits for this, so it may use the
-   * reserve.
-   */
+  /** Gets the newest row onto a majority. A read waits for this, so it may use the reserve. */
   async settle(key: RowKey): Promise<Row | undefined> {
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);

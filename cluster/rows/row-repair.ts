@@ -20,14 +20,12 @@ export class RowRepair {
     this.core = core;
   }
 
-  /** Queues the repair of a row that is stale or corrupt on `device`. */
   later(key: RowKey, device: number): void {
     if (this.closed || this.tasks.size >= this.core.settings.repairsWaitingMax) return;
     this.tasks.set(`${device}\0${nameOf(key)}`, { key, device });
     this.work();
   }
 
-  /** The number of queued and running repairs. */
   get pending(): number {
     return this.tasks.size + this.running;
   }

@@ -170,7 +170,6 @@ export class RowWriter {
   }
 }
 
-/** Expresses an unconditional write as a `RowChange`. */
 export function allowed(value: RowValue | undefined, allow: WriteOptions['allow']): RowChange {
   return (_present, _deletedAs, ballot) => {
     allow?.(ballot);
@@ -188,7 +187,6 @@ export function plainFailure(error: unknown, { table }: RowKey): unknown {
   });
 }
 
-/** The newest live row among those that were replaced. */
 function replacedBy(quorum: Quorum<AcceptOutcome>): StoredRow | undefined {
   return liveRow(
     newestOf(

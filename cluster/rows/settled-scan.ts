@@ -36,16 +36,13 @@ export interface SettledPage {
 /** With more unsettled rows than this, the remaining replicas scan too. */
 const unsettledFewMax = 16;
 const readsAtOnceMax = 16;
-/** The size limit of `moving`. */
 const movingMax = 1024;
 
 export class SettledScan {
   private readonly core: Core;
   private readonly reader: RowReader;
   private readonly repair: RowRepair;
-  /**
-   * Partition keys whose last page was merged. They are under write load, so the next will be too.
-   */
+  /** Partition keys under write load: their last page was merged, so the next will be too. */
   private readonly moving = new Set<string>();
 
   constructor(core: Core, reader: RowReader, repair: RowRepair) {
@@ -200,7 +197,6 @@ function confirmed(
 }
 
 export interface Merge {
-  /** The newest known version of each row. */
   readonly rows: Row[];
   /** Indexes of rows whose newest version is not known to be on a majority. */
   readonly unsettled: readonly number[];

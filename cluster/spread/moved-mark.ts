@@ -21,7 +21,6 @@ export function againVersion(present: Row | undefined, ballot: Version): Version
   return isMoved(present) ? movedBallot(ballot) : ballot;
 }
 
-/** The row has moved, and the caller's shard map is stale. */
 export function rowMoved({ table }: RowKey): Failure {
   const message = 'The row has moved to another shard. Retry the request';
   return new Failure('conflict', 'row-moved', message, { facts: { table } });

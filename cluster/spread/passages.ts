@@ -34,7 +34,6 @@ export interface PassageParts {
   readonly reader: RowReader;
   readonly writer: RowWriter;
   readonly locks: KeyedLocks;
-  /** Compare-and-set of a row in one shard. */
   readonly change: (
     key: RowKey,
     change: RowChange,
@@ -97,9 +96,7 @@ export class Passages {
     );
   }
 
-  /**
-   * Copies the old row and marks it as moved. In the step `carry`, a missing row needs no marker.
-   */
+  /** Copies the old row and marks it. In the step `carry`, a missing row needs no marker. */
   async leave({ from, to, step }: Way, frees = false): Promise<void> {
     const { reader, register, locks, core } = this.parts;
     const isQuiet = step === 'carry';

@@ -42,7 +42,6 @@ function shareOf(limit: number, partitions: number): number {
   return Math.min(scanRowsMax, limit, Math.ceil(part + 3 * Math.sqrt(part)) + 1);
 }
 
-/** The part of a range after a name. */
 function beyond(request: ScanRequest, after: string): ScanRequest {
   if (after === '') return request;
   if (request.reverse === true) {

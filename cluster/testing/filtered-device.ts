@@ -21,7 +21,6 @@ import type {
   Version,
 } from '#wire';
 
-/** Runs one call of the inner device, possibly late or not at all. */
 export type Filter = <T>(method: string, run: () => Promise<T>) => Promise<T>;
 
 export class FilteredDevice implements DeviceService {
@@ -38,7 +37,6 @@ export class FilteredDevice implements DeviceService {
     this.through = through;
   }
 
-  /** Simulates a disk replacement. */
   replace(inner: DeviceService): void {
     this.inner = inner;
   }

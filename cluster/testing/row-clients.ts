@@ -77,7 +77,6 @@ function isBufferJson(value: unknown): value is { readonly data: readonly number
 
 class Refusal extends Error {}
 
-/** Runs a few random operations in sequence. */
 export async function client(
   world: World,
   cluster: Cluster,

@@ -1,6 +1,4 @@
-/**
- * A seeded test cluster: in-memory devices with faults, virtual time, and any number of clients.
- */
+/** A seeded test cluster: in-memory devices with faults, virtual time, and several clients. */
 // Imported eagerly, because virtual time would advance during the cluster's lazy import.
 import '../feed/quorum-feed.ts';
 import {
@@ -21,7 +19,6 @@ import { type ClusterSettings, clusterSettings } from '../settings.ts';
 import { FilteredDevice } from './filtered-device.ts';
 
 export interface Faults {
-  /** The maximum delay of a call. */
   delayMsMax: number;
   /** The probability that a request is lost. */
   loss: number;
@@ -29,7 +26,6 @@ export interface Faults {
   answerLoss: number;
   /** Calls never return. */
   hanging: boolean;
-  /** Calls fail immediately. */
   down: boolean;
 }
 
@@ -47,7 +43,6 @@ export interface WorldOptions {
   readonly replicas?: number;
   /** The number of fragments of erasure-coded blobs, which go to the first devices. */
   readonly fragments?: number;
-  /** Replaces the fixed placement. */
   readonly ring?: RingLike;
   readonly settings?: Partial<ClusterSettings>;
 }
@@ -97,7 +92,6 @@ export class World {
     });
   }
 
-  /** Advances virtual time until the work is done. */
   async run<T>(work: Promise<T>): Promise<T> {
     let done = false;
     const watched = work.finally(() => {

@@ -54,7 +54,6 @@ async function measure(name: string, count: number, work: () => Promise<void>): 
   );
 }
 
-/** Runs `one` for 0 … count - 1, `width` at a time. */
 async function across(count: number, width: number, one: (i: number) => Promise<unknown>) {
   let next = 0;
   const lane = async () => {

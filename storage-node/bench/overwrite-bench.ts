@@ -23,7 +23,6 @@ const fullness = Number(process.argv[3] ?? 80) / 100;
 const folder = process.argv[4] ?? '/tmp/pileus-overwrite-bench';
 const bodyBytes = 65_536;
 const reserveBytes = totalBytes / 32;
-/** How often all data is overwritten. */
 const rounds = 3;
 
 let loggedBytes = 0;

@@ -1,7 +1,4 @@
-/**
- * Chunks as whole blocks of aligned memory, for direct I/O. Aligned chunks are used in place, the
- * others are copied, and the last block is zero-padded.
- */
+/** Aligns and zero-pads chunks for direct I/O. Chunks that are already aligned are not copied. */
 import { alignedPool, directBlockBytes, giveBack, isAligned } from '#common';
 import { totalLength } from '../checks.ts';
 
@@ -9,7 +6,6 @@ const copyBytesMax = 256 * 1024;
 
 export class BlockImage {
   readonly pieces: Buffer[] = [];
-  /** Whether it refers to the caller's memory. */
   isInPlace = false;
   private readonly copies: Buffer[] = [];
 

@@ -6,12 +6,10 @@ import type { DiskFile, Gate } from '#common';
 import { blockBytes, blocksMatch } from './block-sums.ts';
 
 export interface Blocks {
-  /** The blob's checksums. */
   readonly table: Buffer;
   /** The first block's number, and its offset in the file. */
   readonly first: number;
   readonly position: number;
-  /** Bypasses the page cache. */
   readonly isDirect?: boolean;
 }
 
@@ -24,7 +22,6 @@ export class BlockReader {
   private readonly gate: Gate;
   private sinceTurnBytes = 0;
 
-  /** `gate` limits concurrent disk reads. */
   constructor(gate: Gate) {
     this.gate = gate;
   }

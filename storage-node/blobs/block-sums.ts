@@ -6,7 +6,6 @@ export const blockBytes = 64 * 1024;
 /** Below this size, recomputing a checksum is cheaper than sharing it between replicas. */
 const sharedBytesMin = 16 * 1024;
 
-/** The result of checksumming one list of chunks. */
 interface Added {
   readonly id: string;
   readonly chunks: readonly Buffer[];
@@ -78,7 +77,6 @@ export class BlockSums {
     return `${this.length} ${this.sums.slice(Math.floor(offset / blockBytes))} ${this.open}`;
   }
 
-  /** Returns the table: four bytes per block, little-endian. */
   finish(): Buffer {
     if (this.filled > 0) this.endBlock();
     const table = Buffer.alloc(this.sums.length * 4);
@@ -100,7 +98,6 @@ export function sumsOf(id: string, chunks: readonly Buffer[]): Buffer {
   return sums.finish();
 }
 
-/** Verifies `bytes`, which start at block `first`. */
 export function blocksMatch(table: Buffer, first: number, bytes: Buffer): boolean {
   for (let at = 0, block = first; at < bytes.length; at += blockBytes, block++) {
     if (block * 4 + 4 > table.length) return false;

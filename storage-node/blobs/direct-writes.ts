@@ -1,7 +1,4 @@
-/**
- * Direct I/O for blob files (decision 21). Unaligned data is copied once for all replicas in this
- * thread. Writes that the file system refuses fall back to buffered I/O.
- */
+/** Direct I/O for blob files, with one aligned copy for all local replicas (decision 21). */
 import { assert, type DiskFile } from '#common';
 import { totalLength } from '../checks.ts';
 import { BlockImage } from './block-image.ts';
@@ -31,7 +28,6 @@ export class DirectWrites {
   private readonly bytesMin: number;
   private readonly backoff = new DirectBackoff();
 
-  /** Blobs shorter than `bytesMin` are written through the page cache. */
   constructor(bytesMin: number) {
     this.bytesMin = bytesMin;
   }
@@ -73,7 +69,6 @@ interface SharedImage {
   users: number;
 }
 
-/** The images in use, by extent name. */
 const images = new Map<string, SharedImage>();
 
 /** Undefined if aligned memory is exhausted. */

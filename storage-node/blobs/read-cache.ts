@@ -13,7 +13,6 @@ import { AlignedPool, type Clock, giveBack, shareLoan, type Timer } from '#commo
 export interface ReadCacheOptions {
   readonly bytesMax: number;
   readonly clock: Clock;
-  /** Shorter reads are not cached. */
   readonly readBytesMin?: number;
 }
 

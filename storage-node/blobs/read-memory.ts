@@ -22,7 +22,6 @@ export class ReadMemory {
   }
 }
 
-/** Exchanges a lent view for a part of it. */
 export function narrowLoan(view: Buffer, start: number, end: number): Buffer {
   if (start === 0 && end === view.length) return view;
   const part = shareLoan(view, start, end);

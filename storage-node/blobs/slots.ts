@@ -12,7 +12,6 @@ export interface SlotsOptions {
   /** Limits on the number and total size of free slots that are kept for reuse. */
   readonly freeMax: number;
   readonly freeBytesMax: number;
-  /** The number of slots that are created together. */
   readonly batch: number;
   readonly openMax: () => number;
   /** Called before any slot below `nextSlot` can be taken. */
@@ -28,7 +27,6 @@ interface OpenSlot {
   readonly slot: number;
   readonly opening: Promise<DiskFile>;
   pins: number;
-  /** Runs when the last reader has finished. */
   onIdle: (() => Promise<void>) | undefined;
 }
 
@@ -170,7 +168,6 @@ export class Slots {
     }
   }
 
-  /** Frees a deleted blob's slot, keeping the file for reuse or removing it. */
   async release(slot: FreeSlot, keep: boolean): Promise<void> {
     const isRetired = slot.slot < this.strayBelow;
     if (isRetired) this.onRetired?.(slot);

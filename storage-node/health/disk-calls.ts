@@ -184,7 +184,6 @@ class Ages {
     return this.current;
   }
 
-  /** Returns the age of the oldest wait, in ticks. */
   tick(): number {
     this.older = [...this.older, this.current].filter(({ count }) => count > 0);
     this.current = { count: 0, ticks: 0 };

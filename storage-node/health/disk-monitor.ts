@@ -14,7 +14,6 @@ import { type SharedDisk, tickMs } from './shared-disk.ts';
 
 export type DiskFacts = Pick<DiskStatus, 'mountPoint' | 'fileSystem' | 'blockDevice' | 'drives'>;
 
-/** One file system. */
 export interface MonitoredDisk {
   readonly shared: SharedDisk;
   /** Used for probes, which are measured like the stores' calls. */
@@ -38,7 +37,6 @@ export interface Quorums {
 
 export interface DiskMonitorParts {
   readonly settings: HealthSettings;
-  /** The size of the process's thread pool. */
   readonly poolSize: number;
   readonly quorums: Quorums;
   readonly clock: Clock;

@@ -67,7 +67,6 @@ export class DiskSigns {
     this.isProbing = false;
   }
 
-  /** Whether the last three probes all satisfy the predicate. */
   probesWere(is: (probe: Probe) => boolean): boolean {
     return this.probes.length === probesMax && this.probes.every(is);
   }

@@ -39,7 +39,6 @@ export class DiskVerdict {
     this.settings = settings;
   }
 
-  /** A call has waited long enough to justify a probe. */
   get isLate(): boolean {
     return this.shared.waitedMs >= this.settings.diskHungMs / 5;
   }
@@ -61,7 +60,6 @@ export class DiskVerdict {
     return !this.isLate && this.signs.probes.at(-1)?.hasFailed === false;
   }
 
-  /** Returns whether `health` has changed. */
   update(others: readonly DiskVerdict[], nowMs: number): boolean {
     const peers = others.filter(({ health }) => health === 'healthy');
     const health = this.findFault(peers, nowMs) ?? this.withoutFault(peers, nowMs);

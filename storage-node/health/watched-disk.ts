@@ -1,5 +1,6 @@
 /** A `Disk` whose calls go through `DiskCalls`. */
 import type { Disk, DiskFile } from '#common';
+import { totalLength } from '../checks.ts';
 import { refusalOf } from '../failures.ts';
 import type { CallKind, DiskCalls } from './disk-calls.ts';
 
@@ -101,8 +102,4 @@ class WatchedFile implements DiskFile {
   close(): Promise<void> {
     return this.calls.run('other', 0, () => this.file.close());
   }
-}
-
-function totalLength(chunks: readonly Uint8Array[]): number {
-  return chunks.reduce((sum, { length }) => sum + length, 0);
 }

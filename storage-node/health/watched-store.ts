@@ -17,7 +17,6 @@ export interface WatchedStoreParts {
   readonly name: string;
   readonly calls: DiskCalls;
   readonly log: Logger;
-  /** The fields that the monitor adds to a status. */
   describe(): Pick<DeviceStatus, 'disk' | 'notice'>;
   /** Called once. `isAbandoned`: the store is still waiting for its disk. */
   onClosed(isAbandoned: boolean): void;
@@ -63,7 +62,6 @@ export function watchedStore(store: DeviceStore, parts: WatchedStoreParts): Devi
 }
 
 function watchedWriter(writer: BlobWriter, requests: Requests): BlobWriter {
-  /** The last step that was sent to the store. */
   let step: Promise<unknown> = Promise.resolve();
   let failure: unknown;
   const run = async (work: () => Promise<void>) => {

@@ -49,7 +49,6 @@ export class DeviceFeed {
     this.trimmed = trimmed;
   }
 
-  /** Adds a row's new version to the batch that indexes it. */
   stage(
     batch: Map<string, string | undefined>,
     { key, name }: { readonly key: RowKey; readonly name: string },
@@ -93,7 +92,6 @@ export class DeviceFeed {
     return this.swept < this.trimmed || (this.id !== '' && this.untrimmed > untrimmedMax);
   }
 
-  /** Deletes a page of trimmed entries. */
   async sweep(): Promise<void> {
     if (this.untrimmed > untrimmedMax) await this.stop();
     const range = { from: this.swept, until: this.trimmed, throughUntil: true };

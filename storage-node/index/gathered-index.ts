@@ -53,7 +53,6 @@ export class GatheredIndex implements IndexStore {
     this.lookups.filter = new KeyFilter(this.inner, estimatedKeys, logger);
   }
 
-  /** Whether the next change joins a batch that is already open. */
   get isGathering(): boolean {
     return this.open.size > 0;
   }

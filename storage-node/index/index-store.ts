@@ -63,12 +63,10 @@ export interface IndexStore {
   flush(): Promise<void>;
   /** Verifies the engine's files, one per step, and throws `corrupt`. Absent in memory. */
   checkFiles?(): AsyncGenerator<FilesChecked>;
-  /** Reopens the index after a persistent engine error. */
   reopen(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Opens or deletes the storage of an index. */
 export interface IndexPlace {
   /** Fails as `corrupt`, or as `conflict` device-in-use if another process holds the lock. */
   open(): Promise<IndexStore>;

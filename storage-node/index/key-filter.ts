@@ -93,7 +93,6 @@ export class KeyFilter {
     this.cursor = undefined;
   }
 
-  /** Whether all bits of the key were already set. */
   private probe(key: string, sets: boolean): boolean {
     const { words } = this;
     let hash = finishMix(mixText(0, key), key.length);

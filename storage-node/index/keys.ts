@@ -95,7 +95,6 @@ export function chainNumber(text: string): number {
   return Number.parseInt(text.slice(1), 16);
 }
 
-/** The change feed's ID and how far it is trimmed. */
 export const feedKey = 't';
 
 export function feedEntryKey(position: { readonly file: number; readonly offset: number }): string {

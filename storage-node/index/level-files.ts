@@ -1,7 +1,4 @@
-/**
- * Verifies the checksums of LevelDB's files. The binding does not verify them on reads, and would
- * report a corrupt key as missing.
- */
+/** Verifies LevelDB's files. The binding does not, and would report a corrupt key as missing. */
 import { crc32c, type Disk, type DiskFile, Failure, isFailure, joinPath, readWhole } from '#common';
 import type { FilesChecked } from './index-store.ts';
 import { type BlockHandle, handlesIn, readFooter, tableFooterBytes } from './level-table.ts';
@@ -23,10 +20,7 @@ export class LevelFiles {
     this.folder = folder;
   }
 
-  /**
-   * Verifies the manifest, whose unreadable end LevelDB would silently ignore when it opens. Throws
-   * `corrupt`. A missing index passes.
-   */
+  /** Throws `corrupt` for a damaged manifest, whose unreadable end LevelDB would ignore. */
   async checkManifest(): Promise<void> {
     const { disk, folder } = this;
     const current = joinPath(folder, 'CURRENT');
@@ -44,7 +38,6 @@ export class LevelFiles {
     return logs.map(({ name }) => name);
   }
 
-  /** Throws `corrupt` if one of these finished tables is damaged. */
   async checkSome(numbers: readonly number[]): Promise<void> {
     for (const number of numbers) {
       const path = joinPath(this.folder, `${String(number).padStart(6, '0')}.ldb`);

@@ -24,7 +24,6 @@ import { tablesToCheckFirst } from './start-tables.ts';
 import { unmapTables } from './unmapped-tables.ts';
 
 export interface LevelOptions {
-  /** Called when the engine reports corruption. */
   readonly onDamage: (reason: string) => void;
   readonly cacheBytes: number;
   readonly writeBufferBytes: number;
@@ -134,7 +133,6 @@ class LevelIndex implements IndexStore {
   private outage: unknown;
   private reopening: Promise<void> | undefined;
   private isClosed = false;
-  /** The chain key of the last applied batch. */
   private lastLink: string | undefined;
 
   constructor(parts: LevelParts) {
@@ -159,9 +157,7 @@ class LevelIndex implements IndexStore {
     }
   }
 
-  /**
-   * LevelDB reports an unlistable folder as corruption. Verify that, as a rebuild may take a day.
-   */
+  /** LevelDB reports an unlistable folder as corrupt. Recheck, as a rebuild may take a day. */
   private async openEngine(options: EngineOptions): Promise<string> {
     const { engine, files } = this.parts;
     try {

@@ -101,7 +101,6 @@ export class Lookups {
     });
   }
 
-  /** Call after the index has applied the batch. */
   applied(batch: IndexBatch): void {
     this.filter?.applied(batch);
     for (const [key, value] of batch) {

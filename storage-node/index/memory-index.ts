@@ -11,7 +11,6 @@ import {
 } from './index-store.ts';
 
 export class MemoryIndex implements IndexPlace, IndexStore {
-  /** If set, `apply` throws it. */
   readonly faults: { apply: Error | undefined } = { apply: undefined };
   isClosed = false;
   filterBytes = 0;

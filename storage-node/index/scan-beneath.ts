@@ -37,7 +37,6 @@ export async function scanBeneath(
   return { entries, beside: page.beside, cut: page.cut && merge.room > 0 };
 }
 
-/** In scan order. */
 function changesIn(range: IndexRange, newer: readonly IndexBatch[]): Change[] {
   const prefix = sharedPrefix(range);
   const changes = new Map<string, string | undefined>();
@@ -91,7 +90,6 @@ class Merge {
     if (!isChanged) this.merged.push(entry);
   }
 
-  /** Whether the next change is at or before this key. */
   private isDue(key: string): boolean {
     const change = this.changes[this.next];
     return change !== undefined && this.direction * compareUtf8(change[0], key, this.shared) <= 0;

@@ -1,7 +1,4 @@
-/**
- * Integer columns for each log file, in typed arrays. A machine has up to a million files, and an
- * object for each would take a hundred megabytes.
- */
+/** Integer columns per log file, in typed arrays: a million objects would take 100 MB. */
 
 const filesPerChunk = 64;
 
@@ -14,7 +11,6 @@ interface Chunk {
 export class FileTable {
   private readonly width: number;
   private readonly chunks = new Map<number, Chunk>();
-  /** The keys of `chunks`, ascending. */
   private readonly order: number[] = [];
   size = 0;
 
@@ -31,7 +27,6 @@ export class FileTable {
     return this.chunks.get(chunkOf(file))?.cells[this.rowOf(file) + 1 + column] ?? 0;
   }
 
-  /** Adds the file if it is absent. */
   set(file: number, column: number, value: number): void {
     const chunk = this.chunks.get(chunkOf(file)) ?? this.addChunk(chunkOf(file));
     const row = this.rowOf(file);
@@ -54,7 +49,6 @@ export class FileTable {
     this.order.splice(this.rankOf(chunkOf(file)), 1);
   }
 
-  /** The lowest file number that is at least `least`. */
   next(least: number): number | undefined {
     for (let rank = this.rankOf(chunkOf(least)); rank < this.order.length; rank++) {
       const first = (this.order[rank] ?? 0) * filesPerChunk;
@@ -88,7 +82,6 @@ export class FileTable {
     return chunk;
   }
 
-  /** How many chunks have a lower key. */
   private rankOf(key: number): number {
     let [low, high] = [0, this.order.length];
     while (low < high) {

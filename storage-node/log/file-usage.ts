@@ -1,6 +1,4 @@
-/**
- * Live bytes per log file. One linked list per percent lets compaction find the emptiest quickly.
- */
+/** Live bytes per log file, with one list per percent to find the emptiest quickly. */
 import { FileTable } from './file-table.ts';
 
 export interface FileStats {
@@ -18,7 +16,6 @@ const none = 0;
 
 export class FileUsage {
   private readonly table = new FileTable(5);
-  /** The first file of each list. */
   private readonly heads = new Int32Array(101);
   liveBytes = 0;
 
@@ -62,7 +59,6 @@ export class FileUsage {
     return this.table.numbers();
   }
 
-  /** The emptiest eligible file of which at most this fraction is live. */
   findEmptiest(liveFractionMax: number, isEligible: (file: number) => boolean): number | undefined {
     for (let percent = 0; percent / 100 <= liveFractionMax && percent <= 100; percent++) {
       let file = this.heads[percent] ?? none;

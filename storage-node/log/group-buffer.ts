@@ -1,7 +1,4 @@
-/**
- * The records of one group commit, in aligned memory. They start at the expected block offset of
- * the log's end, so that direct I/O needs no copy.
- */
+/** The records of a group commit, aligned like the log's end so that direct I/O needs no copy. */
 import { alignedPool, directBlockBytes, giveBack } from '#common';
 
 /** Small, so that the writes of an idle machine make no huge page resident. */
@@ -17,7 +14,6 @@ export function wholeBlocks(bytes: number): number {
 export class GroupBuffer {
   /** Outside the records, it holds stale data of any tenant. */
   memory: Buffer;
-  /** The records' total length. */
   length = 0;
   private start: number;
 

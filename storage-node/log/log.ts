@@ -30,7 +30,6 @@ interface Tail {
   readonly number: number;
   readonly pinned: LogFile;
   readonly file: DiskFile;
-  /** The end offset of its records. */
   end: number;
   /** The file's size, including zero-fill. */
   size: number;
@@ -66,7 +65,6 @@ export class Log {
   /** Callbacks that wait for those bytes to be truncated. */
   private cutWork: (() => void)[] = [];
   private readonly writer: TailWriter;
-  /** A moving average. */
   usualGroupBytes = 0;
   private closed = false;
   /** The next group goes to a new file. */
@@ -89,7 +87,6 @@ export class Log {
     return log;
   }
 
-  /** File numbers from `least` on, oldest first. */
   numbers(least = 0): Iterable<number> {
     return this.sizes.numbers(least);
   }
@@ -103,7 +100,6 @@ export class Log {
     return this.has(number) && !this.removing.has(number);
   }
 
-  /** The oldest file from `least` on. */
   next(least = 0): number | undefined {
     return this.sizes.next(least);
   }
@@ -121,12 +117,10 @@ export class Log {
     return this.has(number) ? this.files.get(number) : undefined;
   }
 
-  /** The end offset of the file's records. */
   endOf(number: number): number {
     return number === this.tail?.number ? this.tail.end : this.sizes.get(number, 0);
   }
 
-  /** Reads the file's size from disk. */
   async measure(number: number): Promise<number> {
     const pinned = this.files.pin(number);
     return await pinned.file.size().finally(() => this.files.unpin(pinned));
@@ -293,7 +287,6 @@ export class Log {
     return header;
   }
 
-  /** Zero-fills the next range in the background. */
   private extendSoon(tail: Tail): void {
     const { aheadBytes, fileBytes } = this.options;
     const enough = tail.size - tail.end >= aheadBytes / 2 || tail.size >= fileBytes;

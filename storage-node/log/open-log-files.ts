@@ -7,7 +7,6 @@ export interface LogFile {
   readonly number: number;
   /** It may be read only while it is pinned, except with `readCached`. */
   readonly file: LazyFile;
-  /** The number of users that need it open. */
   pins: number;
 }
 
@@ -51,7 +50,6 @@ export class OpenLogFiles {
     return file;
   }
 
-  /** Takes over a file that was just created, and pins it. */
   async adopt(number: number, created: DiskFile): Promise<LogFile> {
     const file = { number, file: new LazyFile(created.path, async () => created), pins: 1 };
     this.files.set(number, file);

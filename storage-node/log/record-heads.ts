@@ -24,7 +24,6 @@ export class RecordHeads {
     }
   }
 
-  /** Verifies a header and metadata that are already in memory. */
   holds(stored: Buffer): boolean {
     const head = parseHead(stored, 0, this.seed);
     if (head === undefined) return false;

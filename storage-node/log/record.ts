@@ -46,7 +46,6 @@ export interface RecordFields {
   readonly meta: Buffer;
   readonly body: readonly Buffer[];
   readonly bodyLength: number;
-  /** Set if the checksums were already computed. */
   readonly metaCrc?: number;
   readonly bodyCrc?: number;
 }
@@ -59,7 +58,6 @@ export interface RecordHead extends Omit<RecordFields, 'meta' | 'body' | 'metaCr
   readonly metaLength: number;
   readonly metaCrc: number;
   readonly bodyCrc: number;
-  /** The record's total length, with padding. */
   readonly length: number;
 }
 
@@ -76,7 +74,6 @@ export function headBytesOf(fields: {
   return fixedBytes + table.length + Buffer.byteLength(partition) + Buffer.byteLength(sort);
 }
 
-/** A cheap upper bound on the encoded length. */
 export function lengthBound(fields: RecordFields): number {
   const keyBound = fields.table.length + 3 * (fields.partition.length + fields.sort.length);
   return padded(fixedBytes + keyBound + fields.meta.length + fields.bodyLength);
@@ -108,7 +105,6 @@ let last: EncodedHead | undefined;
 interface EncodedHead extends Encoded {
   readonly fields: RecordFields;
   readonly bytes: Buffer;
-  /** The bytes that the header's checksum covers. */
   readonly summed: Buffer;
 }
 
@@ -136,7 +132,6 @@ export function encodeRecord(
   return encoded;
 }
 
-/** Encodes all fields except the stamp and the header's checksum. */
 function encodeHead(fields: RecordFields): EncodedHead {
   // The buffer is left half overwritten if a number below is out of range.
   last = undefined;
@@ -184,7 +179,6 @@ function headBytesAt(source: Buffer, at: number, seed: number): number {
   return isKnown && isSmall ? headBytes : 0;
 }
 
-/** The total length of the record at `at`, or 0 if there is none. */
 export function recordLengthAt(source: Buffer, at: number, seed: number): number {
   const headBytes = headBytesAt(source, at, seed);
   if (headBytes === 0) return 0;

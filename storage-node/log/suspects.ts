@@ -1,7 +1,4 @@
-/**
- * Damaged log regions that the scrub has yet to check for live records. The index stores them
- * across restarts, since a scrub pass takes days.
- */
+/** Damaged log regions that await a liveness check. They are persisted, as a scrub takes days. */
 import { isFailure } from '#common';
 import type { IndexStore } from '../index/index-store.ts';
 import { pagesOf } from '../index/pages.ts';
@@ -34,7 +31,6 @@ export class Suspects {
     this.index = index;
   }
 
-  /** Loads the regions that an earlier process recorded, once. */
   async load(): Promise<void> {
     if (this.isLoaded) return;
     for await (const page of pagesOf(this.index, { from: 'w', until: 'x' })) {

@@ -16,7 +16,6 @@ const zeroesBytes = 32 * 1024;
 export class TailWriter {
   private readonly backoff: DirectBackoff | undefined;
   private readonly partial = Buffer.alloc(directBlockBytes);
-  /** The log position at which the bytes in `partial` end. */
   private partialEnd: { readonly file: DiskFile; readonly offset: number } | undefined;
   /** How the last group was written. Zero-fills use the same mode. */
   private isDirect = false;

@@ -1,7 +1,4 @@
-/**
- * Reads a log file sequentially with direct I/O. Recovery, compaction and the scrub read each byte
- * once, and must see the disk rather than the page cache.
- */
+/** Iterates over a log file's records with direct I/O, so that it sees the disk, not the cache. */
 import { alignedPool, type DiskFile, directBlockBytes, giveBack } from '#common';
 import { wholeBlocks } from './group-buffer.ts';
 import { parseHead, type RecordHead, recordAlignment, recordLengthAt } from './record.ts';
@@ -23,9 +20,7 @@ export type Found =
 export interface WalkRange {
   readonly from: number;
   readonly end: number;
-  /** Records for which this returns true are skipped. */
   readonly isDead?: (offset: number) => boolean;
-  /** The size of each read. */
   readonly pieceBytes?: number;
 }
 
@@ -94,7 +89,6 @@ export async function* walkLog(
   }
 }
 
-/** The next aligned offset with the record magic, or the window's end. */
 function nextMagic(window: Buffer, from: number): number {
   let at = from;
   while (at + 4 <= window.length) {

@@ -31,7 +31,6 @@ export class MemoryBlobs {
     return [...this.blobs.values()].filter((blob) => blob.corrupt).length;
   }
 
-  /** The current epoch, or 0 if there is no fence. */
   fenceOf(scope: string): number {
     return this.fences.get(scope) ?? 0;
   }
@@ -117,7 +116,6 @@ export function compareBlobs(a: BlobKey, b: BlobKey): number {
   return a.hash - b.hash || (a.id < b.id ? -1 : a.id > b.id ? 1 : 0);
 }
 
-/** Buffers chunks until the commit. */
 export class MemoryBlobWriter implements BlobWriter {
   private readonly store: (content: Buffer) => void;
   private chunks: Buffer[] = [];

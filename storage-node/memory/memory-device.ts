@@ -55,7 +55,6 @@ export interface MemoryDevice extends DeviceService {
   beginRefill(): void;
 }
 
-/** `refilling`: the device replaces one that was lost. */
 export function createMemoryDevice(options: { readonly refilling?: boolean } = {}): MemoryDevice {
   return new Device(options.refilling === true);
 }

@@ -25,7 +25,6 @@ export interface Register {
 
 interface Partition {
   readonly name: PartitionName;
-  /** Sort keys of accepted rows. */
   readonly sorts: SortedNames;
   readonly registers: Map<string, Register>;
   readonly sums: Sums;
@@ -109,14 +108,12 @@ export class MemoryRows {
     return aggregateOf(this.partitions.get(`${table}/${partition}`)?.sums ?? emptySums());
   }
 
-  /** The partition keys that have rows or tombstones. */
   names(): (PartitionName & { readonly sums: Sums })[] {
     return [...this.partitions.values()]
       .filter(({ sorts }) => !sorts.isEmpty)
       .map(({ name, sums }) => ({ ...name, sums }));
   }
 
-  /** In key order, starting after `after`. */
   *versions(
     table: string,
     partition: string,
@@ -132,7 +129,6 @@ export class MemoryRows {
     }
   }
 
-  /** The size of a row's metadata and body. */
   lengthOf(table: string, partition: string, sort: string): number {
     const row = this.partitions.get(`${table}/${partition}`)?.registers.get(sort)?.row;
     return row === undefined ? 0 : row.meta.length + (row.body?.length ?? 0);

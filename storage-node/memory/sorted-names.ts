@@ -69,7 +69,6 @@ export class SortedNames {
     return reverse ? this.blocks.length - 1 : 0;
   }
 
-  /** The first block that starts after the name. */
   private blockAfter(name: string): number {
     let low = 0;
     let high = this.blocks.length;

@@ -2,7 +2,6 @@
 import type { Clock, Timer } from '#common';
 
 export interface AwaitedDevices {
-  /** In order of occurrence. */
   readonly failures: readonly unknown[];
   readonly pending: number;
 }

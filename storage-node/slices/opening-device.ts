@@ -12,7 +12,6 @@ import type { WholeDevice } from './open-slices.ts';
 import { type DeviceStores, stillOpening, type WorkerStores } from './worker-stores.ts';
 
 export interface OpeningParts {
-  /** The device's ID in the ring, and its name for messages. */
   readonly device: number;
   readonly name: string;
   readonly stores: WorkerStores;
@@ -33,7 +32,6 @@ export class OpeningDevice {
   private readonly stop = new AbortController();
   private readonly startedMs: number;
   private readonly whole: Promise<WholeDevice | undefined>;
-  /** The last attempt's failure. */
   private failure: Failure | undefined;
   private closing: Promise<void> | undefined;
 

@@ -1,7 +1,4 @@
-/**
- * `slices.json` maps a device's slices to its stores (docs/formats/device-slices.md). A slice is
- * recorded before its first write, and never changes its store.
- */
+/** `slices.json`: the store of each slice (docs/formats/device-slices.md). */
 import { crc32c, type Disk, Failure, joinPath, readWhole, replaceWhole } from '#common';
 import { slicesMax } from '#wire';
 
@@ -46,7 +43,6 @@ export function storeOfSlice(map: SliceMap, slice: number, workers: number): num
   return map[slice] ?? map[slice % workers] ?? 0;
 }
 
-/** Ascending. */
 export function storesIn(map: SliceMap): number[] {
   return [...new Set(map)].filter((store) => store !== undefined).sort((a, b) => a - b);
 }

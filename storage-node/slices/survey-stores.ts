@@ -1,7 +1,4 @@
-/**
- * Merges the replies of a device's stores to a device scan. Cursors into store 0 have the
- * same form as those of a device with a single store.
- */
+/** Merges a device scan over all stores. Cursors into store 0 keep the single-store form. */
 import { assert, compareUtf8 } from '#common';
 import {
   type DeviceService,
@@ -104,7 +101,6 @@ function parseCursor(cursor = ''): { readonly store: number; readonly after: str
   return { store: Number(store), after: cursor.slice(prefix.length) };
 }
 
-/** The stores that a paged query has not finished, each with its cursor. */
 function remaining(stores: Stores, cursor: string | undefined) {
   const { store: current, after } = parseCursor(cursor);
   return [...stores]
@@ -141,10 +137,7 @@ async function scrub(
   return { ...step, next: following && cursorIn(following.number) };
 }
 
-/**
- * A row's changes are all in one store's feed, so they stay in order. Each store gets an equal
- * share of the page, and busier stores get the remainder.
- */
+/** Shares the page fairly among the stores. A row's changes are in one store, so stay ordered. */
 async function readFeeds(stores: Stores, request: RequestOf<'feed'>): Promise<SurveyReply> {
   const partsOf = (cursor: string) =>
     new Map(cursor.split('|').map((part) => [parseCursor(part).store, parseCursor(part).after]));

@@ -26,7 +26,6 @@ export type StorePlace = StoreFolder & OpeningWatch;
 /** The main thread's handle on one device in all workers, from `announce` to `retire`. */
 export interface DeviceStores {
   readonly workers: number;
-  /** The main thread's view. */
   readonly view: DeviceService;
   /** For store 0, which the main thread opens itself and then passes to `adopt`. */
   readonly watch: OpeningWatch;
@@ -48,7 +47,6 @@ interface Opened {
   readonly store: DeviceStore;
 }
 
-/** A worker's state of an announced device. */
 interface Announced {
   readonly view: DeviceView;
   readonly stop: AbortController;
@@ -127,10 +125,7 @@ export class WorkerStores {
     });
   }
 
-  /**
-   * Gives every worker a view of the device, from the main thread. `explain` serves its `status`
-   * until it is open.
-   */
+  /** Gives every worker a view of the device. `explain` serves its status until it is open. */
   async announce(device: number, explain: () => Promise<never>): Promise<DeviceStores> {
     const { threads } = this;
     const generation = ++this.lastGeneration;

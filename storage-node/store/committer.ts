@@ -19,7 +19,6 @@ import type { Log, LogPosition } from '../log/log.ts';
 import { type Encoded, encodeRecord, lengthBound, type RecordFields } from '../log/record.ts';
 import { type Ledger, writeLink } from './ledger.ts';
 
-/** The in-memory and index effects of a change. */
 export interface Effect {
   /** The key of the aggregate that `stage` changes. */
   readonly aggregate?: string | undefined;
@@ -38,7 +37,6 @@ export interface CommitterOptions {
   readonly seed: number;
   /** A larger record gets a group to itself. */
   readonly groupBytesMax: number;
-  /** The limit on bytes queued behind the group in flight. */
   readonly waitingBytesMax: number;
   /** The numbers with which the log and the batch chain continue. */
   readonly nextGroup: number;
@@ -54,7 +52,6 @@ export interface Replayed {
 
 interface GroupEntry {
   readonly effect: Effect;
-  /** The record's offset in the group. */
   readonly at: number;
 }
 
@@ -85,7 +82,6 @@ class Group {
   }
 }
 
-/** A group that is in the log but not yet in the index. */
 interface Unapplied {
   readonly group: Pick<Group, 'number' | 'used' | 'members'>;
   readonly start: LogPosition;
@@ -98,7 +94,6 @@ export class Committer {
   private running: Promise<void> | undefined;
   private nextGroup: number;
   private nextBatch: number;
-  /** The size of the group in flight, until it is in the log. */
   private writingBytes = 0;
   private unapplied: Unapplied | undefined;
   private closed = false;
@@ -161,7 +156,6 @@ export class Committer {
     return group.done;
   }
 
-  /** Indexes records that recovery has read from the log. */
   async applyReplayed(replayed: readonly Replayed[], reached: LogPosition, group: number) {
     const { ledger } = this.options;
     await this.loadAggregates(replayed);

@@ -36,9 +36,7 @@ export interface CompactionOptions {
   readonly seed: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** A file is compacted when at most this fraction of it is live. */
   readonly liveFractionMax: () => number;
-  /** The tail is sealed early when it holds this many dead bytes. */
   readonly tailDeadBytesMin: () => number;
 }
 
@@ -52,7 +50,6 @@ const retryMsMax = 86_400_000;
 interface Walk {
   readonly file: LogFile;
   readonly isOldest: boolean;
-  /** The file has records to copy. */
   readonly isLive: boolean;
   readonly found: AsyncGenerator<Found>;
   /** Bytes of readable tombstones so far. */

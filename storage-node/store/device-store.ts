@@ -68,13 +68,9 @@ export interface DeviceStore extends DeviceService {
   close(): Promise<void>;
 }
 
-/** How long a write waits for compaction on a full device. */
 const spaceWaitMsMax = 2000;
 
-/**
- * Under client load, background pauses are multiplied by this, as long as dead bytes are below
- * `patientShare` of the free space.
- */
+/** Multiplies pauses under client load, while dead bytes are below this share of free space. */
 const servingPatience = 3;
 const patientShare = 1 / 4;
 
@@ -204,7 +200,6 @@ export class DiskDevice implements DeviceStore {
     return this.reclaiming;
   }
 
-  /** Throws if files of the device are lost. */
   checkFiles(): Promise<void> {
     return this.parts.guard.check();
   }
@@ -434,7 +429,6 @@ export class DiskDevice implements DeviceStore {
     }
   }
 
-  /** Runs background work in turns with compaction. */
   private inTurn<T>(work: () => Promise<T>): Promise<T> {
     const run = () => {
       // The device may have closed during the wait.

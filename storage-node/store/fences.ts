@@ -41,7 +41,6 @@ function lengthOf(scope: string): number {
   return padded(headBytesOf({ table: '', partition: scope, sort: '' }));
 }
 
-/** The log position and length of the record behind an index entry. */
 export function fenceRecord(
   scope: string,
   text: string,
@@ -93,7 +92,6 @@ export class Fences {
     if (options.fence.epoch < inForce) throw fenced(options.fence, inForce);
   }
 
-  /** Rejects a row read or write of an older epoch. */
   checkRow(fence: Fence | undefined): void {
     if (fence === undefined) return;
     const inForce = this.inForce(fence.scope);
@@ -173,7 +171,6 @@ export class Fences {
     return false;
   }
 
-  /** Copies a live record to the log's end. */
   copy(
     scope: string,
     position: LogPosition,

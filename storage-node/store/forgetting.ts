@@ -33,7 +33,6 @@ export class Forgetting {
     this.parts = parts;
   }
 
-  /** Returns the number of purged rows. */
   async forget(rows: readonly ForgottenRow[]): Promise<number> {
     const { fences, committer } = this.parts;
     committer.checkSpace();

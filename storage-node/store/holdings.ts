@@ -39,7 +39,6 @@ export class Holdings {
     return this.cache.has(name) ? [] : [name];
   }
 
-  /** Runs a decision that reads the state of one blob. */
   decide<T>(queue: LookupQueue, key: BlobKey, decision: () => T): Decided<T> {
     return this.parts.index.decide(queue, () => this.keysOf(key), decision);
   }
@@ -100,7 +99,6 @@ export class BlobChange implements Effect {
   private readonly overtaken: BlobChange | undefined;
   private settled = false;
   done: Promise<void> | undefined;
-  /** Set if its group could not be written. */
   isDiscarded = false;
 
   constructor(holdings: Holdings, name: string, step: Step) {

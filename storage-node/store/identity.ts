@@ -37,14 +37,12 @@ export interface ExpectedIdentity {
   readonly mark?: string;
 }
 
-/** Reads the identity, or creates one in an empty folder. */
 export async function ensureIdentity(
   disk: Disk,
   folder: string,
   how: {
     readonly expected: ExpectedIdentity;
     readonly random: Random;
-    /** The mark for an empty folder. */
     readonly newMark?: string | undefined;
   },
 ): Promise<DeviceIdentity> {
@@ -126,7 +124,6 @@ export function raiseFormat(disk: Disk, folder: string, raised: DeviceIdentity):
   });
 }
 
-/** Whether this device's disk is still mounted at the folder. */
 export async function hasIdentity(
   disk: Disk,
   folder: string,

@@ -28,7 +28,6 @@ export function blobKey(i: number): BlobKey {
   return { id: i.toString(16).padStart(32, '0'), hash: i };
 }
 
-/** Every second blob is large enough for its own file. */
 export function blobContent(i: number): Buffer {
   return Buffer.alloc(i % 40 === 0 ? 1024 * 1024 : 5000, seededRandom(i).bytes(97));
 }

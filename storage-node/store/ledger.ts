@@ -1,7 +1,4 @@
-/**
- * Store statistics: live bytes per log file, and counts of rows and blobs. They are written in the
- * same index batches as the changes, so they are consistent after a crash.
- */
+/** Store statistics. They share the index batches of their changes, so they are crash-safe. */
 import type { Sums } from '../digest.ts';
 import { decodeAggregate, encodeAggregate } from '../index/aggregate-entry.ts';
 import { fileKey } from '../index/keys.ts';
@@ -12,7 +9,6 @@ import type { LogPosition } from '../log/log.ts';
 export interface Counters {
   rows: number;
   blobs: number;
-  /** Bytes of referenced blob files. */
   blobFileBytes: number;
   promises: number;
   quarantined: number;
@@ -62,7 +58,6 @@ export class Ledger {
     return sums;
   }
 
-  /** Restores the counters from the index. */
   start(counters: Counters): void {
     this.counters = counters;
     this.written = { counters: { ...counters }, healed: 0 };

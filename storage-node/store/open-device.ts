@@ -1,7 +1,4 @@
-/**
- * Opens a store: its identity, its index (which locks the folder), its log, log replay, its blob
- * files, and then the background workers.
- */
+/** Opens a store: identity, index (which locks the folder), log replay, blob files, workers. */
 
 import {
   type Clock,
@@ -75,14 +72,10 @@ export interface OpenDeviceOptions extends OpeningWatch {
   readonly clusterId?: string;
   /** The mark of the device's current disk. A folder with another mark is rejected. */
   readonly mark?: string;
-  /** The mark for an empty folder. */
   readonly newMark?: string;
   /** An empty folder replaces a used device, and serves no reads until it is refilled. */
   readonly replaced?: boolean;
-  /**
-   * Whether other replicas exist. If so, a store that detects lost data serves no reads until it is
-   * refilled.
-   */
+  /** With other replicas, a store that detects lost data serves no reads until refilled. */
   readonly hasPeers?: boolean | (() => boolean);
   /** Defaults to LevelDB in the store's folder. */
   readonly index?: IndexPlace;
@@ -125,7 +118,6 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
 }
 
 interface OpenOnceOptions extends OpenDeviceOptions {
-  /** Deletes the index first, which forces a rebuild. */
   readonly wipesIndex: boolean;
   readonly guard: FileGuard;
   readonly hasPeers: boolean;

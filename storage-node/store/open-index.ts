@@ -22,7 +22,6 @@ export interface OpenedIndex {
   readonly link: Link;
   /** The record of a clean close, if any. */
   readonly clean: string | undefined;
-  /** The statistics need a recount. */
   readonly isMiscounted: boolean;
 }
 
@@ -39,11 +38,9 @@ const noLink: Link = {
 
 export interface IndexOptions {
   readonly logger: Logger;
-  /** Deletes the index first, which forces a rebuild. */
   readonly wipesIndex: boolean;
   /** If the device has a log, an empty index is a lost one. */
   readonly hasLog: boolean;
-  /** The number of entries that are merged into one batch. */
   readonly batchEntries: number;
 }
 

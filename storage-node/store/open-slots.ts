@@ -72,7 +72,6 @@ async function scanForNextSlot(index: IndexStore): Promise<number> {
   return highest + 1;
 }
 
-/** Skips the files that were created after the last index batch. */
 async function skipFiles(options: SlotsOptions, from: number): Promise<number> {
   let next = from;
   for (let folder = folderNumberOf(from); ; folder++) {

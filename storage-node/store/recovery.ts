@@ -46,14 +46,12 @@ export interface RecoveryOptions {
   readonly checkpoint: () => Promise<void>;
   /** Called for an unreadable region, which held unknown records. */
   readonly onGap: () => Promise<void>;
-  /** Called for each slot that a record refers to. */
   readonly onSlot: (slot: number) => void;
   readonly onProgress: (progress: ReplayProgress) => void;
   readonly signal: AbortSignal | undefined;
 }
 
 export interface Recovered {
-  /** The end offset of the last file's records. */
   readonly end: number;
   readonly records: number;
 }

@@ -1,6 +1,4 @@
-/**
- * The refill marker of a replaced device: written before `device.json`, deleted after the refill.
- */
+/** The marker of a replaced device: written before `device.json`, deleted after the refill. */
 import { type Clock, type Disk, joinPath, readWhole, replaceWhole } from '#common';
 import type { RowWrite } from '#wire';
 import { refilling } from '../failures.ts';
@@ -34,13 +32,11 @@ export class RefillMark {
     return new RefillMark(disk, folder, await disk.exists(path));
   }
 
-  /** Call when the device has detected lost data. */
   async begin(): Promise<void> {
     await replaceWhole(this.disk, this.path, Buffer.from(text));
     this.active = true;
   }
 
-  /** For a new store of a device that is being refilled. */
   async inherit(): Promise<void> {
     await replaceWhole(this.disk, this.path, Buffer.from(inheritedText));
     this.active = true;
@@ -66,10 +62,7 @@ export class RefillMark {
   }
 }
 
-/**
- * An operator accepts a loss by deleting the device's marker. That also clears the markers that its
- * stores inherited, but not a store's own.
- */
+/** Deleting the device's marker accepts the loss, also for markers that its stores inherited. */
 export async function dropInheritedMark(
   disk: Disk,
   folders: { readonly store: string; readonly device: string },

@@ -60,7 +60,6 @@ export class ReindexingDevice implements DeviceStore {
     this.lastStatus = opened.statusNow();
   }
 
-  /** Starts a rebuild, unless one is running. */
   damaged(reason: string): void {
     if (this.stop.signal.aborted || this.rebuilding !== undefined) return;
     this.parts.logger.error({ reason }, 'the index is damaged; rebuilding it from the log');

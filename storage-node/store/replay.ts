@@ -37,7 +37,6 @@ const blobTypes: ReadonlySet<number> = new Set([
   recordTypes.blobDelete,
 ]);
 
-/** In log order. */
 export async function effectsOf(
   parts: ReplayParts,
   records: readonly FoundRecord[],

@@ -13,7 +13,6 @@ export type RowBehind = (sort: string, row: RowState | undefined) => Promise<Row
 
 export class ScannedPage {
   readonly rows: Row[] = [];
-  /** More rows exist than fit in the page. */
   full = false;
   private readonly limit: number;
   private readonly prefixLength: number;

@@ -48,7 +48,6 @@ export interface ScrubParts {
   /** Without peers, unreadable data is not quarantined, since a later read may succeed. */
   readonly hasPeers: boolean;
   readonly onIndexDamage: () => void;
-  /** Called for a file whose damage affects no live record. */
   readonly onDeadDamage: (file: number) => void;
 }
 
@@ -68,7 +67,6 @@ const unread: Checked = { bytes: 0, good: true };
 export class Scrub {
   private readonly parts: ScrubParts;
   private readonly suspects: Suspects;
-  /** The last log file of this pass. */
   private lastFile: number | undefined;
   /** Adapts to a step's progress, so that large blobs do not each cost a full page of entries. */
   private pageEntries = entriesMax;

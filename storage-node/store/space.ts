@@ -26,7 +26,6 @@ export class Space {
   private known: DiskSpace = { totalBytes: 0, freeBytes: 0 };
   /** Bytes written since the last poll. */
   private chargedBytes = 0;
-  /** Bytes admitted but not yet written. */
   private heldBytes = 0;
   private knownAtMs = 0;
   private polling: Promise<void> | undefined;
@@ -91,9 +90,7 @@ export class Space {
     return !this.closed && this.trouble === undefined && this.freeBytes > bytes;
   }
 
-  /**
-   * Polls the disk, and throws if the write does not fit. After a fault, probes pass each second.
-   */
+  /** Polls the disk, and throws if the write does not fit or the disk has just failed. */
   async ensureOpen(bytes: number, writeClass: WriteClass, holdBytes = 0): Promise<void> {
     if (this.closed) throw refusalOf('closed');
     await this.refresh();
@@ -160,7 +157,6 @@ function troubleOf(failure: Failure): 'full' | 'read-only' | 'failed' | undefine
   return isFailure(failure, 'unreachable') || isFailure(failure, 'bug') ? 'failed' : undefined;
 }
 
-/** Translates disk failures into the device failures that callers expect. */
 export function asDeviceFailure(error: unknown): unknown {
   if (!isFailure(error)) return error;
   if (error.code === 'disk-full') return refusalOf('full');

@@ -1,7 +1,4 @@
-/**
- * Answers device scans from the index, in pages so that they do not block requests.
- * Digests cost one index entry per partition key and blob.
- */
+/** Answers device scans from the index, in pages so that they do not block requests. */
 
 import { afterPrefix, type Gate } from '#common';
 import {
@@ -44,7 +41,6 @@ export interface SurveyParts {
   readonly feed: DeviceFeed;
   readonly forgetting: Forgetting;
   readonly onIndexDamage: () => void;
-  /** Ends the refill, after which the store serves reads. */
   readonly refilled: () => Promise<void>;
 }
 
@@ -52,7 +48,6 @@ interface Range {
   readonly from: string;
   readonly afterFrom?: boolean;
   readonly until: string;
-  /** Entries per page. */
   readonly limit?: number;
 }
 
@@ -207,7 +202,6 @@ export class Surveys {
     };
   }
 
-  /** Stops when `take` returns false. */
   private async eachRow(
     { of: { table, partition, hash }, after, entries: limit }: RowsRange,
     take: (row: ListedRow) => boolean,

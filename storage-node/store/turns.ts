@@ -8,15 +8,11 @@ export interface Turn<T> {
   readonly clock: Clock;
   /** The pause as a multiple of the working time. A failed turn has none. */
   readonly restRatio: (result: T) => number;
-  /** Cancels the wait and the pause. */
   readonly signal: AbortSignal;
 }
 
-/** The state that the disks of a thread share. */
 export interface ThreadTime {
-  /** The thread's cumulative busy time. */
   readonly busyMs: () => number;
-  /** No turn starts earlier. */
   notBeforeMs: number;
 }
 
@@ -39,7 +35,6 @@ export class Turns {
     this.thread = thread;
   }
 
-  /** Call for each client request. */
   served(): void {
     this.requests += 1;
   }

@@ -36,10 +36,8 @@ export class CountedDevice {
   readonly clock = new VirtualClock();
   readonly disk: MemoryDisk;
   readonly index: MemoryIndex;
-  /** The paths passed to each kind of call. */
   readonly calls = { open: [] as string[], read: [] as string[], list: [] as string[] };
   openFiles = 0;
-  /** Reads of these files fail. */
   readonly unreadable = new Set<string>();
 
   constructor(disk = new MemoryDisk(), index = new MemoryIndex()) {
@@ -104,7 +102,6 @@ export async function putBlobs(device: DeviceStore, numbers: Iterable<number>, b
   for (const at of numbers) await device.putBlob(keyOf(at), [contentOf(at, bytes)], {});
 }
 
-/** Returns the blobs that do not read back as written. */
 export async function wrongBlobs(device: DeviceStore, numbers: Iterable<number>, bytes: number) {
   const wrong: number[] = [];
   for (const at of numbers)

@@ -47,7 +47,6 @@ class FaultyIndex extends MemoryIndex {
 interface Left {
   readonly disk: MemoryDisk;
   readonly index: FaultyIndex;
-  /** The indexes of the stores after the first. */
   readonly more?: Map<number, FaultyIndex>;
 }
 
@@ -197,7 +196,6 @@ export class DeviceWorld {
     return totalBytes - freeBytes;
   }
 
-  /** Sets the disk's capacity. */
   fillAt(usedBytes: number): void {
     this.disk.faults.capacityBytes = usedBytes;
   }

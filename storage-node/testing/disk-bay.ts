@@ -106,7 +106,6 @@ export class DiskBay {
     return { calls, disk, store, health };
   }
 
-  /** Resolves to `ok` or to the failure's code. */
   write({ store }: Slot): Promise<unknown> {
     const key = { table: 't', partition: 'p', sort: `${++this.writes}`, hash: 1 };
     const [meta, body] = [Buffer.from('meta'), Buffer.from('body')];

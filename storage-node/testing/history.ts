@@ -1,7 +1,4 @@
-/**
- * Checks random operations against a model: acknowledged writes survive, interrupted ones are
- * complete or absent, and nothing else exists.
- */
+/** Checks random operations against a model in which writes are atomic and durable. */
 import { expect } from 'vitest';
 import { alignedPool, defaultsOf, giveBack, type Random, seededRandom } from '#common';
 import {

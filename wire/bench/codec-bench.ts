@@ -1,7 +1,4 @@
-/**
- * CPU microseconds to encode and decode messages, against protobufjs: `node
- * wire/bench/codec-bench.ts`.
- */
+/** Compares the codec's CPU time with protobufjs: `node wire/bench/codec-bench.ts`. */
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { systemRandom } from '#common';

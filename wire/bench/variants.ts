@@ -4,7 +4,6 @@ import { createAuthority, issueCertificate } from '../certificates.ts';
 import { wireSettings } from '../settings.ts';
 import type { Tls } from '../tls.ts';
 
-/** Passed to the server process as JSON. */
 export interface Variant {
   readonly name: string;
   readonly transport: 'framed' | 'grpc';

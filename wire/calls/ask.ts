@@ -15,7 +15,6 @@ export interface AskOptions {
 
 export class Asking {
   private readonly session: http2.ClientHttp2Session;
-  /** Resolves when the connection has closed. */
   readonly ended: Promise<void>;
 
   constructor(socket: Duplex, options: Heartbeat) {

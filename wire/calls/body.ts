@@ -7,9 +7,7 @@ export interface BodyParts {
   readonly frames: AsyncGenerator<Frame, void>;
   /** Sends one frame, and calls back when more may be sent. */
   send(frame: Buffer, done: (error?: Error | null) => void): void;
-  /** Ends the writable side. */
   end(done: () => void): void;
-  /** Called when the stream is destroyed. */
   drop(error: Error | null): void;
   /** Interprets a frame other than bytes: the body continues, has ended, or has failed. */
   other(frame: Frame): 'more' | 'over' | Failure;

@@ -24,7 +24,6 @@ export interface Frame {
 const headerBytes = 5;
 /** The largest frame is a console log in base64. */
 const payloadBytesMax = 16 * 1024 * 1024;
-/** Bodies are split into frames of this size. */
 const pieceBytes = 256 * 1024;
 
 export function frameOf(kind: number, payload: Buffer): Buffer {

@@ -14,7 +14,6 @@ export interface CallContext {
   readonly signal: AbortSignal;
   /** Sends a progress event before the result. */
   tell(news: unknown): void;
-  /** The byte stream to and from the caller. */
   readonly body: Duplex;
   /** Sends the result early. The body then continues until the handler returns. */
   accept(answer: unknown): void;
@@ -23,7 +22,6 @@ export interface CallContext {
 export type CallHandler = (args: unknown, context: CallContext) => Promise<unknown>;
 
 export interface Serving {
-  /** Resolves when the connection has closed. */
   readonly ended: Promise<void>;
   close(): void;
 }

@@ -21,7 +21,6 @@ export interface ReplyMemory {
 }
 
 export interface Sending {
-  /** The request gets its own message. */
   readonly alone: boolean;
   /** The request or its reply is large enough to delay what follows it. */
   readonly isBulk: boolean;
@@ -38,7 +37,6 @@ export interface ExchangeParts {
   readonly clock: Clock;
   readonly settings: WireSettings;
   readonly onWelcome: (greeting: Greeting) => void;
-  /** Called for each message after the handshake. */
   readonly onMessage: () => void;
   readonly onLost: (failure: Failure) => void;
 }
@@ -118,10 +116,7 @@ export class Exchange {
     return this.outbox.pendingBytes;
   }
 
-  /**
-   * Resolves to whether the node replied, which proves that it has read all earlier requests.
-   * Exempt from the request limits.
-   */
+  /** Whether the node replied, and so has read all earlier requests. Exempt from limits. */
   probe(): Promise<boolean> {
     if (!this.usable) return Promise.resolve(false);
     return new Promise((resolve) => {
@@ -177,7 +172,6 @@ export class Exchange {
     this.outbox.send(id, device, (to) => writeSurvey(to, frameKind.survey, releaseProbe));
   }
 
-  /** Reports the ring epoch that subsequent requests use. */
   announce(ringEpoch: number): void {
     if (this.lost !== undefined) return;
     const { cluster, client } = this.parts;

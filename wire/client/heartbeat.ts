@@ -9,7 +9,6 @@ import type { NodeContact } from '../device-service.ts';
 export interface HeartbeatParts {
   readonly clock: Clock;
   readonly heartbeatMs: number;
-  /** Resolves to whether the node replied. */
   readonly probe: () => Promise<boolean>;
 }
 

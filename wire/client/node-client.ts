@@ -37,7 +37,6 @@ export interface NodeClientParts {
   readonly nearby?: Nearby;
   /** Both ends must name the same cluster. */
   readonly cluster: string;
-  /** The caller's name, for the node's logs. */
   readonly client: string;
   /** The initial ring epoch. Zero by default. */
   readonly ringEpoch?: number;
@@ -55,17 +54,12 @@ export interface Nearby {
 }
 
 export interface NodeClient {
-  /** A device of the node, by its ID in the ring. */
   device(device: number): DeviceService;
   /** The devices that the node reported. Empty until the first handshake. */
   readonly devices: readonly number[];
   readonly connected: boolean;
-  /** The current transport of control calls. */
   readonly controlTransport: 'framed' | 'grpc';
-  /**
-   * Reports that no request of an earlier ring is in flight. Resolves when the node has read that,
-   * or is silent.
-   */
+  /** Reports that no request of an older ring is in flight. Waits unless the node is silent. */
   announce(ringEpoch: number): Promise<void>;
   close(): Promise<void>;
 }

@@ -14,7 +14,6 @@ export class PartReader {
     this.lengthMax = lengthMax;
   }
 
-  /** True if this was the last part. */
   take(content: Decoder, memory: ReplyMemory): boolean {
     let data: Buffer | undefined;
     let more = false;

@@ -106,7 +106,6 @@ export class RemoteBlobWriter implements BlobWriter {
     });
   }
 
-  /** Waits until the window allows another part. */
   private async waitForWindow(): Promise<void> {
     while (this.failure === undefined && this.unansweredBytes > this.unansweredBytesMax())
       await new Promise<void>((resolve) => {

@@ -58,7 +58,6 @@ import type { UploadWindow } from './upload-window.ts';
 /** `blobs`: calls that carry or delete a blob. `rows`: calls for one row. `control`: all others. */
 export type Channel = 'control' | 'rows' | 'blobs';
 
-/** The connection to the device's node. */
 export interface DeviceWay {
   /** Throws if there is no connection. */
   readonly exchange: (channel: Channel) => Exchange;
@@ -314,7 +313,6 @@ function withLentBody(row: Row | undefined, { buffers }: ReplyMemory): Row | und
   return { ...row, meta: Buffer.from(row.meta), body: lentView(row.body, buffers) };
 }
 
-/** Decodes a reply without content. */
 function nothing(): void {}
 
 function readInfos(content: Decoder, countMax: number): BlobInfo[] {

@@ -1,7 +1,4 @@
-/**
- * Limits the unacknowledged parts of all streamed blobs on one connection, whose windows together
- * would overflow its queue. It also measures the node's throughput.
- */
+/** A window over all blob streams of a connection, whose own would overflow its queue together. */
 import { type Clock, Gate } from '#common';
 import type { WireSettings } from '../settings.ts';
 

@@ -1,7 +1,4 @@
-/**
- * Decodes untrusted protobuf (proto3). Every length and number is checked, and a violation is an
- * `invalid` bad-message. Byte fields are views on the message, not copies.
- */
+/** Decodes untrusted protobuf. Violations are bad-message failures, and byte fields are views. */
 import { isUtf8 } from 'node:buffer';
 import { Failure } from '#common';
 
@@ -36,7 +33,6 @@ export class Decoder {
     return this.at >= this.end;
   }
 
-  /** The size of the whole message in bytes. */
   get length(): number {
     return this.end - this.start;
   }
@@ -51,7 +47,6 @@ export class Decoder {
     return field;
   }
 
-  /** Skips a field that this version does not know. */
   skip(): void {
     if (this.type === varintType) this.varint();
     else if (this.type === fixed64Type) this.take(8);
@@ -65,7 +60,6 @@ export class Decoder {
     return this.varint();
   }
 
-  /** Below 2^32. */
   uint32(): number {
     const value = this.uint();
     if (value >= 2 ** 32) throw badMessage('number too large');

@@ -62,7 +62,6 @@ export class Encoder {
     return pieces;
   }
 
-  /** Discards everything after `length`. */
   rewind(length: number): void {
     for (let last = this.outside.at(-1); last !== undefined; last = this.outside.at(-1)) {
       if (last.before < length) break;
@@ -125,7 +124,6 @@ export class Encoder {
     this.payload(value);
   }
 
-  /** Writes several buffers as one bytes field. */
   chunks(field: number, pieces: readonly Buffer[], length: number): void {
     this.header(field, length);
     for (const piece of pieces) this.payload(piece);

@@ -40,7 +40,6 @@ export const frameKind = {
 
 export const protocolVersion = 1;
 
-/** The single gRPC method that carries all frames. */
 export const exchangePath = '/pileus.storage.v1.Device/Exchange';
 
 /** Large enough for a row of the maximum size, or a page of a listing. */
@@ -75,7 +74,6 @@ export function writeFrame(
   }
 }
 
-/** Writes a frame content without fields. */
 export function writeEmpty(to: Encoder, kind: number): void {
   to.end(to.begin(kind));
 }

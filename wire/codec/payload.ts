@@ -8,7 +8,6 @@ import { frameKind } from './frames.ts';
 /** Smaller payloads are copied into a message with other frames. */
 export const payloadBytesMin = outsideBytesMin;
 
-/** The payload's field number, by frame kind. */
 const payloadFields: Readonly<Record<number, number>> = {
   [frameKind.acceptRow]: 6,
   [frameKind.putBlob]: 2,
@@ -20,7 +19,6 @@ const lengthType = 2;
 
 interface Field {
   readonly number: number;
-  /** The offset of the field's value in the message. */
   readonly start: number;
 }
 

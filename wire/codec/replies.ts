@@ -130,7 +130,6 @@ export function readPrepare(from: Decoder): { readonly key: RowKey; readonly bal
   return { key, ballot };
 }
 
-/** `row`, `accepted` and `prepared` share this layout. */
 export function writeRowReply(
   to: Encoder,
   kind: number,

@@ -18,7 +18,6 @@ export interface GrpcServerParts {
 
 export interface GrpcServer {
   accept(socket: Socket): void;
-  /** Makes health checks return `NOT_SERVING`. */
   leave(): void;
   close(): void;
 }

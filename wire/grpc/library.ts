@@ -1,6 +1,4 @@
-/**
- * Loads grpc-js on demand. It costs startup time and several MB, and one machine never needs it.
- */
+/** Loads grpc-js on demand, since it costs startup time and several MB. */
 import { createRequire } from 'node:module';
 import type * as Grpc from '@grpc/grpc-js';
 

@@ -19,7 +19,6 @@ interface Method {
 const load = createRequire(import.meta.url);
 const checkedServices = ['', 'pileus.storage.v1.Device'];
 
-/** Returns a function that reports the server as shutting down. */
 export function addStandardServices(server: Grpc.Server): () => void {
   let status: Health.ServingStatus = 'SERVING';
   let health: Health.HealthImplementation | undefined;

@@ -1,7 +1,4 @@
-/**
- * Declares operator calls: each call's argument schema and result type. Every module has its own
- * table, and `server/` joins them.
- */
+/** Declares a module's operator calls: argument schemas and result types. */
 import { type Static, type TObject, type TProperties, Type } from 'typebox';
 import type { Progress } from './protocol.ts';
 
@@ -20,7 +17,6 @@ export type ResultOf<Table extends CallTable, Name extends keyof Table> = Return
   NonNullable<Table[Name]['result']>
 >;
 
-/** The handlers of the calls whose names start with `Prefix`. */
 export type HandlersOf<Table extends CallTable, Prefix extends string = ''> = {
   readonly [Name in Extract<keyof Table, `${Prefix}${string}`>]: (
     args: ArgumentsOf<Table, Name>,

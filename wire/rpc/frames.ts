@@ -19,7 +19,6 @@ export class FrameReader {
   private heldBytes = 0;
   private payloadBytes: number | undefined;
 
-  /** Yields the messages that this chunk completes. */
   *read(chunk: Buffer): Generator<unknown> {
     this.chunks.push(chunk);
     this.heldBytes += chunk.length;

@@ -37,7 +37,6 @@ type Message = { readonly id: number } & (
 interface Lent {
   readonly value: object;
   iterator?: AsyncIterator<unknown> | undefined;
-  /** Removes any listener that lending added. */
   readonly release?: () => void;
 }
 
@@ -54,7 +53,6 @@ const rootId = 0;
 const done = { done: true, value: undefined } as const;
 
 export class Link {
-  /** Resolves when the stream has ended. */
   readonly ended: Promise<void>;
   private readonly stream: Duplex;
   private readonly options: LinkOptions;
@@ -62,9 +60,7 @@ export class Link {
   private readonly proxies = new WeakMap<object, number>();
   private readonly signals = new Map<number, WeakRef<AbortSignal>>();
   private readonly controllers = new WeakMap<AbortSignal, AbortController>();
-  /**
-   * Retains the arguments of running calls, so that a signal with only listeners is not collected.
-   */
+  /** Retains the arguments of running calls, or a signal with only listeners is collected. */
   private readonly answering = new Set<unknown[]>();
   private readonly calls = new Map<number, PromiseWithResolvers<unknown>>();
   private readonly garbage = new FinalizationRegistry<number>((id) => this.release(id));
@@ -89,7 +85,6 @@ export class Link {
     return this.call('apply', rootId, []) as Promise<Root>;
   }
 
-  /** The number of references that the peer holds. */
   get lentCount(): number {
     return this.lent.size - 1;
   }

@@ -6,7 +6,6 @@ import type { BlobWriter, DeviceService } from '../device-service.ts';
 interface OpenWriter {
   /** Rejects if the blob could not be opened. The open request reports the error. */
   readonly opened: Promise<BlobWriter>;
-  /** The last step. */
   tail: Promise<BlobWriter>;
 }
 
@@ -23,7 +22,6 @@ export class OpenWriters {
     return this.writers.size;
   }
 
-  /** Rejects new blobs from now on. */
   leave(): void {
     this.isLeaving = true;
   }

@@ -23,9 +23,7 @@ export interface ServeParts {
 }
 
 export interface DeviceServer {
-  /** The bound address. */
   readonly address: Address;
-  /** Disconnects the clients whose ring is older than `RingEpochs.least`. */
   endStale(): void;
   /** Briefly waits for requests and blobs in flight, then disconnects. The devices stay open. */
   close(): Promise<void>;

@@ -93,17 +93,14 @@ export class Session {
     return this.ids.size;
   }
 
-  /** The number of blobs that are being streamed. */
   get writing(): number {
     return this.writers.size;
   }
 
-  /** Rejects new blobs. Those in progress may finish. */
   leave(): void {
     this.writers.leave();
   }
 
-  /** Disconnects the client if its ring is stale. */
   endStale(): void {
     if (this.greeted && this.isStale) this.refuse(this.staleness());
   }
@@ -259,7 +256,6 @@ export class Session {
     giveBack(payload);
   }
 
-  /** Pauses or resumes reading, for backpressure. */
   private pace(): void {
     if (this.ended) return;
     const { inFlightMax, pendingBytesMax } = this.parts.settings;

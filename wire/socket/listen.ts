@@ -30,7 +30,6 @@ export interface ListenParts {
 
 export interface Listener {
   readonly address: Address;
-  /** Makes health checks report that the node is shutting down. */
   leave(): void;
   /** Stops listening and destroys the remaining connections. */
   close(): Promise<void>;

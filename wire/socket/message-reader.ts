@@ -21,7 +21,6 @@ const prefixBytes = 2048;
 
 export interface MessageReaderParts {
   readonly bytesMax: number;
-  /** The pool for large messages. */
   readonly buffers: LentBuffers;
   readonly take: (message: Buffer, payload?: Buffer) => void;
 }
@@ -43,7 +42,6 @@ export class MessageReader {
     this.parts = parts;
   }
 
-  /** The buffer for the next read. */
   room(): Buffer {
     const { message, filled } = this;
     if (message === undefined || this.stopped || message.length - filled < directBytesMin)

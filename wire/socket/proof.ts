@@ -19,7 +19,6 @@ const helloBytes = magic.length + nonceBytes;
 export interface ProofParts {
   readonly side: 'client' | 'server';
   readonly secret: Buffer;
-  /** 32 random bytes. */
   readonly nonce: Buffer;
   readonly send: (bytes: Buffer) => void;
 }

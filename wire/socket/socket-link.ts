@@ -29,11 +29,8 @@ interface Waiting {
 }
 
 const nonceBytes = 32;
-/** The number of silent intervals after which the peer is disconnected. */
 const silenceMax = 2;
-/**
- * Node encrypts a TLS socket's backlog into a buffer that never shrinks, so the rest queues here.
- */
+/** Node encrypts a TLS backlog into a buffer that never shrinks, so the rest queues here. */
 const tlsBacklogBytesMax = 512 * 1024;
 const alive = Buffer.alloc(lengthBytes);
 const neverSent = new Failure(
@@ -165,7 +162,6 @@ export class SocketLink implements Link {
     if (rest.length > 0) this.reader.push(rest);
   }
 
-  /** Malformed input closes this connection, with a reason. */
   private guarded(work: () => void): void {
     try {
       work();

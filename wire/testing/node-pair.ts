@@ -40,7 +40,6 @@ export interface NodePairOptions {
   readonly clientTls?: Tls;
   readonly clientCluster?: string;
   readonly settings?: Partial<WireSettings>;
-  /** Overrides for the client. */
   readonly clientSettings?: Partial<WireSettings>;
   readonly log?: Logger;
   readonly service?: (device: MemoryDevice) => DeviceService;
@@ -50,7 +49,6 @@ export interface NodePair {
   readonly memory: MemoryDevice;
   readonly server: DeviceServer;
   readonly client: NodeClient;
-  /** The client of device 3. */
   readonly device: DeviceService;
   close(): Promise<void>;
 }
@@ -111,7 +109,6 @@ export async function identities(
   return { node: await issue('node-1'), other: await issue('node-2') };
 }
 
-/** Over TCP with mutual TLS, as between machines. */
 export async function tlsPair(options: NodePairOptions = {}): Promise<NodePair> {
   const { node, other } = await identities('one');
   const address = { host: '127.0.0.1', port: 0 };

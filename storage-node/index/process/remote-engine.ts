@@ -10,7 +10,6 @@ import {
 } from '../level-engine.ts';
 import { type Call, messageReader, type Reply, sendMessage, type Value } from './messages.ts';
 
-/** Returns the socket path of a running index process. */
 export type EnsureProcess = () => Promise<string>;
 
 interface Waiting {

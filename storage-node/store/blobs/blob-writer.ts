@@ -1,6 +1,4 @@
-/**
- * Writes a streamed blob with double buffering: one large write is in flight while the next fills.
- */
+/** Writes a streamed blob with double buffering: one write is in flight while the next fills. */
 import { assert, type DiskFile, directBlockBytes } from '#common';
 import { type BlobKey, type BlobWriteOptions, type BlobWriter, blobBytesMax } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
@@ -30,7 +28,6 @@ export class StreamedBlob implements BlobWriter {
   private readonly how: StreamedOptions;
   private readonly sums: BlockSums;
   private gathered: Buffer[] = [];
-  /** Callbacks for when the buffered chunks are written. */
   private releases: (() => void)[] = [];
   private gatheredBytes = 0;
   private written = 0;

@@ -31,14 +31,12 @@ export interface BlobsOptions {
   readonly heads: RecordHeads;
   readonly slots: Slots;
   readonly direct: DirectWrites;
-  /** Limits concurrent disk calls. */
   readonly gate: Gate;
   readonly batcher: RecordBatcher;
   readonly readMemory: ReadMemory;
   readonly readCache: ReadCache | undefined;
   /** Distinguishes this store's entries in the shared read cache. */
   readonly folder: string;
-  /** The minimum length of a blob that gets its own file. */
   readonly ownFileBytesMin: number;
   readonly gatherBytes: number;
 }
@@ -102,9 +100,7 @@ export class Blobs implements BlobSink {
     });
   }
 
-  /**
-   * No await between the fence check and the decision, so a later fence is logged after the blob.
-   */
+  /** No await after the fence check, so a later fence is logged after the blob. */
   private decideWrite<T>(key: BlobKey, options: BlobWriteOptions, decision: () => T): Decided<T> {
     const { holdings, fences } = this.options;
     const keysOf = () => fences.addKeys(holdings.keysOf(key), options.fence);
@@ -254,7 +250,6 @@ export class Blobs implements BlobSink {
     }
   }
 
-  /** With `isDirect`, bypasses all caches. */
   async read(key: BlobKey, range: BlobRange): Promise<Buffer> {
     const queue = range.isDirect === true ? 'upkeep' : 'client';
     return await this.options.holdings.decide(queue, key, () => this.readNow(key, range));
@@ -412,9 +407,7 @@ export class Blobs implements BlobSink {
     return page.entries.map(([name, text]) => ({ ...blobKeyOf(name), length: lengthOf(text) }));
   }
 
-  /**
-   * Copies a blob's record to the log's end, if it is live. The caller may reuse `body` at once.
-   */
+  /** Copies a live blob's record to the log's end. The caller may reuse `body` immediately. */
   copy(key: BlobKey, position: LogPosition, body: Buffer | undefined): Promise<void> | undefined {
     const own = body && Buffer.from(body);
     return this.options.holdings.decide('upkeep', key, () => this.copyNow(key, position, own));
@@ -436,7 +429,6 @@ export class Blobs implements BlobSink {
     return this.append(key, fields, { length, table, lost });
   }
 
-  /** Copies a tombstone that an older file may still need. */
   copyTombstone(key: BlobKey): Promise<void> | undefined {
     const { committer, holdings } = this.options;
     // If the blob was stored again, its new record already supersedes the older ones.

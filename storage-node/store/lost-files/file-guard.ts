@@ -24,7 +24,6 @@ export interface FileGuardOptions {
 interface Watched {
   readonly path: string;
   readonly id: string | undefined;
-  /** Set for a single deleted blob file. */
   isDeleted?: boolean;
 }
 
@@ -88,7 +87,6 @@ export class FileGuard {
       .filter(({ id }) => id !== undefined);
   }
 
-  /** Throws if files are lost. */
   async check(): Promise<void> {
     if (this.loss !== undefined) throw this.loss;
     const { disk, folder } = this.options;
@@ -105,7 +103,6 @@ export class FileGuard {
     }
   }
 
-  /** Checks the next log file in rotation, and throws if it is lost. */
   async checkSealed(log: Log): Promise<void> {
     const number = log.next(this.nextSealed) ?? log.next();
     if (number === undefined) return;
@@ -114,7 +111,6 @@ export class FileGuard {
     if (!(await this.options.disk.exists(path)) && log.isNamed(number)) throw this.lose(path);
   }
 
-  /** Whether a log file is no longer at its path. */
   isLogLost(): boolean {
     if (this.isInLog(this.lostPath)) return true;
     return [...this.files.values()].some(

@@ -1,7 +1,4 @@
-/**
- * Detects a missing or rolled-back log. Such a device has lost acknowledged writes, and must serve
- * no reads until it is refilled.
- */
+/** Detects a missing or rolled-back log, after which the device needs a refill to serve reads. */
 import { type Disk, Failure, type Logger } from '#common';
 import type { Log } from '../../log/log.ts';
 import { type DeviceIdentity, hasIdentity } from '../identity.ts';

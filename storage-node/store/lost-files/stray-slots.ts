@@ -28,7 +28,6 @@ export interface StraySlotsParts {
   readonly slotsMax?: number;
 }
 
-/** 8 MiB. */
 const bitmapSlotsMax = 2 ** 26;
 const entriesPerStep = 500;
 
@@ -36,7 +35,6 @@ interface Range {
   readonly from: number;
   readonly until: number;
   readonly named: Uint8Array;
-  /** The last entry that was read. */
   after: string;
   namedBytes: number;
   /** The next folder to list. Undefined during the scan. */

@@ -79,7 +79,6 @@ export class Registers {
     return this.hasPromises ? [...names, ...names.map(promiseKey)] : names;
   }
 
-  /** Runs a decision that reads `current` of one row. */
   decide<T>(queue: LookupQueue, named: NamedKey, decision: () => T): Decided<T> {
     return this.parts.index.decide(queue, () => this.keysOf(named), decision);
   }
@@ -133,7 +132,6 @@ export class Registers {
     return decodeAggregate(this.parts.index.get(aggregateKey(prefix)));
   }
 
-  /** Registers a pending change, which later decisions see. */
   change(
     named: NamedKey,
     after: Register,

@@ -29,7 +29,6 @@ export class RowCache {
     return old;
   }
 
-  /** Like `get`, without promoting the entry. */
   peek(key: string): RowState | undefined {
     return this.young.get(key) ?? this.old.get(key);
   }
@@ -58,7 +57,6 @@ export class RowCache {
     if (this.youngBytes > this.generationBytesMax) this.shrink();
   }
 
-  /** Drops the old generation, and starts a new young one. */
   shrink(): number {
     const { oldBytes } = this;
     this.oldBytes = this.youngBytes;

@@ -10,7 +10,6 @@ export interface ListedRow {
   readonly state: RowState;
 }
 
-/** A range of one log file that is fetched in one read. */
 interface Stretch {
   readonly file: number;
   readonly from: number;
@@ -25,7 +24,6 @@ const nothing = Buffer.alloc(0);
 
 export class RowContents {
   private readonly log: Log;
-  /** Limits concurrent disk calls. */
   private readonly gate: Gate;
 
   constructor(log: Log, gate: Gate) {

@@ -14,7 +14,6 @@ export const indexedMetaBytesMax = 4096;
 const flagDeleted = 1;
 const flagLost = 2;
 const flagMetaInLog = 4;
-/** The version's epoch follows the fixed part. */
 const flagEpoch = 8;
 
 const atTime = 4;

@@ -6,7 +6,6 @@ export class RowReader {
   private readonly log: Log;
   private readonly gate: Gate;
 
-  /** `gate` limits concurrent disk reads. */
   constructor(log: Log, gate: Gate) {
     this.log = log;
     this.gate = gate;

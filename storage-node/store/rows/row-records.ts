@@ -19,7 +19,6 @@ export interface RowRecordsOptions {
   readonly logger: Logger;
   readonly reader: RowReader;
   readonly readMemory: ReadMemory;
-  /** Bodies up to this size are cached with their rows. */
   readonly cachedBodyBytesMax: number;
 }
 

@@ -335,7 +335,6 @@ export class Rows {
     return this.registers.decide('upkeep', at, () => this.copyNow(at, position, content));
   }
 
-  /** Like `copy`, from within a decision on the row. */
   copyNow(at: NamedKey, position: LogPosition, content: RowContent): Promise<void> | undefined {
     const { key } = at;
     const current = this.registers.currentPastCache(at);
@@ -366,7 +365,6 @@ export class Rows {
     });
   }
 
-  /** Copies a promise's record to the log's end, if it is live. */
   copyPromise(key: RowKey, position: LogPosition): Promise<void> | undefined {
     const at = named(key);
     return this.registers.decide('upkeep', at, () => {

@@ -15,7 +15,6 @@ export interface ScanPacerOptions {
 
 /** Scans up to this size neither wait nor cause a pause, since writes depend on such scans. */
 const smallRowsMax = 256;
-/** A scan of this many rows is followed by the longest pause. */
 const fullRows = 1000;
 
 export class ScanPacer {
