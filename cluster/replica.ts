@@ -98,7 +98,7 @@ export class Replica {
     return this.parts.service.contact?.isResponsive === false;
   }
 
-  /** Unlike `aside`, this stays true between probes. */
+  /** Unlike a suspension, this stays true between probes. */
   get isDown(): boolean {
     return this.isSilent || this.isFailing;
   }
