@@ -78,7 +78,7 @@ describe('rows over three devices', () => {
     expect(bodyOf(row)).toBe('now');
   });
 
-  it('does not write below a newer row that a replaced device has forgotten', async () => {
+  it('does not write below a newer row that a replaced device has lost', async () => {
     const world = new World();
     const ahead = world.cluster(3_600_000_000);
     const behind = world.cluster();

@@ -19,10 +19,10 @@ const slowSamplesMin = 5;
 const errorsMin = 10;
 const errorShareMin = 0.1;
 
-/** The minimum time that a disk stays unhealthy. A relapse within `forgottenMs` doubles it. */
+/** The minimum time that a disk stays unhealthy. Each relapse within an hour doubles it. */
 const probationMsMin = 5_000;
 const probationMsMax = 600_000;
-const forgottenMs = 3_600_000;
+const relapseWindowMs = 3_600_000;
 
 export class DiskVerdict {
   health: DiskHealth = 'healthy';
@@ -65,7 +65,7 @@ export class DiskVerdict {
     const health = this.findFault(peers, nowMs) ?? this.withoutFault(peers, nowMs);
     if (health === this.health) return false;
     if (this.health === 'healthy') {
-      const isRelapse = nowMs - this.changedMs < forgottenMs;
+      const isRelapse = nowMs - this.changedMs < relapseWindowMs;
       this.probationMs = isRelapse
         ? Math.min(probationMsMax, 2 * this.probationMs)
         : probationMsMin;

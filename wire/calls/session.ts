@@ -40,7 +40,7 @@ export function alive(session: Http2Session, socket: Duplex, { clock }: Heartbea
     timer = clock.after(pingMs, beat);
   }
   return new Promise((resolve) => {
-    // The cause does not matter: the session reconnects.
+    // The cause does not matter: the caller reconnects.
     session.on('error', () => session.destroy());
     session.once('close', () => {
       timer.cancel();

@@ -4,7 +4,7 @@
  *
  * | Passed | Arrives as |
  * |---|---|
- * | a function | an async function; its result can be awaited, or iterated if it is an async iterable |
+ * | a function | an async function, whose result can be awaited or iterated |
  * | an async iterable | one that pulls item by item, so the slower end sets the pace |
  * | an `AbortSignal` | one that follows it |
  * | an error | a copy |
