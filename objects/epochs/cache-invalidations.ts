@@ -1,5 +1,7 @@
 /** Tells the other workers and API nodes to drop a changed account or container from their caches, before the change is acknowledged. */
+
 import type { Clock, ThreadCalls } from '#common';
+import { unlessLate } from '#common';
 
 export interface Invalidation {
   readonly account: string;
@@ -54,12 +56,6 @@ export class CacheInvalidations {
 
   private async tellNodes(invalidation: Invalidation): Promise<boolean> {
     if (this.send === undefined) return false;
-    const expired = Promise.withResolvers<boolean>();
-    const timer = this.clock.after(this.cacheMs, () => expired.resolve(false));
-    try {
-      return await Promise.race([this.send(invalidation), expired.promise]);
-    } finally {
-      timer.cancel();
-    }
+    return (await unlessLate(this.clock, this.cacheMs, this.send(invalidation))) ?? false;
   }
 }

@@ -1,6 +1,6 @@
 /** Creates and deletes asynchronous buckets, and gives them other regions. Each region concerned must be reachable. */
 
-import { Failure, isFailure, randomHex } from '#common';
+import { Failure, isFailure, pollUntil, randomHex } from '#common';
 import {
   type Container,
   type ContainerService,
@@ -200,12 +200,17 @@ export async function deleteBucket(site: Site, container: Container): Promise<vo
 /** Closes the bucket to writers everywhere, checks that all copies are empty, and deletes the home's. The others follow. */
 export async function deleteAtHome(site: Site, container: Container): Promise<void> {
   checkCreated(container);
-  for (let polls = 0; ; polls++) {
-    const region = await findNotEmpty(site, container);
-    if (region === undefined) break;
-    if (polls === emptyPolls) throw notEmpty(container, region);
-    await site.context.clock.sleep(site.pollMs);
-  }
+  const polling = {
+    clock: site.context.clock,
+    everyMs: site.pollMs,
+    limitMs: emptyPolls * site.pollMs,
+  };
+  let occupied: string | undefined;
+  await pollUntil(polling, async () => {
+    occupied = await findNotEmpty(site, container);
+    return occupied === undefined;
+  });
+  if (occupied !== undefined) throw notEmpty(container, occupied);
   const closing = await reviseRegions(site, container, () => ({ isClosing: true }));
   try {
     const region = await findNotEmpty(site, closing);

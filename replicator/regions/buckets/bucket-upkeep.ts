@@ -1,5 +1,5 @@
 /** Carries a bucket through changes of its copies. It runs when the container's row changes, and throws `notYet` to be run again. */
-import { inParallel } from '#common';
+import { inParallel, pollUntil } from '#common';
 import { type Container, isAtHome, regionsOf } from '#objects';
 import {
   type BucketRegions,
@@ -135,14 +135,10 @@ async function drain({ site, shipper, signal }: Upkeep, container: Container): P
   const to = homeOf(regions);
   await outwaitWriters(site, container);
   const sinceUs = clock.nowUs();
-  for (
-    let polls = 0;
-    throughUsOf(await site.replication.progress(), container, to) <= sinceUs;
-    polls++
-  ) {
-    if (polls === catchUpPolls) throw notYet('The home has not caught up');
-    await clock.sleep(site.pollMs, signal);
-  }
+  const polling = { clock, signal, everyMs: site.pollMs, limitMs: catchUpPolls * site.pollMs };
+  const hasCaughtUp = async () =>
+    throughUsOf(await site.replication.progress(), container, to) > sinceUs;
+  if (!(await pollUntil(polling, hasCaughtUp))) throw notYet('The home has not caught up');
   for (let position: string | undefined = ''; position !== undefined; ) {
     signal.throwIfAborted();
     const { names, next } = await scanDifferences(site, { container, to }, position);
