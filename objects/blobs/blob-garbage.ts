@@ -2,6 +2,7 @@
  * The deletion queue. Deletes the blobs of replaced and deleted objects, after a delay for running reads and a quorum check that no row refers to them.
  * Entries outlive the process in a journal, which also takes those that do not fit in memory or have failed.
  */
+import assert from 'node:assert/strict';
 import type { Blobs, RowRef, StoredRow, Tables } from '#cluster';
 import {
   type Clock,
@@ -105,6 +106,8 @@ export class BlobGarbage {
     { own, borrower, uploadId }: Origin = {},
   ): void {
     if (blobs.length === 0) return;
+    // Invariant: several rows refer to an upload's blobs, so they never get the short delay.
+    assert(own !== true || uploadId === undefined, 'no single row owns the blobs of an upload');
     const rows = (refs === undefined ? [] : 'table' in refs ? [refs] : refs).map(storedRef);
     const [object] = rows;
     const entry: DeletionEntry = { blobs: blobs.map(idOf), refs: rows, isShared: own !== true };

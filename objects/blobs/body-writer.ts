@@ -9,6 +9,7 @@
  *
  * Invariant: whatever goes wrong, every blob begun here is aborted, or handed to `discard`.
  */
+import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { createHash, hash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -72,6 +73,9 @@ export async function storeBody(
   try {
     await writer.read(request.body);
     const stored = await writer.finish();
+    // Invariant: the row will refer to exactly the bytes that were received.
+    const blobBytes = stored.blobs.reduce((sum, blob) => sum + blob.length, 0);
+    assert(blobBytes + stored.inline.length === stored.size, 'a body is stored in full');
     checkBody(request, stored);
     // Invariant: no row comes to refer to blobs that reclaim may already hold for garbage.
     if (tookMs() > settings.bodyDurationMsMax) throw tooSlow(settings);
@@ -315,6 +319,8 @@ class BodyWriter {
   private async commitOpen(): Promise<void> {
     if (this.open === undefined) return;
     await this.settleCommit();
+    // Invariant: one blob commits at a time, so `done` lists the blobs in the body's order.
+    assert(this.committing === undefined, 'one blob of a body commits at a time');
     const commit = this.open.commit();
     // Its failure is met in `settleCommit` or `abandon`; until then nobody awaits it.
     commit.catch(() => undefined);

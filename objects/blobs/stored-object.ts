@@ -1,6 +1,6 @@
 /** Reads an object's bytes: from its row, or range by range from its blobs. */
 
-import { strict as assert } from 'node:assert';
+import assert from 'node:assert/strict';
 import type { Buffer } from 'node:buffer';
 import type { ObjectContext } from '../context.ts';
 import { decryptMetadata } from '../encryption/encrypted-metadata.ts';

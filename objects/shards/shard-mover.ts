@@ -4,6 +4,7 @@
  * The process that took the last step moves the rows; if it stalls, another takes over.
  * Two concurrent movers are wasteful but correct.
  */
+import assert from 'node:assert/strict';
 import type { Tables } from '#cluster';
 import type { Clock, Logger } from '#common';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
@@ -193,6 +194,11 @@ export class ShardMover {
         const { map } = decodeShardRow(present);
         if (map.epoch !== row.map.epoch) return 'keep';
         next = change(map, present.version.timeUs);
+        // Invariant: the map advances one step at a time, because each step needs its own fence.
+        assert(next.epoch === map.epoch || next.epoch === map.epoch + 1, 'no step is skipped');
+        // Invariant: a move goes to a new generation, so old and new shards share no partition key.
+        const isNewMove = map.move === undefined && next.move !== undefined;
+        assert(!isNewMove || next.move?.to.generation !== map.now.generation, 'a new generation');
         return encodeShardRow({ ...row, map: next });
       })
       .catch((error: unknown) => {

@@ -9,6 +9,7 @@
  * Invariant: the table holds only what a head decided, and a head is replaced only when the table holds all that it says.
  */
 
+import assert from 'node:assert/strict';
 import type { RowValue, UpdateOutcome } from '#cluster';
 import { isFailure, messageOf } from '#common';
 import { sameVersion } from '#wire';
@@ -125,6 +126,8 @@ async function commit(
   const needsStamps = regionsOf(ref.container) !== undefined && given.isMerge !== true;
   const change = needsStamps ? await stampChange(versions, given) : given;
   const { replaced, frees = false, under } = change;
+  // Invariant: a head records all that its change does, and `pending` has room for one row.
+  assert(!(replaced && change.inserted), 'a change writes at most one noncurrent version');
   const inserted = change.inserted && noncurrentValue(change.inserted);
   const nullAt = nullOrderOf(change.inserted) ?? nullOrderOf(top);
   const leaving = top?.version.order === change.top?.version.order ? undefined : top;

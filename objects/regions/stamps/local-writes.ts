@@ -1,4 +1,5 @@
 /** Stamps what clients write to an asynchronous bucket in this region. Nothing here waits for another region. */
+import assert from 'node:assert/strict';
 import type { RowValue, StoredRow } from '#cluster';
 import { noVersion, type Version } from '#wire';
 import type { Container } from '../../containers/container-service.ts';
@@ -50,7 +51,11 @@ function stampNow(
 ): Stamp {
   const nowUs = timeNow(context);
   context.regions.stampedUs = Math.max(context.regions.stampedUs, nowUs);
-  return nextStamp(replaced, regions.self, Math.max(nowUs, regions.floorUs + 1));
+  const stamp = nextStamp(replaced, regions.self, Math.max(nowUs, regions.floorUs + 1));
+  // Invariant: the stamp of a version ID never falls, whatever the clock shows.
+  const hasFallen = replaced !== undefined && stamp.timeUs < replaced.timeUs;
+  assert(!hasFallen, 'a write is stamped after the write that it replaces');
+  return stamp;
 }
 
 /** In place of `replaceOnly`. */
