@@ -45,10 +45,10 @@ export function checkConditions(
     throw conditionFailed('if-unmodified-since');
   if (conditions.ifDeleteAtS !== undefined && conditions.ifDeleteAtS !== present.deleteAtS)
     throw conditionFailed('if-delete-at');
-  checkFacts(conditions, present);
+  checkSizeAndTime(conditions, present);
 }
 
-function checkFacts({ ifSize, ifModifiedAtS }: WriteConditions, present: ObjectInfo): void {
+function checkSizeAndTime({ ifSize, ifModifiedAtS }: WriteConditions, present: ObjectInfo): void {
   const sameSize = ifSize === undefined || ifSize === present.size;
   const sameTime =
     ifModifiedAtS === undefined || Math.floor(present.modifiedUs / 1_000_000) === ifModifiedAtS;

@@ -82,18 +82,18 @@ export interface ObjectWorkers {
   readonly blobHolds: Int32Array;
 }
 
-export function createObjectService(given: ObjectServiceOptions): ObjectService {
-  const { settings, clock, random, log } = given;
-  const lifeMs = given.mapLifeMs ?? mapLifeMs;
-  const { threads, blobHolds } = given.workers ?? {};
-  const soleProcess = new SoleCoordinator(given.soleCoordinator === true);
+export function createObjectService(input: ObjectServiceOptions): ObjectService {
+  const { settings, clock, random, log } = input;
+  const lifeMs = input.mapLifeMs ?? mapLifeMs;
+  const { threads, blobHolds } = input.workers ?? {};
+  const soleProcess = new SoleCoordinator(input.soleCoordinator === true);
   const sole = threads === undefined ? soleProcess : new SoleCoordinator(false);
   threads?.offer('end sole coordination', () => soleProcess.end());
-  const fences = new ContainerFences(given.tables);
+  const fences = new ContainerFences(input.tables);
   const invalidations = new CacheInvalidations(clock, settings.containerCacheMs, threads);
-  const shardMaps = new ShardMaps({ ...given, fences, lifeMs, max: settings.containerCacheMax });
+  const shardMaps = new ShardMaps({ ...input, fences, lifeMs, max: settings.containerCacheMax });
   const shards = createContainerShards({
-    tables: given.tables,
+    tables: input.tables,
     maps: shardMaps,
     fences,
     sole,
@@ -107,9 +107,9 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   });
   const changed = new ChangedContainers();
   const options = {
-    ...given,
+    ...input,
     sole,
-    tables: new SpreadTables(given.tables, shardMaps, {
+    tables: new SpreadTables(input.tables, shardMaps, {
       onWrite: shards.noteWrite,
       onWritten: (id) => changed.noteWritten(id),
       onRequest: shards.noteRequest,
@@ -155,7 +155,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   };
   threads?.offer('process ID', () => context.processId);
   const containers = createContainers(context);
-  const replication = (given.replication ?? withoutReplication)(context);
+  const replication = (input.replication ?? withoutReplication)(context);
   const recentUsage = new RecentUsage(context, threads ?? soleThread());
   const local: ObjectService = {
     accounts: createAccounts(context, recentUsage),
@@ -177,7 +177,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     internals: {
       context,
       localContainers: containers,
-      importHost: onceSuccessful(given.importHost ?? noImportHost),
+      importHost: onceSuccessful(input.importHost ?? noImportHost),
     },
     versions: new VersionCopies(context),
     close: async () => {

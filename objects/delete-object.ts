@@ -53,7 +53,7 @@ async function deleteOnly(
   const request = { ...target, isConditional, ...(mode === undefined ? {} : { mode }) };
   const { previous } = await replaceOnly(context, request, ref, (live) => {
     if (conditions !== undefined) checkDeletion(conditions, live?.info, false);
-    if (onlyIf !== undefined && (live === undefined || !onlyIf(factsOf(target, live.info))))
+    if (onlyIf !== undefined && (live === undefined || !onlyIf(candidateOf(target, live.info))))
       throw notJustified();
     return 'delete';
   });
@@ -61,7 +61,7 @@ async function deleteOnly(
   return { existed, ...(versionId === undefined ? {} : { versionId }) };
 }
 
-function factsOf({ container }: ObjectRef, info: ObjectInfo): DeletionFacts {
+function candidateOf({ container }: ObjectRef, info: ObjectInfo): DeletionFacts {
   return {
     container,
     info,

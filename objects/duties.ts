@@ -6,9 +6,9 @@ import type { ObjectContext } from './context.ts';
 import type { Page } from './fields.ts';
 import { encodeJsonRow, JsonRow } from './rows/json-row.ts';
 
-const dutyTable = 'object-duty';
+const workIndexTable = 'object-duty';
 /** Lifecycle rules are a way to empty a full store, and these rows are few. */
-const frees = { frees: true };
+const usesReserve = { frees: true };
 
 export interface DutyPlace {
   readonly account: string;
@@ -17,8 +17,8 @@ export interface DutyPlace {
 
 export interface Duties {
   /** May be repeated. `kind` is a short word of the work's own, such as `lifecycle`. */
-  ensure(kind: string, place: DutyPlace): Promise<void>;
-  drop(kind: string, place: DutyPlace): Promise<void>;
+  ensure(kind: string, container: DutyPlace): Promise<void>;
+  drop(kind: string, container: DutyPlace): Promise<void>;
   /** In a fixed order, after a place. */
   list(kind: string, after: DutyPlace | undefined, limit: number): Promise<Page<DutyPlace>>;
   count(kind: string): Promise<number>;
@@ -31,21 +31,21 @@ export function placeOf({ account, name }: Container): DutyPlace {
   return { account, name };
 }
 
-export async function* allPlaces(duties: Duties, kind: string): AsyncIterable<DutyPlace> {
+export async function* allPlaces(index: Duties, kind: string): AsyncIterable<DutyPlace> {
   for (let after: DutyPlace | undefined; ; ) {
-    const { entries, more } = await duties.list(kind, after, 1_000);
+    const { entries, more } = await index.list(kind, after, 1_000);
     yield* entries;
     if (!more) return;
     after = entries.at(-1);
   }
 }
 
-function dutyRef(kind: string, { account, name }: DutyPlace): RowRef {
-  return { table: dutyTable, partition: kind, sort: `${account}/${name}` };
+function entryRef(kind: string, { account, name }: DutyPlace): RowRef {
+  return { table: workIndexTable, partition: kind, sort: `${account}/${name}` };
 }
 
 function noteRef(name: string): RowRef {
-  return { table: dutyTable, partition: `note ${name}`, sort: '' };
+  return { table: workIndexTable, partition: `note ${name}`, sort: '' };
 }
 
 function rowOf(text: string): RowValue {
@@ -54,37 +54,37 @@ function rowOf(text: string): RowValue {
 
 export function createDuties({ tables }: Pick<ObjectContext, 'tables'>): Duties {
   return {
-    ensure: async (kind, place) => {
-      await tables.put(dutyRef(kind, place), rowOf(''), frees);
+    ensure: async (kind, container) => {
+      await tables.put(entryRef(kind, container), rowOf(''), usesReserve);
     },
-    drop: async (kind, place) => {
-      await tables.delete(dutyRef(kind, place));
+    drop: async (kind, container) => {
+      await tables.delete(entryRef(kind, container));
     },
     list: async (kind, after, limit) => {
       const page = await tables.list({
-        table: dutyTable,
+        table: workIndexTable,
         partition: kind,
         limit,
-        ...(after === undefined ? {} : { marker: dutyRef(kind, after).sort }),
+        ...(after === undefined ? {} : { marker: entryRef(kind, after).sort }),
       });
       const entries = page.entries.flatMap(({ row }) =>
-        row === undefined ? [] : [placeAt(row.sort)],
+        row === undefined ? [] : [parseSortKey(row.sort)],
       );
       return { entries, more: page.more };
     },
-    count: async (kind) => (await tables.totals(dutyTable, kind)).rows,
+    count: async (kind) => (await tables.totals(workIndexTable, kind)).rows,
     recall: async (name) => {
       const row = await tables.get(noteRef(name));
       return row === undefined ? undefined : new JsonRow('d', row.meta).text('text');
     },
     note: async (name, text) => {
-      await tables.put(noteRef(name), rowOf(text), frees);
+      await tables.put(noteRef(name), rowOf(text), usesReserve);
     },
   };
 }
 
 /** Neither half holds a slash of its own. */
-function placeAt(sort: string): DutyPlace {
+function parseSortKey(sort: string): DutyPlace {
   const slash = sort.indexOf('/');
   return { account: sort.slice(0, slash), name: sort.slice(slash + 1) };
 }

@@ -259,12 +259,16 @@ export async function wholeSegments(
   for (const segment of segments) {
     if (segment.data !== undefined || segment.range !== undefined) return undefined;
     const { container: name, object } = splitName(segment.name ?? '');
-    const found = await openSegment(options, name, object);
-    checkSegment(segment, found.stored);
-    if (found.stored.info.kind === 'slo' || isDynamic(found.stored.info)) return undefined;
-    const { account, ...place } = found.at ?? { account: options.account, container: name, object };
-    const container = await options.service.containers.open(account, place.container);
-    refs.push({ container, name: place.object });
+    const opened = await openSegment(options, name, object);
+    checkSegment(segment, opened.stored);
+    if (opened.stored.info.kind === 'slo' || isDynamic(opened.stored.info)) return undefined;
+    const { account, ...location } = opened.at ?? {
+      account: options.account,
+      container: name,
+      object,
+    };
+    const container = await options.service.containers.open(account, location.container);
+    refs.push({ container, name: location.object });
   }
   return refs;
 }

@@ -10,7 +10,7 @@ import type { Page } from './fields.ts';
 const longEntriesMin = 256;
 const runningMax = 2;
 /** A listing that waits this long for slow or distant replicas gives up its place. */
-const placeMsMax = 100;
+const slotMsMax = 100;
 const keysMax = 1_024;
 
 export class ListingQueue {
@@ -47,7 +47,7 @@ export class ListingQueue {
       if (next === undefined) this.running -= 1;
       else next();
     };
-    const timer = this.clock.after(placeMsMax, leave);
+    const timer = this.clock.after(slotMsMax, leave);
     return leave;
   }
 

@@ -75,7 +75,7 @@ export function createObjects(context: ObjectContext): ObjectOperations {
   };
 }
 
-interface Found {
+interface LiveObject {
   readonly row: ObjectRow;
   readonly body: Buffer | undefined;
 }
@@ -87,7 +87,7 @@ function findObject(
   { container: opened, name }: ObjectRef,
   choice: VersionChoice | undefined,
   body: boolean,
-): Promise<Found> {
+): Promise<LiveObject> {
   const read = (container: ObjectRef['container']) =>
     readObject(context, { container, name }, choice, body);
   return readInContainer(context, opened, read, choice?.versionId !== undefined);
@@ -98,7 +98,7 @@ async function readObject(
   ref: ObjectRef,
   choice: VersionChoice | undefined,
   body: boolean,
-): Promise<Found> {
+): Promise<LiveObject> {
   checkName(ref.name);
   const versionId = choice?.versionId;
   if (versioningOf(ref.container) !== 'off') {
@@ -109,8 +109,8 @@ async function readObject(
     return { row, body: row.body };
   }
   if (versionId !== undefined && versionId !== 'null') throw versionMissing({ ...ref, versionId });
-  const want = body ? withBody : undefined;
-  const stored = await context.tables.get(objectRef(ref.container, ref.name), want);
+  const readOptions = body ? withBody : undefined;
+  const stored = await context.tables.get(objectRef(ref.container, ref.name), readOptions);
   const row = findLive(context, stored);
   if (row === undefined) throw missing(ref);
   return { row, body: stored?.body };
@@ -161,8 +161,8 @@ async function storeObjectBody(
   const code = context.coding.codeFor(request.container.policy, request.system);
   const body = encryption === undefined ? request.body : encryptBody(encryption, request.body);
   const isPlain = encryption === undefined && code === undefined;
-  const given = isPlain ? request : { ...request, body, code };
-  return await storeBody(context, context.settings, given, discard);
+  const storable = isPlain ? request : { ...request, body, code };
+  return await storeBody(context, context.settings, storable, discard);
 }
 
 /** Spares the body of a put that cannot succeed; the decision that counts is made when the row is written. */

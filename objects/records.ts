@@ -14,10 +14,10 @@ export interface RecordPlace {
 }
 
 export interface Records {
-  find(place: RecordPlace): Promise<string | undefined>;
+  find(key: RecordPlace): Promise<string | undefined>;
   /** Atomically: what `change` makes of what is there; undefined removes it. It may run again and may throw to refuse. */
   update(
-    place: RecordPlace,
+    key: RecordPlace,
     change: (present: string | undefined) => string | undefined,
     options?: Pick<UpdateOptions, 'frees'>,
   ): Promise<void>;
@@ -32,17 +32,17 @@ function partitionOf({ kind, owner }: { readonly kind: string; readonly owner: s
   return `${kind} ${owner}`;
 }
 
-function refOf(place: RecordPlace): RowRef {
-  return { table, partition: partitionOf(place), sort: place.name };
+function refOf(key: RecordPlace): RowRef {
+  return { table, partition: partitionOf(key), sort: key.name };
 }
 
 export function createRecords({ tables }: Pick<ObjectContext, 'tables'>): Records {
   return {
-    find: async (place) => {
-      const row = await tables.get(refOf(place));
+    find: async (key) => {
+      const row = await tables.get(refOf(key));
       return row === undefined ? undefined : new JsonRow('r', row.meta).text('text');
     },
-    update: async (place, change, options) => {
+    update: async (key, change, options) => {
       const decide: RowChange = (present) => {
         const before =
           present === undefined ? undefined : new JsonRow('r', present.meta).text('text');
@@ -51,7 +51,7 @@ export function createRecords({ tables }: Pick<ObjectContext, 'tables'>): Record
           return { meta: encodeJsonRow('r', { text }), bytes: 0, body: Buffer.alloc(0) };
         return present === undefined ? 'keep' : 'delete';
       };
-      await tables.update(refOf(place), decide, options);
+      await tables.update(refOf(key), decide, options);
     },
     count: async (of) => (await tables.totals(table, partitionOf(of))).rows,
     list: async (of, { after, limit }) => {

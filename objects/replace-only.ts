@@ -34,12 +34,12 @@ export async function replaceOnly(
   };
   // One trip, whatever is there.
   if (request.isConditional !== true && !isStarting(container)) {
-    const wanted = request.mode ?? 'strict';
-    const isFirst = wanted === 'available' && container.strictOnly === true;
+    const requestedMode = request.mode ?? 'strict';
+    const isFirst = requestedMode === 'available' && container.strictOnly === true;
     const options = {
       allow: check,
       frees,
-      mode: isFirst ? await allowHandoffs(context, request) : wanted,
+      mode: isFirst ? await allowHandoffs(context, request) : requestedMode,
     };
     const value = decide(undefined);
     return value === 'delete'

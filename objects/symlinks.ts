@@ -57,31 +57,35 @@ export async function followLinks(
   stored: StoredObject,
   account: string,
 ): Promise<FollowedObject> {
-  let found = stored;
+  let current = stored;
   let at: ObjectPlace | undefined;
-  let wanted = options.etag;
+  let expectedEtag = options.etag;
   for (let hops = 0; ; hops++) {
-    const { system, etag } = found.info;
+    const { system, etag } = current.info;
     const target = linkTarget(system, at?.account ?? account);
     const linkEtag = system[linkEtagField];
     const ends = target === undefined || (options.staticOnly === true && linkEtag === undefined);
-    checkEtag(wanted, ends ? etag : (linkEtag ?? etag), at);
-    if (ends) return { stored: found, at };
+    checkEtag(expectedEtag, ends ? etag : (linkEtag ?? etag), at);
+    if (ends) return { stored: current, at };
     if (hops >= options.hopsMax) {
       const message = 'Too many levels of symlinks. Link to the target directly';
       throw objectFailure('link-too-long', message, { facts: { max: options.hopsMax } });
     }
-    wanted = linkEtag;
+    expectedEtag = linkEtag;
     options.onHop?.(target);
     at = target;
-    found = await openTarget(options, target);
+    current = await openTarget(options, target);
   }
 }
 
-function checkEtag(wanted: string | undefined, etag: string, at: ObjectPlace | undefined): void {
-  if (wanted === undefined || wanted === etag) return;
+function checkEtag(
+  expectedEtag: string | undefined,
+  etag: string,
+  at: ObjectPlace | undefined,
+): void {
+  if (expectedEtag === undefined || expectedEtag === etag) return;
   const message = 'The target of the static symlink has changed. Create the link again';
-  throw objectFailure('link-changed', message, { facts: { etag, wanted, ...at } });
+  throw objectFailure('link-changed', message, { facts: { etag, wanted: expectedEtag, ...at } });
 }
 
 async function openTarget(options: FollowOptions, target: ObjectPlace): Promise<StoredObject> {

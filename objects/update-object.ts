@@ -62,10 +62,10 @@ export async function updateObject(
       ...(id === undefined ? {} : { versionId: id }),
     };
     const after = key === undefined ? info : context.encryption.seal(info, key);
-    const kept = stampRevision(context, container, { before: old.info, after });
+    const stamped = stampRevision(context, container, { before: old.info, after });
     return {
       ...old,
-      info: blobs === undefined ? kept : ownBytes(kept),
+      info: blobs === undefined ? stamped : ownBytes(stamped),
       blobs: blobs?.to ?? old.blobs,
     };
   };
@@ -85,9 +85,9 @@ export async function updateObject(
     await context.tables.update(objectRef(container, ref.name), decideRow, { body: true, frees });
   };
   const takeLocked = () => {
-    const found = locked;
+    const current = locked;
     locked = undefined;
-    return found;
+    return current;
   };
   const target = {
     container: ref.container,
@@ -141,9 +141,9 @@ async function withKeyAtHand(
 /** Without these fields the bytes could not be read any more, whatever else a dialect makes of an object. */
 function keepEncryption(present: ObjectInfo, next: ObjectFields): ObjectFields {
   if (present.system[encryptionField] === undefined) return next;
-  const kept = encryptionFields.flatMap((name) => {
+  const retained = encryptionFields.flatMap((name) => {
     const value = present.system[name];
     return value === undefined ? [] : [[name, value] as const];
   });
-  return { ...next, system: { ...next.system, ...Object.fromEntries(kept) } };
+  return { ...next, system: { ...next.system, ...Object.fromEntries(retained) } };
 }

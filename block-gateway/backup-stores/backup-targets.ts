@@ -18,9 +18,11 @@ export function findPlace(targets: BackupTargets, container: string): TargetPlac
   const target = Object.hasOwn(targets, name) ? targets[name] : undefined;
   const bucket = container.slice(cut + 1);
   if (target === undefined)
-    throw noPlace(`there is no backup target ${name}; ask the operator for the configured targets`);
+    throw invalidTarget(
+      `there is no backup target ${name}; ask the operator for the configured targets`,
+    );
   if (!bucketName.test(bucket))
-    throw noPlace(
+    throw invalidTarget(
       `${bucket} is not a valid bucket name; use 3 to 63 lower-case letters, digits, dots and hyphens`,
     );
   return { target, bucket };
@@ -28,19 +30,19 @@ export function findPlace(targets: BackupTargets, container: string): TargetPlac
 
 /** Throws `invalid` or `denied` when no new backup of the project may go there. */
 export function checkPlace(targets: BackupTargets, project: string, container: string): void {
-  const place = findPlace(targets, container);
-  if (place === undefined) return;
+  const destination = findPlace(targets, container);
+  if (destination === undefined) return;
   // The same words as for a target that is not there: whom it serves is the operator's affair.
-  if (!servesProject(place.target, project))
-    throw noPlace(
+  if (!servesProject(destination.target, project))
+    throw invalidTarget(
       `there is no backup target ${container.slice(0, container.indexOf(':'))}; ask the operator for the configured targets`,
     );
-  if (!allows(place, project))
-    throw noPlace(
-      `this project may not use bucket ${place.bucket} of that target; ask the operator for the allowed buckets`,
+  if (!allows(destination, project))
+    throw invalidTarget(
+      `this project may not use bucket ${destination.bucket} of that target; ask the operator for the allowed buckets`,
     );
 }
 
-function noPlace(why: string): Failure {
+function invalidTarget(why: string): Failure {
   return new Failure('invalid', 'bad-backup-place', why);
 }

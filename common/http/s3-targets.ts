@@ -6,7 +6,7 @@ import { type Static, Type } from 'typebox';
 import { readSecretFile } from '../documents/secret-file.ts';
 
 const anyone = '*';
-const projectWord = '{project}';
+const projectPlaceholder = '{project}';
 const Target = Type.Object(
   {
     endpoint: Type.String({ pattern: '^https?://[^/?#@]+/?$' }),
@@ -48,7 +48,7 @@ export function allows({ target, bucket }: TargetPlace, project: string): boolea
   return (
     servesProject(target, project) &&
     target.buckets.some(
-      (name) => name === anyone || name.replaceAll(projectWord, project) === bucket,
+      (name) => name === anyone || name.replaceAll(projectPlaceholder, project) === bucket,
     )
   );
 }

@@ -53,7 +53,7 @@ export function createAccounts(context: ObjectContext, recentUsage: RecentUsage)
     countContainers: async (account) => (await context.tables.totals(containerTable, account)).rows,
     listContainers: async (account, request) => {
       const { usage = false, ...rest } = request;
-      const asked = context.cache.ask();
+      const readStart = context.cache.ask();
       const page = await context.tables.list({
         table: containerTable,
         partition: account,
@@ -65,7 +65,7 @@ export function createAccounts(context: ObjectContext, recentUsage: RecentUsage)
         async ({ row, prefix }): Promise<ContainerListEntry> => {
           if (row === undefined) return { prefix };
           const container = decodeContainer(account, row);
-          if (usage) context.shardMaps.learn(container, asked);
+          if (usage) context.shardMaps.learn(container, readStart);
           return await containerEntry(context, container, usage);
         },
       );

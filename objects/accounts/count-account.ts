@@ -76,9 +76,9 @@ export async function listAccount(
   account: string,
   range: { readonly marker?: string; readonly limit: number },
 ): Promise<{ readonly containers: readonly Container[]; readonly more: boolean }> {
-  const asked = cache.ask();
+  const readStart = cache.ask();
   const page = await tables.list({ table: containerTable, partition: account, ...range });
   const containers = page.entries.flatMap(({ row }) => (row ? decodeContainer(account, row) : []));
-  for (const container of containers) shardMaps.learn(container, asked);
+  for (const container of containers) shardMaps.learn(container, readStart);
   return { containers, more: page.more };
 }

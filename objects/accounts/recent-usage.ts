@@ -62,13 +62,13 @@ export class RecentUsage {
     const { ledgers } = this;
     const known = ledgers.get(account);
     ledgers.delete(account);
-    if (known === undefined) this.makeRoom();
+    if (known === undefined) this.evict();
     const ledger = known ?? new UsageLedger(this.context, account);
     ledgers.set(account, ledger);
     return ledger;
   }
 
-  private makeRoom(): void {
+  private evict(): void {
     const { ledgers } = this;
     let entries = [...ledgers.values()].reduce((sum, { size }) => sum + size, 0);
     for (const [account, { size }] of ledgers) {

@@ -28,7 +28,7 @@ interface Share {
   readonly borrowers: ReadonlySet<string>;
 }
 
-const nobody: Share = { ownerGone: false, borrowers: new Set() };
+const unshared: Share = { ownerGone: false, borrowers: new Set() };
 
 export class BlobShares {
   private readonly tables: Tables;
@@ -72,8 +72,8 @@ export class BlobShares {
       if (row !== undefined && decodeObjectRow(row).blobs.some((blob) => blob.id === id))
         return true;
     }
-    const again = await this.tables.get(refOf(id));
-    return again === undefined || !again.meta.equals(note.meta);
+    const reread = await this.tables.get(refOf(id));
+    return reread === undefined || !reread.meta.equals(note.meta);
   }
 
   /** A note that says nothing is none. */
@@ -81,7 +81,7 @@ export class BlobShares {
     await this.tables.update(
       refOf(id),
       (row) => {
-        const next = change(row === undefined ? nobody : decode(row.meta));
+        const next = change(row === undefined ? unshared : decode(row.meta));
         if (next.borrowers.size === 0) return row === undefined ? 'keep' : 'delete';
         return { meta: encode(next), bytes: 0, body: Buffer.alloc(0) };
       },

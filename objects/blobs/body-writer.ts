@@ -289,10 +289,10 @@ class BodyWriter {
     this.pendingBytes = 0;
     this.isSentOn = true;
     while (bytes > 0) {
-      const room = this.settings.blobBytesMax - this.openBytes;
-      const [now, later] = bytes <= room ? [chunks, []] : splitAt(chunks, room);
-      if (bytes > room) this.release(chunks);
-      const taken = Math.min(bytes, room);
+      const freeBytes = this.settings.blobBytesMax - this.openBytes;
+      const [now, later] = bytes <= freeBytes ? [chunks, []] : splitAt(chunks, freeBytes);
+      if (bytes > freeBytes) this.release(chunks);
+      const taken = Math.min(bytes, freeBytes);
       const writer = await this.openWriter(bytes);
       this.openBytes += taken;
       await writer.append(now, () => this.release(now));

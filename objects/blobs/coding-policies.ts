@@ -17,8 +17,8 @@ const fragmentBytesMin = 16_384;
 /** `cold=4+2 deep=8+4 small=4+2=shared`. */
 export function parseCodingPolicies(text: string): readonly CodingPolicy[] {
   const policies: CodingPolicy[] = [];
-  for (const word of text.split(/[\s,]+/)) {
-    const [name = '', shape = '', sharing] = word.split('=');
+  for (const token of text.split(/[\s,]+/)) {
+    const [name = '', shape = '', sharing] = token.split('=');
     const [k, m] = shape.split('+').map(Number);
     if (name === '' || k === undefined || m === undefined) continue;
     policies.push({ name, code: { k, m }, mayShareDevices: sharing === 'shared' });
@@ -28,12 +28,12 @@ export function parseCodingPolicies(text: string): readonly CodingPolicy[] {
 
 /** Parses the storage policy per storage class: `GLACIER_IR=cold DEEP_ARCHIVE=deep`. */
 export function parseClassPolicies(text: string): ReadonlyMap<string, string> {
-  const found = new Map<string, string>();
-  for (const word of text.split(/[\s,]+/)) {
-    const [name, policy] = word.split('=');
-    if (name && policy) found.set(name, policy);
+  const policies = new Map<string, string>();
+  for (const token of text.split(/[\s,]+/)) {
+    const [name, policy] = token.split('=');
+    if (name && policy) policies.set(name, policy);
   }
-  return found;
+  return policies;
 }
 
 export class CodingPolicies {

@@ -175,11 +175,11 @@ export class DeletionJournal {
   private async recover(): Promise<void> {
     const { folder, worker, startId } = this.parts;
     try {
-      const found = (await folder.disk.list(folder.path)).filter(({ name }) => {
+      const files = (await folder.disk.list(folder.path)).filter(({ name }) => {
         const [, number, id] = /^(\d+)-([0-9a-f]+)-\d+$/.exec(name) ?? [];
         return Number(number) % worker.count === worker.self && id !== startId;
       });
-      const recovered = found.map(({ name }) => ({ path: join(folder.path, name) }));
+      const recovered = files.map(({ name }) => ({ path: join(folder.path, name) }));
       this.backlog = [...recovered, ...this.backlog];
       this.backlogLength += recovered.length;
     } catch (error) {

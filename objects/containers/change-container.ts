@@ -60,12 +60,12 @@ async function writeRow(
       if (present === undefined) throw containerMissing(account, name);
       const container = decodeContainer(account, present);
       const { setsVersioning = false, ...fields } = change(container);
-      const wanted = { ...container, ...fields, modifiedUs: context.clock.nowUs() };
-      const [before, after] = [versioningOf(container), versioningOf(wanted)];
+      const changed = { ...container, ...fields, modifiedUs: context.clock.nowUs() };
+      const [before, after] = [versioningOf(container), versioningOf(changed)];
       const mustSettle = after !== 'off' && (before !== after || setsVersioning);
       const isRepeat = before === after && container.epoch !== undefined;
       step = {
-        next: mustSettle && !isRepeat ? inNextState(wanted, isSole) : wanted,
+        next: mustSettle && !isRepeat ? inNextState(changed, isSole) : changed,
         mustSettle,
         wasVersioned: before !== 'off' && before !== after,
       };
@@ -77,9 +77,9 @@ async function writeRow(
   return step;
 }
 
-function inNextState(wanted: Container, isSole: boolean): Container {
-  const hasEpochs = !isSole || wanted.epoch !== undefined;
-  const next = hasEpochs ? { ...wanted, epoch: nextEpoch(wanted) } : wanted;
+function inNextState(changed: Container, isSole: boolean): Container {
+  const hasEpochs = !isSole || changed.epoch !== undefined;
+  const next = hasEpochs ? { ...changed, epoch: nextEpoch(changed) } : changed;
   // Handoff devices may still hold acknowledged writes from before versioning: settling a head would discard them.
   return next.strictOnly === true ? { ...next, versioningSinceUs: next.modifiedUs } : next;
 }

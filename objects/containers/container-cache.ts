@@ -30,7 +30,7 @@ interface Writers {
 /** The lease of reads and writes on a container's row, which a change outwaits where it cannot fence. Part of the protocol, not a setting. */
 export const believedMs = 1_500;
 const busyUses = 8;
-const goneMax = 10_000;
+const deletedMax = 10_000;
 
 export class ContainerCache {
   private readonly clock: Clock;
@@ -42,7 +42,7 @@ export class ContainerCache {
   private readonly entries = new Map<string, CacheEntry>();
   private readonly writers = new Map<string, Writers>();
   /** Ids of containers that this process deleted lately: a body may have been under way since before. */
-  private readonly gone = new Set<string>();
+  private readonly deletedIds = new Set<string>();
   /** The number of the last change of a container by this process; of those that are not in here, it is at most `changedBefore`. */
   private readonly changes = new Map<string, number>();
   private changedBefore = 0;
@@ -99,29 +99,29 @@ export class ContainerCache {
     return (this.changes.get(`${account}/${name}`) ?? this.changedBefore) > change;
   }
 
-  remember(container: Container, asked: Asked): void {
-    if (this.lifeMs === 0 || this.hasChanged(container, asked)) return;
+  remember(container: Container, readStart: Asked): void {
+    if (this.lifeMs === 0 || this.hasChanged(container, readStart)) return;
     const key = `${container.account}/${container.name}`;
     this.entries.delete(key);
     if (this.entries.size >= this.max) {
       const [oldest] = this.entries.keys();
       if (oldest !== undefined) this.entries.delete(oldest);
     }
-    this.entries.set(key, { container, asked, lateUses: 0 });
+    this.entries.set(key, { container, asked: readStart, lateUses: 0 });
   }
 
   /** The container was deleted: requests that still hold it must not write to it. */
   bury(container: Container): void {
-    if (this.gone.size >= goneMax) {
-      const [oldest] = this.gone;
-      if (oldest !== undefined) this.gone.delete(oldest);
+    if (this.deletedIds.size >= deletedMax) {
+      const [oldest] = this.deletedIds;
+      if (oldest !== undefined) this.deletedIds.delete(oldest);
     }
-    this.gone.add(container.id);
+    this.deletedIds.add(container.id);
   }
 
   /** A deleted container may have come from the cache after its deletion. Otherwise it was deleted during the request. */
   mayHaveBeenStale({ id }: Container): boolean {
-    return this.lifeMs > 0 && !this.gone.has(id);
+    return this.lifeMs > 0 && !this.deletedIds.has(id);
   }
 
   forget(account?: string, name?: string): void {
@@ -145,7 +145,7 @@ export class ContainerCache {
   /** Runs the write of an object's row; refused once the container's deletion began. */
   async writing<T>(container: Container, write: () => Promise<T>): Promise<T> {
     const writers = this.writersOf(container.id);
-    if (writers.deleting || this.gone.has(container.id)) {
+    if (writers.deleting || this.deletedIds.has(container.id)) {
       if (writers.count === 0 && !writers.deleting) this.writers.delete(container.id);
       const facts = { container: container.name };
       throw objectFailure('container-missing', 'The container was deleted. Create it again', {

@@ -52,9 +52,9 @@ async function openContainer(
   account: string,
   name: string,
 ): Promise<Container> {
-  const found = await findContainer(context, account, name);
-  if (found === undefined) throw containerMissing(account, name);
-  return found;
+  const container = await findContainer(context, account, name);
+  if (container === undefined) throw containerMissing(account, name);
+  return container;
 }
 
 async function findContainer(

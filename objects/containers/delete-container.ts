@@ -96,12 +96,12 @@ async function removeRow(
   { account, name, id }: Container,
   mayGo: (version: Version) => boolean,
 ): Promise<boolean> {
-  let isGone = true;
+  let isDeleted = true;
   await context.tables.update(containerRef(account, name), (present) => {
-    isGone = true;
+    isDeleted = true;
     if (present === undefined || decodeContainer(account, present).id !== id) return 'keep';
-    isGone = mayGo(present.version);
-    return isGone ? 'delete' : 'keep';
+    isDeleted = mayGo(present.version);
+    return isDeleted ? 'delete' : 'keep';
   });
-  return isGone;
+  return isDeleted;
 }

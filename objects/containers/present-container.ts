@@ -88,27 +88,27 @@ async function find(
   context: ObjectContext,
   { container, followsName }: Target,
 ): Promise<PresentContainer> {
-  const found = await (followsName ? fetchSuccessor : fetchContainer)(context, container);
-  if (found === undefined || (!followsName && found.container.id !== container.id))
+  const fetched = await (followsName ? fetchSuccessor : fetchContainer)(context, container);
+  if (fetched === undefined || (!followsName && fetched.container.id !== container.id))
     throw deletedMeanwhile(container);
-  if (found.deleting) await setMark(context, found.container, false);
-  return present(context, found.container, found.asked);
+  if (fetched.deleting) await setMark(context, fetched.container, false);
+  return present(context, fetched.container, fetched.asked);
 }
 
 /** Says in its row whether the container is being deleted. */
 export async function setMark(
   context: ObjectContext,
-  wanted: Container,
+  expected: Container,
   deleting: boolean,
 ): Promise<{ readonly container: Container; readonly version: Version | undefined }> {
-  const { account, name } = wanted;
-  let container = wanted;
+  const { account, name } = expected;
+  let container = expected;
   const { version } = await context.tables.update(
     containerRef(account, name),
     (row) => {
-      if (row === undefined) throw deletedMeanwhile(wanted);
+      if (row === undefined) throw deletedMeanwhile(expected);
       container = decodeContainer(account, row);
-      if (container.id !== wanted.id) throw deletedMeanwhile(wanted);
+      if (container.id !== expected.id) throw deletedMeanwhile(expected);
       return isDeleting(row) === deleting ? 'keep' : encodeContainer(container, deleting);
     },
     { frees: true },
@@ -116,7 +116,7 @@ export async function setMark(
   return { container, version };
 }
 
-function present(context: ObjectContext, container: Container, asked: Asked): PresentContainer {
+function present(context: ObjectContext, container: Container, readStart: Asked): PresentContainer {
   const { cache, sole } = context;
   let renewed: PresentContainer | undefined;
   return {
@@ -124,8 +124,8 @@ function present(context: ObjectContext, container: Container, asked: Asked): Pr
     isPresent: (version) =>
       renewed?.isPresent(version) ??
       (!isOutdatedBy(container, version) &&
-        !cache.hasChanged(container, asked) &&
-        (sole.isActive || cache.ageMs(asked) <= believedMs)),
+        !cache.hasChanged(container, readStart) &&
+        (sole.isActive || cache.ageMs(readStart) <= believedMs)),
     renew: async () => {
       const now = await find(context, { container });
       const isSame =

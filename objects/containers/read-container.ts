@@ -16,16 +16,16 @@ export async function fetchContainer(
   { cache, tables, shardMaps }: ObjectContext,
   { account, name }: Pick<Container, 'account' | 'name'>,
 ): Promise<(CachedContainer & { readonly deleting: boolean }) | undefined> {
-  const asked = cache.ask();
+  const readStart = cache.ask();
   const row = await tables.get(containerRef(account, name));
   if (row === undefined) return undefined;
   const container = decodeContainer(account, row);
   const deleting = isDeleting(row);
-  shardMaps.learn(container, asked);
+  shardMaps.learn(container, readStart);
   // The deletion mark of a crashed process must not hide a container with objects. Readers see the container, but it is not cached.
   // The next write or deletion resolves the mark.
-  if (!deleting) cache.remember(container, asked);
-  return { container, asked, deleting };
+  if (!deleting) cache.remember(container, readStart);
+  return { container, asked: readStart, deleting };
 }
 
 /** From the cache. A busy container's lease is renewed ahead of its end, at which every request in flight would read the row. */
@@ -66,9 +66,9 @@ async function readBesideOthers<T>(
   const isUsable =
     known?.container.id === opened.id &&
     !(needsVersions && versioningOf(known.container) === 'off');
-  let found = isUsable ? known : await fetchSuccessor(context, opened);
+  let current = isUsable ? known : await fetchSuccessor(context, opened);
   for (let tries = 0; tries < containerTriesMax; tries++) {
-    const { container, asked } = found;
+    const { container, asked } = current;
     const reading = read(container);
     try {
       const result = await reading;
@@ -76,8 +76,8 @@ async function readBesideOthers<T>(
     } catch (error) {
       if (!isFailure(error) || !cache.hasChanged(container, asked)) throw error;
     }
-    found = await fetchSuccessor(context, opened);
-    if (isSameState(found.container, container)) return await reading;
+    current = await fetchSuccessor(context, opened);
+    if (isSameState(current.container, container)) return await reading;
   }
   throw keepsChanging(opened);
 }
@@ -93,9 +93,9 @@ export async function fetchSuccessor(
   context: ObjectContext,
   opened: Container,
 ): Promise<CachedContainer & { readonly deleting: boolean }> {
-  const found = await fetchContainer(context, opened);
-  if (found?.container.id === opened.id) return found;
-  if (found === undefined || context.sole.isActive || !context.cache.mayHaveBeenStale(opened))
+  const fetched = await fetchContainer(context, opened);
+  if (fetched?.container.id === opened.id) return fetched;
+  if (fetched === undefined || context.sole.isActive || !context.cache.mayHaveBeenStale(opened))
     throw deletedMeanwhile(opened);
   // The request was authorized, and its defaults were chosen, by the settings of the deleted container.
   const settingsOf = ({ policy, metadata, system }: Container) => [
@@ -103,7 +103,7 @@ export async function fetchSuccessor(
     { ...metadata },
     { ...system },
   ];
-  if (isDeepStrictEqual(settingsOf(found.container), settingsOf(opened))) return found;
+  if (isDeepStrictEqual(settingsOf(fetched.container), settingsOf(opened))) return fetched;
   const message =
     'The container was deleted and created again with other settings. Retry the request';
   throw objectFailure('version-contended', message, { facts: { container: opened.name } });

@@ -69,32 +69,32 @@ export class KeyStore {
     const versions = await this.list(name);
     const version = (versions.at(-1)?.version ?? 0) + 1;
     this.newest.delete(name);
-    const { key: _, ...made } = await this.ensure(name, version);
-    return made;
+    const { key: _, ...isCreated } = await this.ensure(name, version);
+    return isCreated;
   }
 
   /** A data key for one body, in plaintext and wrapped with the newest version of the master key. */
   async makeKey(
     name: string,
-    given?: Buffer,
+    supplied?: Buffer,
   ): Promise<{ readonly key: Buffer; readonly sealed: string }> {
     const master = await this.newestOf(name);
-    const key = given ?? this.options.random.bytes(32);
-    const sealed = seal(master.key, key, this.options.random);
-    return { key, sealed: `${master.version}.${sealed}` };
+    const key = supplied ?? this.options.random.bytes(32);
+    const wrapped = wrap(master.key, key, this.options.random);
+    return { key, sealed: `${master.version}.${wrapped}` };
   }
 
-  async openKey(name: string, sealed: string): Promise<Buffer> {
-    const cut = sealed.indexOf('.');
-    const master = await this.versionOf(name, Number(sealed.slice(0, cut)));
-    return unseal(master.key, sealed.slice(cut + 1));
+  async openKey(name: string, wrapped: string): Promise<Buffer> {
+    const cut = wrapped.indexOf('.');
+    const master = await this.versionOf(name, Number(wrapped.slice(0, cut)));
+    return unseal(master.key, wrapped.slice(cut + 1));
   }
 
   /** The same for a master key that was opened before, without waiting for anything. */
-  openAtHand(name: string, sealed: string): Buffer | undefined {
-    const cut = sealed.indexOf('.');
-    const master = this.known.get(`${Number(sealed.slice(0, cut))} ${name}`);
-    return master === undefined ? undefined : unseal(master.key, sealed.slice(cut + 1));
+  openAtHand(name: string, wrapped: string): Buffer | undefined {
+    const cut = wrapped.indexOf('.');
+    const master = this.known.get(`${Number(wrapped.slice(0, cut))} ${name}`);
+    return master === undefined ? undefined : unseal(master.key, wrapped.slice(cut + 1));
   }
 
   private async newestOf(name: string): Promise<OpenKey> {
@@ -123,8 +123,8 @@ export class KeyStore {
   /** The version, made if it is not there: two who make it at once get the same one. */
   private async ensure(name: string, version: number): Promise<OpenKey> {
     const fresh = this.options.random.bytes(32);
-    const sealed = seal(this.root, fresh, this.options.random);
-    const meta = encodeJsonRow('k', { createdUs: this.options.clock.nowUs(), sealed });
+    const wrapped = wrap(this.root, fresh, this.options.random);
+    const meta = encodeJsonRow('k', { createdUs: this.options.clock.nowUs(), sealed: wrapped });
     const value: RowValue = { meta, bytes: 0, body: Buffer.alloc(0) };
     await untilKnown(() =>
       this.options.tables.update(refOf(name, version), (present) =>
@@ -158,7 +158,7 @@ function refOf(name: string, version: number): RowRef {
   return { table, partition: name, sort: String(version).padStart(versionDigits, '0') };
 }
 
-function seal(under: Buffer, secret: Buffer, random: Random): string {
+function wrap(under: Buffer, secret: Buffer, random: Random): string {
   const nonce = random.bytes(gcmNonceBytes);
   return encryptGcm(under, secret, { nonce }).toString('base64url');
 }

@@ -17,7 +17,7 @@ import { defaultKeyName, type KeyStore } from './key-store.ts';
 /** Fields of `system`: `AES256` and `aws:kms` under a key of the store, `SSE-C` under one that the client keeps. */
 export const encryptionField = 'sse';
 export const keyNameField = 'sse-key-name';
-const sealedField = 'sse-key';
+const wrappedKeyField = 'sse-key';
 const ivField = 'sse-iv';
 /** Of an object in parts: the counter starts of its parts, one after the other. */
 export const partIvsField = 'sse-ivs';
@@ -25,7 +25,7 @@ export const customerMd5Field = 'sse-c-md5';
 const customerProofField = 'sse-c-proof';
 
 export const encryptionFields: readonly string[] = [
-  ...[encryptionField, keyNameField, sealedField, ivField],
+  ...[encryptionField, keyNameField, wrappedKeyField, ivField],
   ...[partIvsField, customerMd5Field, customerProofField],
 ];
 
@@ -56,11 +56,11 @@ export class ObjectEncryption {
     this.random = random;
   }
 
-  async forWrite(wish: EncryptionRequest): Promise<WriteKey> {
+  async forWrite(request: EncryptionRequest): Promise<WriteKey> {
     const iv = this.random.bytes(ivBytes);
     const ivText = iv.toString('base64');
-    if (wish.kind === 'SSE-C') {
-      const { customerKey: key } = wish;
+    if (request.kind === 'SSE-C') {
+      const { customerKey: key } = request;
       const md5 = createHash('md5').update(key).digest('base64');
       const fields = {
         [encryptionField]: 'SSE-C',
@@ -70,15 +70,15 @@ export class ObjectEncryption {
       };
       return { key, iv, fields };
     }
-    const name = wish.keyName ?? defaultKeyName;
+    const name = request.keyName ?? defaultKeyName;
     const { key, sealed } = await this.keys.makeKey(name);
     const fields = {
-      [encryptionField]: wish.kind,
+      [encryptionField]: request.kind,
       [ivField]: ivText,
       [keyNameField]: name,
-      [sealedField]: sealed,
+      [wrappedKeyField]: sealed,
     };
-    return { key, iv, fields, sealsMetadata: wish.metadata === true };
+    return { key, iv, fields, sealsMetadata: request.metadata === true };
   }
 
   /** For a part of an upload whose fields `forWrite` made: the upload's key, a counter of its own. */
@@ -89,15 +89,16 @@ export class ObjectEncryption {
 
   /** The fields with the body's key in plaintext. They are for `wrap`, here or in another region, and are never stored. */
   async unwrap(system: Fields): Promise<Fields> {
-    const key = system[sealedField] === undefined ? undefined : await this.keyOf(system, undefined);
-    return key === undefined ? system : { ...system, [sealedField]: key.toString('base64') };
+    const key =
+      system[wrappedKeyField] === undefined ? undefined : await this.keyOf(system, undefined);
+    return key === undefined ? system : { ...system, [wrappedKeyField]: key.toString('base64') };
   }
 
   async wrap(system: Fields, name = system[keyNameField] ?? defaultKeyName): Promise<Fields> {
-    const key = system[sealedField];
+    const key = system[wrappedKeyField];
     if (key === undefined) return system;
     const { sealed } = await this.keys.makeKey(name, Buffer.from(key, 'base64'));
-    return { ...system, [keyNameField]: name, [sealedField]: sealed };
+    return { ...system, [keyNameField]: name, [wrappedKeyField]: sealed };
   }
 
   /** An object's stored fields, with its metadata encrypted. */
@@ -116,7 +117,7 @@ export class ObjectEncryption {
   metadataKeyAtHand({ system }: ObjectInfo): Buffer | 'not-at-hand' | undefined {
     if (system[encryptedMetadataField] === undefined) return undefined;
     const name = system[keyNameField] ?? defaultKeyName;
-    return this.keys.openAtHand(name, system[sealedField] ?? '') ?? 'not-at-hand';
+    return this.keys.openAtHand(name, system[wrappedKeyField] ?? '') ?? 'not-at-hand';
   }
 
   /** The key of an object's bytes; undefined when they are not encrypted. */
@@ -134,7 +135,7 @@ export class ObjectEncryption {
       }
       return await this.keys.openKey(
         system[keyNameField] ?? defaultKeyName,
-        system[sealedField] ?? '',
+        system[wrappedKeyField] ?? '',
       );
     }
     if (customerKey === undefined) {
@@ -142,8 +143,8 @@ export class ObjectEncryption {
       throw objectFailure('encryption-key-needed', message);
     }
     const proof = Buffer.from(proofOf(customerKey, system[ivField] ?? ''));
-    const kept = Buffer.from(system[customerProofField] ?? '');
-    if (proof.length !== kept.length || !timingSafeEqual(proof, kept)) {
+    const storedProof = Buffer.from(system[customerProofField] ?? '');
+    if (proof.length !== storedProof.length || !timingSafeEqual(proof, storedProof)) {
       const message = 'Wrong customer key. Send the key that the object was uploaded with';
       throw objectFailure('encryption-key-wrong', message);
     }

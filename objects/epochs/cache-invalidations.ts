@@ -24,7 +24,7 @@ export class CacheInvalidations {
     this.cacheMs = cacheMs;
     this.threads = threads;
     threads?.offer('invalidate', (one: Invalidation) => this.apply(one));
-    threads?.offer('announce', (one: Invalidation) => this.tellNodes(one));
+    threads?.offer('announce', (one: Invalidation) => this.notifyNodes(one));
   }
 
   /** Without a transport, other API nodes see a change when their cache entry expires. */
@@ -44,17 +44,17 @@ export class CacheInvalidations {
 
   /** True if all have it. A silent node is waited for only until its cache entry has expired anyway. */
   async announce(invalidation: Invalidation): Promise<boolean> {
-    if (this.threads === undefined) return await this.tellNodes(invalidation);
+    if (this.threads === undefined) return await this.notifyNodes(invalidation);
     // Only the main thread is linked to the other nodes.
-    const told = this.threads.call<boolean>(0, 'announce', [invalidation]);
-    return (await Promise.all([told, this.receive(invalidation)]))[0];
+    const notified = this.threads.call<boolean>(0, 'announce', [invalidation]);
+    return (await Promise.all([notified, this.receive(invalidation)]))[0];
   }
 
   private apply(invalidation: Invalidation): void {
     for (const listener of this.listeners) listener(invalidation);
   }
 
-  private async tellNodes(invalidation: Invalidation): Promise<boolean> {
+  private async notifyNodes(invalidation: Invalidation): Promise<boolean> {
     if (this.send === undefined) return false;
     return (await unlessLate(this.clock, this.cacheMs, this.send(invalidation))) ?? false;
   }

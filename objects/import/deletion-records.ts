@@ -71,8 +71,8 @@ export async function withRecords(
   keys: readonly string[],
   { prefix, delimiter }: { readonly prefix: string; readonly delimiter: string },
 ): Promise<ReadonlySet<string>> {
-  const found = new Set<string>();
-  const wanted = new Set(keys);
+  const recorded = new Set<string>();
+  const requested = new Set(keys);
   const endMarker = afterPrefix(keys.at(-1) ?? '');
   const range = { prefix, ...(delimiter && { delimiter }), ...(endMarker && { endMarker }) };
   for (let from = keys[0]; from !== undefined; ) {
@@ -84,12 +84,12 @@ export async function withRecords(
     });
     for (const { row, prefix: collapsed } of page.entries) {
       const key = row === undefined ? collapsed : row.sort.slice(0, row.sort.indexOf('\0'));
-      if (wanted.has(key)) found.add(key);
+      if (requested.has(key)) recorded.add(key);
       from = row === undefined ? afterPrefix(key) : `${key}\u0001`;
     }
     if (!page.more) break;
   }
-  return found;
+  return recorded;
 }
 
 /** Removes the rows of a deleted container's imports. */

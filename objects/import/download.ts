@@ -18,10 +18,10 @@ export async function download(
   throttle?: Throttle,
 ): Promise<Omit<Entry, 'version'>> {
   const { size, etag, name, kind, system } = object.info;
-  const wish =
+  const encryptionRequest =
     host.defaultEncryption(container) ??
     (object.isEncrypted ? { kind: 'AES256' as const } : undefined);
-  const key = wish && (await context.encryption.forWrite(wish));
+  const key = encryptionRequest && (await context.encryption.forWrite(encryptionRequest));
   const sizes = await object.partSizes?.(true);
   const parts: ObjectPart[] = [];
   async function* chunks(): AsyncIterable<Buffer> {

@@ -28,11 +28,13 @@ export async function findUncopied(
   versionId?: string,
 ): Promise<Uncopied | undefined> {
   const { name } = local.ref;
-  const found = await (versionId === undefined ? local.top() : local.find(versionId));
+  const localVersion = await (versionId === undefined ? local.top() : local.find(versionId));
   // The source may have written a version above a delete marker that was copied.
   const mayBeOutdated =
-    versionId === undefined && found?.version.kind === 'marker' && originOf(found.info);
-  if (found !== undefined && !mayBeOutdated) return undefined;
+    versionId === undefined &&
+    localVersion?.version.kind === 'marker' &&
+    originOf(localVersion.info);
+  if (localVersion !== undefined && !mayBeOutdated) return undefined;
   return await active.ifActive(async () => {
     const deleted = await deletedVersions(active, name);
     const onlyId = versionId ?? (active.config.hasVersions ? undefined : 'null');

@@ -23,10 +23,10 @@ export async function ensureCopied(
   const uncopied = await findUncopied(active, await readLocal(active, name), versionId);
   if (uncopied === undefined) return;
   const { version } = uncopied;
-  const found = version.isDeleteMarker ? undefined : await findAtSource(active, version);
-  if (found === undefined && !active.config.hasVersions) return;
-  if (found && conditions) checkConditions(conditions, found.info);
-  await copyNow(active, uncopied, { through: version.versionId, ...(found && { found }) });
+  const remote = version.isDeleteMarker ? undefined : await findAtSource(active, version);
+  if (remote === undefined && !active.config.hasVersions) return;
+  if (remote && conditions) checkConditions(conditions, remote.info);
+  await copyNow(active, uncopied, { through: version.versionId, ...(remote && { found: remote }) });
 }
 
 /** For Swift's changes of the current version, which depend on all others. */

@@ -33,7 +33,7 @@ async function listRemote(active: ActiveImport, request: ListObjects): Promise<O
   const { prefix = '', delimiter = '', marker, from, endMarker, reverse, limit } = request;
   const start = (reverse ? endMarker : from ? justBefore(from) : marker) ?? '';
   const end = reverse ? (from ? `${from}\0` : marker) : endMarker;
-  const found: ObjectListEntry[] = [];
+  const merged: ObjectListEntry[] = [];
   for await (const entry of visible(active, {
     prefix,
     delimiter,
@@ -49,13 +49,13 @@ async function listRemote(active: ActiveImport, request: ListObjects): Promise<O
       !from.startsWith(entry.prefix ?? '\0')
     )
       continue;
-    if (found.push(toListEntry(entry)) > limit && !reverse) break;
-    if (found.length > reverseEntriesMax)
+    if (merged.push(toListEntry(entry)) > limit && !reverse) break;
+    if (merged.length > reverseEntriesMax)
       throw sourceFailure(
         `During an import a reverse listing covers at most ${reverseEntriesMax} entries. Use a longer prefix`,
       );
   }
-  return found.slice(-limit - 1);
+  return merged.slice(-limit - 1);
 }
 
 async function* visible(active: ActiveImport, range: SourceRange): AsyncIterable<SourceEntry> {

@@ -16,11 +16,11 @@ import { type History, historyOf, keyOf, sourceKeys } from './source-keys.ts';
 
 export async function mergeVersions(
   active: ActiveImport,
-  given: ListVersions,
+  input: ListVersions,
   listLocal: (request: ListVersions) => Promise<Page<VersionListEntry>>,
 ): Promise<Page<VersionListEntry>> {
-  const remote = await active.ifActive(() => listRemote(active, given));
-  if (remote === undefined) return await listLocal(given);
+  const remote = await active.ifActive(() => listRemote(active, input));
+  if (remote === undefined) return await listLocal(input);
   const local = await listLocal(remote.request);
   const localNames = new Set(local.entries.map(({ name }) => name));
   const underLocal = remote.entries.map((entry) =>
@@ -35,8 +35,8 @@ export async function mergeVersions(
     compareUtf8(sortKey(a, 'position'), sortKey(b, 'position')),
   );
   return {
-    entries: entries.slice(0, given.limit),
-    more: local.more || entries.length > given.limit,
+    entries: entries.slice(0, input.limit),
+    more: local.more || entries.length > input.limit,
   };
 }
 

@@ -56,10 +56,10 @@ export async function readThrough<T>(active: ActiveImport, read: Read<T>): Promi
 async function tryToStore(
   active: ActiveImport,
   uncopied: Uncopied,
-  found: SourceObject,
+  sourceObject: SourceObject,
 ): Promise<void> {
   try {
-    await copyNow(active, uncopied, { through: uncopied.version.versionId, found });
+    await copyNow(active, uncopied, { through: uncopied.version.versionId, found: sourceObject });
   } catch (error) {
     if (!isFailure(error) || error.code === sourceFailureCode) throw error;
     const facts = {

@@ -63,14 +63,14 @@ export async function reconcileKey(
   options: ReconcileOptions,
 ): Promise<Outcome> {
   const { name } = key;
-  let [history, found] = [key.history, options.found];
+  let [history, sourceObject] = [key.history, options.found];
   for (let attempt = 1; ; attempt++) {
     try {
-      return await reconcileOnce(active, { name, history }, { ...options, found });
+      return await reconcileOnce(active, { name, history }, { ...options, found: sourceObject });
     } catch (error) {
       if (!isChangedAtSource(error) || attempt === attemptsMax) throw error;
     }
-    [history, found] = [await historyOf(active, name), undefined];
+    [history, sourceObject] = [await historyOf(active, name), undefined];
   }
 }
 
@@ -94,9 +94,9 @@ async function reconcileOnce(
     else if (await reconcileVersion(active, { version, old }, options)) differences += 1;
     if (version.versionId === options.through) return { differences, superseded };
   }
-  const kept = new Set([...history.map(({ versionId }) => versionId), ...deleted]);
+  const retained = new Set([...history.map(({ versionId }) => versionId), ...deleted]);
   for (const [versionId, old] of outdated(active, local, history)) {
-    if (kept.has(versionId) || isLocked(old.info, active.context.clock.nowUs())) continue;
+    if (retained.has(versionId) || isLocked(old.info, active.context.clock.nowUs())) continue;
     await swapCopy(active, { name, versionId, old, next: undefined });
     differences += 1;
   }
@@ -141,8 +141,8 @@ async function reconcileVersion(
     await swapCopy(active, { name, versionId, old, next: { ...marker, info } });
     return true;
   }
-  const given = old === undefined && versionId === options.through ? options.found : undefined;
-  const object = given ?? (await findAtSource(active, version));
+  const prefetched = old === undefined && versionId === options.through ? options.found : undefined;
+  const object = prefetched ?? (await findAtSource(active, version));
   if (object === undefined) {
     if (isListedAlike) return false;
     if (!(await historyOf(active, name)).some((now) => now.versionId === versionId)) return true;

@@ -38,7 +38,7 @@ export async function* sourcePages(
 ): AsyncIterable<readonly SourceEntry[]> {
   const { prefix, marker } = range;
   const isBeyond = (key: string) => !key.startsWith(prefix) && compareUtf8(key, prefix) > 0;
-  const isWanted = (entry: SourceEntry) => {
+  const isInRange = (entry: SourceEntry) => {
     const key = keyOf(entry);
     const holdsMarker = entry.prefix !== undefined && marker !== key && marker.startsWith(key);
     return key.startsWith(prefix) && (holdsMarker || compareUtf8(key, marker) > 0);
@@ -49,7 +49,7 @@ export async function* sourcePages(
     ...range,
     marker: marker.startsWith(prefix) ? marker : '',
   })) {
-    yield page.filter(isWanted);
+    yield page.filter(isInRange);
     if (page.some((entry) => isBeyond(keyOf(entry)))) return;
   }
 }
@@ -133,10 +133,10 @@ export async function findAtSource(
   { source, config }: ActiveImport,
   { name, versionId, modifiedUs }: SourceVersion,
 ): Promise<SourceObject | undefined> {
-  const found = await source.find(name, config.hasVersions ? versionId : undefined);
-  if (found === undefined) return undefined;
-  const { versionId: _, ...info } = found.info;
+  const sourceObject = await source.find(name, config.hasVersions ? versionId : undefined);
+  if (sourceObject === undefined) return undefined;
+  const { versionId: _, ...info } = sourceObject.info;
   // Headers have whole seconds, listings have fractions.
   const isSameTime = Math.abs(info.modifiedUs - modifiedUs) < 1_000_000;
-  return { ...found, info: isSameTime ? { ...info, modifiedUs } : info };
+  return { ...sourceObject, info: isSameTime ? { ...info, modifiedUs } : info };
 }

@@ -44,10 +44,12 @@ export async function swapCopy(active: ActiveImport, swap: Swap): Promise<void> 
 async function maySwap(
   active: ActiveImport,
   { name, versionId, old }: Swap,
-  found: Entry | undefined,
+  existing: Entry | undefined,
 ): Promise<boolean> {
   const isExpected =
-    found && old ? isDeepStrictEqual(originOf(found.info), originOf(old.info)) : found === old;
+    existing && old
+      ? isDeepStrictEqual(originOf(existing.info), originOf(old.info))
+      : existing === old;
   return isExpected && !(await isDeleted(active, name, versionId)) && (await active.isActive());
 }
 
@@ -90,9 +92,9 @@ function swapVersion(
   const { name, versionId, old, next } = swap;
   return changeVersions(active.context, { container, name }, async (versions, top) => {
     const order = (old ?? next)?.version.order ?? '';
-    const found = await (versionId === 'null' ? versions.find(versionId) : versions.at(order));
-    if (!(await maySwap(active, swap, found))) return { answer: false };
-    const change = await placeVersion(versions, top, { add: next, remove: found });
+    const existing = await (versionId === 'null' ? versions.find(versionId) : versions.at(order));
+    if (!(await maySwap(active, swap, existing))) return { answer: false };
+    const change = await placeVersion(versions, top, { add: next, remove: existing });
     return change && { answer: true, change };
   });
 }

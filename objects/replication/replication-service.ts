@@ -61,7 +61,7 @@ export interface Replication {
   /** Returns a function that removes the consumer. The process with the most consumers runs them for the cluster. */
   register(consumer: Consumer): () => Promise<void>;
   /** Must precede a change that gives the container a destination. */
-  follow(place: DutyPlace): Promise<void>;
+  follow(container: DutyPlace): Promise<void>;
   /** From any process; up to a second old. */
   progress(): Promise<Progress>;
   /** Undefined unless this process is the follower. It reads no row. */

@@ -54,22 +54,22 @@ export class VersionCopies {
   /** Adds system fields to a version or a delete marker, if it still exists. */
   annotate(ref: VersionedRef, fields: Fields): Promise<void> {
     return this.change(ref, async (versions, top) => {
-      const found = await versions.find(ref.versionId);
-      if (found === undefined) return { answer: undefined };
-      const info = { ...found.info, system: { ...found.info.system, ...fields } };
-      return { answer: undefined, change: { ...reviseVersion(top, found, info), frees: true } };
+      const existing = await versions.find(ref.versionId);
+      if (existing === undefined) return { answer: undefined };
+      const info = { ...existing.info, system: { ...existing.info.system, ...fields } };
+      return { answer: undefined, change: { ...reviseVersion(top, existing, info), frees: true } };
     });
   }
 
   /** Keeps the version's ID, time, ETag and encryption. May be repeated, and then only changes system fields. */
   async copy({ source, target, system }: CopyVersion): Promise<void> {
     const { context } = this;
-    const found = await (await readVersions(context, source, true)).find(source.versionId);
-    if (found === undefined) throw versionMissing(source);
+    const original = await (await readVersions(context, source, true)).find(source.versionId);
+    if (original === undefined) throw versionMissing(source);
     const ref = { container: target, name: source.name };
-    const copied = await (await readVersions(context, ref, false)).at(found.version.order);
+    const copied = await (await readVersions(context, ref, false)).at(original.version.order);
     const { [borrowedField]: _, ...fields } = system(undefined);
-    const version = { order: found.version.order, isNull: false, kind: found.version.kind };
+    const version = { order: original.version.order, isNull: false, kind: original.version.kind };
     const write = (blobs?: readonly BodyBlob[]) =>
       this.change(ref, async (versions, top) => {
         const present = await versions.at(version.order);
@@ -82,14 +82,19 @@ export class VersionCopies {
           return { answer: undefined, change: reviseVersion(top, present, info) };
         }
         if (blobs === undefined) return { answer: undefined };
-        const add = { info: { ...found.info, system: fields }, blobs, version, body: found.body };
+        const add = {
+          info: { ...original.info, system: fields },
+          blobs,
+          version,
+          body: original.body,
+        };
         const change = await placeVersion(versions, top, { add });
         return change && { answer: undefined, change };
       });
     if (copied !== undefined) return await write();
-    const release = context.garbage.hold(found.blobs);
+    const release = context.garbage.hold(original.blobs);
     const code = context.coding.codeFor(target.policy, fields);
-    await rewriteBlobs(context, found.blobs, code, write).finally(release);
+    await rewriteBlobs(context, original.blobs, code, write).finally(release);
   }
 
   private change(

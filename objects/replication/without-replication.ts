@@ -4,7 +4,7 @@ import { type OpenReplication, replicationDuty } from './replication-service.ts'
 
 export const withoutReplication: OpenReplication = (context) => ({
   register: () => async () => {},
-  follow: (place) => createDuties(context).ensure(replicationDuty, place),
+  follow: (container) => createDuties(context).ensure(replicationDuty, container),
   progress: async () => ({ throughUs: 0, behind: [], consumers: [] }),
   localProgress: async () => undefined,
   close: async () => {},

@@ -7,16 +7,16 @@ const inFlightMax = 64;
 
 export async function deleteRows(
   tables: Tables,
-  place: Pick<RowRef, 'table' | 'partition'>,
+  scope: Pick<RowRef, 'table' | 'partition'>,
   options: { readonly signal?: AbortSignal; readonly isDue?: (row: StoredRow) => boolean } = {},
 ): Promise<void> {
   const { signal, isDue = () => true } = options;
   for (let range: { readonly marker?: string } = {}; ; ) {
     signal?.throwIfAborted();
-    const page = await tables.list({ ...place, ...range, limit: pageRows });
+    const page = await tables.list({ ...scope, ...range, limit: pageRows });
     const rows = page.entries.flatMap(({ row }) => row ?? []);
     await inParallel(rows.filter(isDue), inFlightMax, ({ sort }) =>
-      tables.delete({ ...place, sort }),
+      tables.delete({ ...scope, sort }),
     );
     const last = rows.at(-1);
     if (!page.more || last === undefined) return;

@@ -261,7 +261,7 @@ export function decodeSummary(row: StoredRow): ObjectSummary {
     contentType: contentTypeOf(meta),
     modifiedUs: meta.readDoubleBE(atModified),
     ...(meta[atStorageClass] === 0 ? {} : { storageClass: storageClassAt(meta[atStorageClass]) }),
-    ...(meta[atVersion] === 1 ? {} : keptVersion(row)),
+    ...(meta[atVersion] === 1 ? {} : storedVersionId(row)),
     ...(meta[atVersion] === 1 || !hasOwnerFlag(meta, fixedBytesV1) ? {} : ownerOf(row)),
     ...checksumsOf(row, meta),
   };
@@ -318,7 +318,7 @@ function ownerOf(row: StoredRow): { readonly owner?: string } {
   return owner === undefined ? {} : { owner };
 }
 
-function keptVersion(row: StoredRow): { readonly versionId?: string } {
+function storedVersionId(row: StoredRow): { readonly versionId?: string } {
   const version = versionOf(row);
   return version === undefined || version.isNull ? {} : { versionId: publicVersionId(version) };
 }

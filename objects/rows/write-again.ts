@@ -4,18 +4,18 @@ import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
 
 /** Writes the row, or its tombstone, as it is under a newer version. Returns the row. */
 export async function writeAgain(tables: Tables, ref: RowRef): Promise<StoredRow | undefined> {
-  let found: StoredRow | undefined;
+  let stored: StoredRow | undefined;
   await tables.update(
     ref,
     (present) => {
-      found = present;
-      return present === undefined ? 'delete-again' : sameAgain(present);
+      stored = present;
+      return present === undefined ? 'delete-again' : valueOf(present);
     },
     { body: true, frees: true, wasRead: true },
   );
-  return found;
+  return stored;
 }
 
-function sameAgain({ meta, bytes, body = Buffer.alloc(0) }: StoredRow): RowValue {
+function valueOf({ meta, bytes, body = Buffer.alloc(0) }: StoredRow): RowValue {
   return { meta, bytes, body };
 }

@@ -49,7 +49,7 @@ const roundMs = 600_000;
 const visitsPerStepMax = 100;
 const cursorNote = 'shard upkeep';
 /** Shards begin a quarter full, so that the next time is far off. */
-const room = 4;
+const growthFactor = 4;
 
 export class ShardKeeper {
   /** Why a container was skipped in the last step. */
@@ -85,21 +85,21 @@ export class ShardKeeper {
   }
 
   /** From now on the container is on its way to this layout. A plan that was made for the map `planned` lapses if that has changed. */
-  async want(place: Place, layout: ShardLayout, planned?: ShardMap): Promise<ShardRow> {
+  async want(container: Place, layout: ShardLayout, planned?: ShardMap): Promise<ShardRow> {
     const { count, slices } = layout;
     if (!Number.isInteger(count) || count < 1 || count > shardsMax) {
       const message = 'A container must have between 1 and 256 shards';
       throw new Failure('invalid', 'shards-invalid', message, { facts: { shards: count } });
     }
-    let row: ShardRow = { ...place, map: wholeMap };
-    await this.parts.tables.update(shardMapRef(place.id), (present) => {
+    let row: ShardRow = { ...container, map: wholeMap };
+    await this.parts.tables.update(shardMapRef(container.id), (present) => {
       const { map } = present === undefined ? { map: wholeMap } : decodeShardRow(present);
-      row = { ...place, map };
+      row = { ...container, map };
       if (planned && (map.epoch !== planned.epoch || map.wanted !== undefined)) return 'keep';
       if (map.move !== undefined) {
         const message = 'The container is already being resharded. Wait until that finishes';
         throw new Failure('conflict', 'shards-moving', message, {
-          facts: { container: place.name, shards: map.move.to.count },
+          facts: { container: container.name, shards: map.move.to.count },
         });
       }
       const { wanted, wantedSlices, ...still } = map;
@@ -107,20 +107,20 @@ export class ShardKeeper {
       if (wanted === undefined ? isReached : isSame(layout, layoutOf(wanted, wantedSlices)))
         return 'keep';
       const next = { ...still, wanted: count, ...(slices && { wantedSlices: slices }) };
-      row = { ...place, map: isReached ? still : next };
+      row = { ...container, map: isReached ? still : next };
       return encodeShardRow(row);
     });
     // In a worker that takes no steps, nothing would ever remove it.
-    if (row.map.wanted !== undefined && this.cursor !== undefined) this.moves.add(place.id);
+    if (row.map.wanted !== undefined && this.cursor !== undefined) this.moves.add(container.id);
     return row;
   }
 
   /** One bounded step of background work. `placeOf` finds a container that was written to. */
   async step(
     signal: AbortSignal,
-    placeOf: (id: string) => Place | undefined,
+    containerOf: (id: string) => Place | undefined,
   ): Promise<StepOutcome> {
-    await this.watch(placeOf);
+    await this.watch(containerOf);
     this.lastError = undefined;
     let isBusy = false;
     this.parts.mover.beginRound();
@@ -138,8 +138,8 @@ export class ShardKeeper {
   /** Goes on with the round over all sharded containers, if one is due. True while it lasts. */
   private async visitSome(signal: AbortSignal): Promise<boolean> {
     const { clock, mover, tables } = this.parts;
-    const duties = createDuties(this.parts);
-    this.cursor ??= (await duties.recall(cursorNote)) ?? '';
+    const workIndex = createDuties(this.parts);
+    this.cursor ??= (await workIndex.recall(cursorNote)) ?? '';
     const marker = this.cursor;
     if (marker === '' && clock.monotonicMs() < this.nextRoundMs) return false;
     const { entries, more } = await tables.list({ ...allMaps, marker, limit: visitsPerStepMax });
@@ -154,29 +154,30 @@ export class ShardKeeper {
     }
     this.cursor = more ? (entries.at(-1)?.row?.sort ?? '') : '';
     if (!more) this.nextRoundMs = clock.monotonicMs() + roundMs;
-    if (this.cursor !== marker) await duties.note(cursorNote, this.cursor);
+    if (this.cursor !== marker) await workIndex.note(cursorNote, this.cursor);
     return more;
   }
 
   /** Requests the resharding that this worker's own traffic calls for. Reads nothing while it is idle. */
-  async watch(placeOf: (id: string) => Place | undefined): Promise<void> {
-    await this.countGrown(placeOf);
+  async watch(containerOf: (id: string) => Place | undefined): Promise<void> {
+    await this.countGrown(containerOf);
     const { clock, slices, rowsMax, requestsMax: perSecondMax } = this.parts;
     if (slices === 1 || rowsMax === 0 || perSecondMax === 0) return;
     this.load ??= new ShardLoad(clock.monotonicMs());
     const loads = this.load.sample(clock.monotonicMs());
     for (const [id, layout] of planSpread(loads, { slices, perSecondMax })) {
-      const place = placeOf(id);
-      if (place !== undefined) await this.attempt(place, () => this.widen(place, layout));
+      const container = containerOf(id);
+      if (container !== undefined)
+        await this.attempt(container, () => this.widen(container, layout));
     }
   }
 
-  private async widen(place: Place, layout: ShardLayout): Promise<void> {
-    const { map } = await this.find(place);
+  private async widen(container: Place, layout: ShardLayout): Promise<void> {
+    const { map } = await this.find(container);
     const { now } = map;
     const isWider = now.slices === undefined || slicesUsed(layout) > slicesUsed(now);
     if (map.move === undefined && isWider && layout.count >= now.count)
-      await this.start(place, layout, map);
+      await this.start(container, layout, map);
   }
 
   /** One container whose devices are away does not keep the others waiting. */
@@ -205,35 +206,40 @@ export class ShardKeeper {
     }
   }
 
-  private async countGrown(placeOf: (id: string) => Place | undefined): Promise<void> {
+  private async countGrown(containerOf: (id: string) => Place | undefined): Promise<void> {
     for (const id of this.due) {
       this.due.delete(id);
-      const place = placeOf(id);
-      if (place === undefined) continue;
-      await this.attempt(place, async () => this.fit(place, (await this.find(place)).map));
+      const container = containerOf(id);
+      if (container === undefined) continue;
+      await this.attempt(container, async () =>
+        this.fit(container, (await this.find(container)).map),
+      );
     }
   }
 
   /** Starts resharding a container that has too many rows per shard, or far too few. */
-  private async fit(place: Place, map: ShardMap): Promise<void> {
+  private async fit(container: Place, map: ShardMap): Promise<void> {
     const { tables, rowsMax } = this.parts;
     if (rowsMax === 0 || map.move !== undefined || map.wanted !== undefined) return;
-    const objects = await sumOf(tables, objectTable, place.id, { map });
-    const versions = await sumOf(tables, versionTable, place.id, { map });
-    const wanted = fittingCount(Math.max(objects.rows, versions.rows), map.now.count, rowsMax);
-    if (wanted === map.now.count) return;
+    const objects = await sumOf(tables, objectTable, container.id, { map });
+    const versions = await sumOf(tables, versionTable, container.id, { map });
+    const targetCount = fittingCount(Math.max(objects.rows, versions.rows), map.now.count, rowsMax);
+    if (targetCount === map.now.count) return;
     // It keeps a shard in every slice, or the next busy second would undo the merge.
-    const count = evenCount(wanted, slicesUsed(map.now));
-    if (count !== map.now.count) await this.start(place, layoutOf(count, map.now.slices), map);
+    const count = evenCount(targetCount, slicesUsed(map.now));
+    if (count !== map.now.count) await this.start(container, layoutOf(count, map.now.slices), map);
   }
 
-  private async start(place: Place, layout: ShardLayout, planned: ShardMap): Promise<void> {
+  private async start(container: Place, layout: ShardLayout, planned: ShardMap): Promise<void> {
     const { log } = this.parts;
     try {
-      await this.want(place, layout, planned);
+      await this.want(container, layout, planned);
     } catch (error) {
       if (!isFailure(error, 'conflict')) throw error;
-      log.info({ container: place.name }, `the container was not resharded: ${messageOf(error)}`);
+      log.info(
+        { container: container.name },
+        `the container was not resharded: ${messageOf(error)}`,
+      );
     }
   }
 }
@@ -243,7 +249,10 @@ const isSame = (a: ShardLayout, b: ShardLayout): boolean =>
 
 /** Pure. Grows when shards are full, shrinks when a quarter of them would still be half empty; in between all stays. */
 export function fittingCount(rows: number, count: number, rowsMax: number): number {
-  const best = Math.min(shardsMax, 2 ** Math.ceil(Math.log2(Math.max(1, (rows * room) / rowsMax))));
+  const best = Math.min(
+    shardsMax,
+    2 ** Math.ceil(Math.log2(Math.max(1, (rows * growthFactor) / rowsMax))),
+  );
   if (rows > rowsMax * count) return Math.max(best, count);
-  return best * room <= count ? best : count;
+  return best * growthFactor <= count ? best : count;
 }

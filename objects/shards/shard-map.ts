@@ -199,14 +199,14 @@ function hasMoved(move: ShardMove, table: string, sort: string): boolean {
 export function placeRow(ref: RowRef, map: ShardMap, fence?: Fence): RowRef {
   const { now, move } = map;
   if (ref.table === uploadTable) return { ...ref, fence };
-  if (move === undefined) return placeIn(ref, map, now, fence);
-  const to = placeIn(ref, map, move.to, fence);
+  if (move === undefined) return locateIn(ref, map, now, fence);
+  const to = locateIn(ref, map, move.to, fence);
   if (hasMoved(move, ref.table, ref.sort)) return to;
   const passage = { to: to.partition, step: move.step, epoch: to.epoch };
-  return { ...placeIn(ref, map, now, fence), passage };
+  return { ...locateIn(ref, map, now, fence), passage };
 }
 
-function placeIn(ref: RowRef, map: ShardMap, set: ShardSet, fence: Fence | undefined): RowRef {
+function locateIn(ref: RowRef, map: ShardMap, set: ShardSet, fence: Fence | undefined): RowRef {
   const { table, sort } = ref;
   const partition = partitionOf(ref.partition, set, nameIn(table, sort));
   const epoch = map.rowEpochs ? inGeneration(ref.epoch ?? 0, set.generation) : ref.epoch;

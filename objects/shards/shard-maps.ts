@@ -47,13 +47,19 @@ export class ShardMaps {
   }
 
   /** The container's own row, asked for at `atMs`, says whether it was ever spread: mostly that saves reading a map. */
-  learn(place: Container, { atMs, fenceTick }: Asked): void {
-    const { id, shards } = place;
+  learn(container: Container, { atMs, fenceTick }: Asked): void {
+    const { id, shards } = container;
     if (shards !== 1 || this.fences.hasRisen(id, fenceTick)) return;
     const before = this.find(id);
     const untilMs = atMs + this.options.lifeMs;
     if (before !== undefined && (before.map.epoch > 0 || before.untilMs >= untilMs)) return;
-    this.remember(id, { map: wholeMap, untilMs, place, fence: this.fences.of(id), fenceTick });
+    this.remember(id, {
+      map: wholeMap,
+      untilMs,
+      place: container,
+      fence: this.fences.of(id),
+      fenceTick,
+    });
   }
 
   /** Of a container that was used lately. */
@@ -62,9 +68,9 @@ export class ShardMaps {
   }
 
   find(id: string): KnownMap | undefined {
-    const found = this.known.get(id);
-    if (found === undefined || this.fences.hasRisen(id, found.fenceTick)) return undefined;
-    return this.isCurrent(found) ? found : undefined;
+    const cached = this.known.get(id);
+    if (cached === undefined || this.fences.hasRisen(id, cached.fenceTick)) return undefined;
+    return this.isCurrent(cached) ? cached : undefined;
   }
 
   isCurrent({ untilMs }: KnownMap): boolean {
@@ -86,11 +92,11 @@ export class ShardMaps {
     if (under === undefined) return this.read(id);
     const waiting = this.next.get(id);
     if (waiting !== undefined) return waiting;
-    const ask = () => {
+    const fetchMap = () => {
       this.next.delete(id);
       return this.read(id);
     };
-    const next = under.then(ask, ask);
+    const next = under.then(fetchMap, fetchMap);
     this.next.set(id, next);
     return next;
   }
@@ -100,8 +106,8 @@ export class ShardMaps {
     const [fence, fenceTick] = [this.fences.of(id), this.fences.tick];
     const row = await this.options.tables.get(shardMapRef(id));
     const read = row === undefined ? undefined : decodeShardRow(row);
-    const place = read ?? this.placeOf(id);
-    const known = { map: read?.map ?? wholeMap, untilMs, place, fence, fenceTick };
+    const container = read ?? this.placeOf(id);
+    const known = { map: read?.map ?? wholeMap, untilMs, place: container, fence, fenceTick };
     this.remember(id, known);
     return known;
   }

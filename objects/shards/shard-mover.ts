@@ -80,7 +80,7 @@ export class ShardMover {
 
   /** Takes the next step if it is due, or moves some rows. True while there is something to do at once. */
   async turn(row: ShardRow, signal: AbortSignal): Promise<boolean> {
-    const seen = await this.look(row);
+    const seen = await this.observe(row);
     if (seen === undefined) return false;
     const { clock, mapLifeMs } = this.parts;
     const isStalled = clock.monotonicMs() - seen.progressMs > mapLifeMs * patience;
@@ -124,7 +124,7 @@ export class ShardMover {
           }
   }
 
-  private async look(row: ShardRow): Promise<Seen | undefined> {
+  private async observe(row: ShardRow): Promise<Seen | undefined> {
     const { epoch, move } = row.map;
     const progress = progressOf(move);
     const nowMs = this.parts.clock.monotonicMs();
@@ -152,7 +152,7 @@ export class ShardMover {
     // A write that was under way for very long may have come to light behind us.
     const isEmpty = await this.isEmpty(row.id, row.map.now);
     await this.change(row, (map) =>
-      isEmpty ? arrived(this.noteFence(map), now) : again(map, now),
+      isEmpty ? arrived(this.noteFence(map), now) : restartCarry(map, now),
     );
     return true;
   }
@@ -213,8 +213,8 @@ export class ShardMover {
     const progress = progressOf(move);
     this.now.set(row.id, { epoch, progress, progressMs: nowMs, isOurs: true });
     if (isSame) return;
-    const told = { container: row.name, shards: move?.to.count ?? next.now.count };
-    log.info({ ...told, step: move?.step ?? 'done' }, 'container resharding');
+    const fields = { container: row.name, shards: move?.to.count ?? next.now.count };
+    log.info({ ...fields, step: move?.step ?? 'done' }, 'container resharding');
   }
 }
 
@@ -261,6 +261,6 @@ function arrived({ epoch, now, left, move: _, ...rest }: ShardMap, { to }: Shard
   return { ...rest, epoch: epoch + 1, now: to, left: [...left, now].slice(-leftMax) };
 }
 
-function again(map: ShardMap, move: ShardMove): ShardMap {
+function restartCarry(map: ShardMap, move: ShardMove): ShardMap {
   return { ...map, move: { ...move, after: fromTheFirst } };
 }

@@ -56,17 +56,17 @@ export class SpreadTables implements Tables {
     this.options = options;
   }
 
-  get(ref: RowRef, want?: { readonly body?: boolean }): Promise<StoredRow | undefined> {
-    if (!isFenced(ref.table)) return this.tables.get(ref, want);
+  get(ref: RowRef, readOptions?: { readonly body?: boolean }): Promise<StoredRow | undefined> {
+    if (!isFenced(ref.table)) return this.tables.get(ref, readOptions);
     return this.within(ref.partition, true, ({ map, fence }) =>
-      this.tables.get(placeRow(ref, map, fence), want),
+      this.tables.get(placeRow(ref, map, fence), readOptions),
     );
   }
 
-  lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<FoundRow> {
-    if (!isFenced(ref.table)) return this.tables.lookUp(ref, want);
+  lookUp(ref: RowRef, readOptions?: { readonly body?: boolean }): Promise<FoundRow> {
+    if (!isFenced(ref.table)) return this.tables.lookUp(ref, readOptions);
     return this.within(ref.partition, true, ({ map, fence }) =>
-      this.tables.lookUp(placeRow(ref, map, fence), want),
+      this.tables.lookUp(placeRow(ref, map, fence), readOptions),
     );
   }
 
@@ -131,16 +131,16 @@ export class SpreadTables implements Tables {
   private write(
     ref: RowRef,
     value: RowValue | undefined,
-    given: WriteOptions | undefined,
+    input: WriteOptions | undefined,
   ): Promise<WriteOutcome> {
     return this.within(ref.partition, false, ({ map, fence }, resume) => {
       const placed = placeRow(ref, map, fence);
-      const options = resume ? { ...given, resume } : given;
+      const options = resume ? { ...input, resume } : input;
       const writing =
         value === undefined
           ? this.tables.delete(placed, options)
           : this.tables.put(placed, value, options);
-      if (given?.mode !== 'available' || this.options.sole?.isActive) return writing;
+      if (input?.mode !== 'available' || this.options.sole?.isActive) return writing;
       return writing.then((outcome) =>
         outcome.isFenceUnchecked ? this.checkFence(ref.partition, fence, outcome) : outcome,
       );

@@ -121,19 +121,19 @@ function createTables(
     move(table, sort, partition, passage.to);
     return { table, partition: passage.to, sort, epoch: passage.epoch };
   };
-  const find = (ref: RowRef, want: { readonly body?: boolean } | undefined): FoundRow => {
+  const find = (ref: RowRef, readOptions: { readonly body?: boolean } | undefined): FoundRow => {
     const row = partitionOf(ref.table, ref.partition).get(ref.sort);
     const deletedAs = row === undefined ? tombstones.get(describe(ref)) : undefined;
-    return { row: want?.body === true ? row : withoutBody(row), deletedAs };
+    return { row: readOptions?.body === true ? row : withoutBody(row), deletedAs };
   };
   return {
-    get: async (asked, want) => {
-      fault('get', describe(asked));
-      return find(arrived(asked), want).row;
+    get: async (request, readOptions) => {
+      fault('get', describe(request));
+      return find(arrived(request), readOptions).row;
     },
-    lookUp: async (asked, want) => {
-      fault('get', describe(asked));
-      return find(arrived(asked), want);
+    lookUp: async (request, readOptions) => {
+      fault('get', describe(request));
+      return find(arrived(request), readOptions);
     },
     putAt: async (ref, value, { version, allow }) => {
       fault(value === undefined ? 'delete' : 'put', describe(ref));
@@ -147,28 +147,28 @@ function createTables(
       if (order > 0 && value !== undefined) write(ref, value, version);
       return order >= 0;
     },
-    put: async (asked, value, options) => {
-      fault('put', describe(asked));
-      const ref = arrived(asked);
+    put: async (request, value, options) => {
+      fault('put', describe(request));
+      const ref = arrived(request);
       const previous = withoutBody(partitionOf(ref.table, ref.partition).get(ref.sort));
       const version = nextVersion(ref);
       options?.allow?.(version);
       return { version: write(ref, value, version).version, previous };
     },
-    delete: async (asked, options) => {
-      fault('delete', describe(asked));
-      const ref = arrived(asked);
+    delete: async (request, options) => {
+      fault('delete', describe(request));
+      const ref = arrived(request);
       const partition = partitionOf(ref.table, ref.partition);
       const previous = withoutBody(partition.get(ref.sort));
       const version = nextVersion(ref);
       options?.allow?.(version);
       return { version: remove(ref, version), previous };
     },
-    update: async (asked, change, want) => {
-      fault('update', describe(asked));
-      const ref = arrived(asked);
-      const { row: present, deletedAs } = find(ref, want);
-      want?.onVersion?.();
+    update: async (request, change, readOptions) => {
+      fault('update', describe(request));
+      const ref = arrived(request);
+      const { row: present, deletedAs } = find(ref, readOptions);
+      readOptions?.onVersion?.();
       const ballot = nextVersion(ref);
       const next = change(present, deletedAs, ballot);
       const previous = withoutBody(present);

@@ -12,8 +12,8 @@ export class MemoryFeed {
   readonly open: OpenFeed = async () => {
     this.changes = undefined;
     return {
-      read: async (isWanted) => {
-        const changes = this.changes?.filter(isWanted);
+      read: async (matches) => {
+        const changes = this.changes?.filter(matches);
         this.changes = [];
         return {
           changes: changes ?? [],

@@ -10,34 +10,34 @@ export interface WantedPart {
 }
 
 export function chooseParts(
-  wanted: readonly WantedPart[],
+  listed: readonly WantedPart[],
   present: readonly PartRow[],
   partBytesMin: number,
 ): readonly PartRow[] {
-  if (wanted.length === 0)
+  if (listed.length === 0)
     throw objectFailure('part-missing', 'A multipart upload needs at least one part', {
       facts: {},
     });
-  if (wanted.length > 10_000) {
+  if (listed.length > 10_000) {
     const message = 'An object can have at most 10000 parts. Use larger parts';
-    throw objectFailure('too-many-parts', message, { facts: { parts: wanted.length } });
+    throw objectFailure('too-many-parts', message, { facts: { parts: listed.length } });
   }
   const byNumber = new Map(present.map((row) => [row.part.number, row]));
   let last = 0;
-  for (const { number } of wanted) {
+  for (const { number } of listed) {
     if (number <= last)
       throw objectFailure('part-order', 'The parts must be listed in ascending order', {
         facts: { number, after: last },
       });
     last = number;
   }
-  return wanted.map(({ number, etag }, at) => {
+  return listed.map(({ number, etag }, at) => {
     const row = byNumber.get(number);
     if (row === undefined || row.part.etag !== etag.toLowerCase()) {
       const message = 'The part is missing or its ETag differs. Upload it again';
       throw objectFailure('part-missing', message, { facts: { number, etag } });
     }
-    if (at < wanted.length - 1 && row.part.size < partBytesMin) {
+    if (at < listed.length - 1 && row.part.size < partBytesMin) {
       const message = 'The part is below the minimum size. Use larger parts';
       throw objectFailure('part-too-small', message, {
         facts: { number, etag, size: row.part.size, min: partBytesMin },

@@ -120,11 +120,11 @@ export async function finishChanges(context: ObjectContext, ref: ObjectRef): Pro
 async function commit(
   versions: NameVersions,
   top: VersionRow | undefined,
-  given: Change,
+  unstamped: Change,
 ): Promise<boolean> {
   const { context, ref } = versions;
-  const needsStamps = regionsOf(ref.container) !== undefined && given.isMerge !== true;
-  const change = needsStamps ? await stampChange(versions, given) : given;
+  const needsStamps = regionsOf(ref.container) !== undefined && unstamped.isMerge !== true;
+  const change = needsStamps ? await stampChange(versions, unstamped) : unstamped;
   const { replaced, frees = false, under } = change;
   // Invariant: a head records all that its change does, and `pending` has room for one row.
   assert(!(replaced && change.inserted), 'a change writes at most one noncurrent version');
@@ -174,7 +174,7 @@ async function commit(
     );
     context.unfinished.add(ref);
   });
-  for (const gone of deleted) discard(context, ref, gone);
+  for (const removed of deleted) discard(context, ref, removed);
   return true;
 }
 
@@ -218,11 +218,11 @@ function swapHead(
 }
 
 /** The blobs of a version go once no row of the name refers to them. */
-export function discard(context: ObjectContext, ref: ObjectRef, gone: Entry): void {
+export function discard(context: ObjectContext, ref: ObjectRef, removed: Entry): void {
   const rows = [
     objectRef(ref.container, ref.name),
-    versionRef(ref.container, ref.name, gone.version.order),
+    versionRef(ref.container, ref.name, removed.version.order),
   ];
-  const { blobs, uploadId } = gone;
+  const { blobs, uploadId } = removed;
   context.garbage.add(rows, blobs, { own: uploadId === undefined, uploadId });
 }

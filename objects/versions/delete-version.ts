@@ -51,11 +51,14 @@ async function hideCurrent(
   if (options.conditions !== undefined) checkDeletion(options.conditions, versions.live, false);
   const answer = outcome(options, versions.live !== undefined);
   if (top?.version.kind !== 'object') return { answer };
-  const gone = top.version.isNull ? top : undefined;
-  if (gone !== undefined) checkUnlocked(gone.info, versions.context.clock.nowUs());
-  const next = await topWithout(versions, { gone, isCovered: true });
+  const removed = top.version.isNull ? top : undefined;
+  if (removed !== undefined) checkUnlocked(removed.info, versions.context.clock.nowUs());
+  const next = await topWithout(versions, { gone: removed, isCovered: true });
   return (
-    next && { answer, change: { ...next, deleted: gone === undefined ? [] : [gone], frees: true } }
+    next && {
+      answer,
+      change: { ...next, deleted: removed === undefined ? [] : [removed], frees: true },
+    }
   );
 }
 

@@ -40,11 +40,10 @@ export async function findVersion(
 ): Promise<VersionRow> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const versions = await readVersions(context, ref, body);
-    const found = ref.versionId === undefined ? undefined : await versions.find(ref.versionId);
+    const row = ref.versionId === undefined ? undefined : await versions.find(ref.versionId);
     // The `null` version may have been replaced by another since the head was read.
-    if (ref.versionId === 'null' && found === undefined && !(await versions.isUnchanged()))
-      continue;
-    return await objectOf(versions, ref, found);
+    if (ref.versionId === 'null' && row === undefined && !(await versions.isUnchanged())) continue;
+    return await objectOf(versions, ref, row);
   }
   throw tooManyChanges({ ref });
 }
@@ -52,7 +51,7 @@ export async function findVersion(
 async function objectOf(
   versions: NameVersions,
   ref: ChosenRef,
-  found: VersionRow | undefined,
+  row: VersionRow | undefined,
 ): Promise<VersionRow> {
   const { versionId, name } = ref;
   if (versionId === undefined) {
@@ -63,9 +62,9 @@ async function objectOf(
     if (top?.version.kind !== 'marker') throw missing(ref);
     throw missing(ref, { deleteMarker: true, versionId: top.info.versionId });
   }
-  if (found === undefined) throw versionMissing({ ...ref, versionId });
-  if (found.version.kind === 'object') return found;
-  const { info } = found;
+  if (row === undefined) throw versionMissing({ ...ref, versionId });
+  if (row.version.kind === 'object') return row;
+  const { info } = row;
   const message = 'The object version is a delete marker. Request another version';
   throw objectFailure('delete-marker', message, {
     facts: {
@@ -91,10 +90,10 @@ export function changeVersion(
 ): Promise<void> {
   return changeVersions<void>(context, ref, async (versions, top) => {
     const chosen = ref.versionId === undefined ? undefined : await versions.find(ref.versionId);
-    const found = await objectOf(versions, ref, chosen);
-    const next = { ...decide(found), version: found.version, body: found.body };
-    const isTop = found.version.order === top?.version.order;
-    const change = isTop ? { top: next } : { top, replaced: asReplacement(found, next) };
+    const row = await objectOf(versions, ref, chosen);
+    const next = { ...decide(row), version: row.version, body: row.body };
+    const isTop = row.version.order === top?.version.order;
+    const change = isTop ? { top: next } : { top, replaced: asReplacement(row, next) };
     return { answer: undefined, change: { ...change, frees: ref.frees } };
   });
 }

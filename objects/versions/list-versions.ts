@@ -76,11 +76,12 @@ async function startOf({ context, container, request }: Listing): Promise<Start 
     const versions = await NameVersions.read(context, { container, name }, false);
     const nullOrder = nullOrderOf(await versions.top());
     const mayBeForeign = versionMarker !== 'null' && hasImport(container);
-    const found = mayBeForeign ? await versions.find(versionMarker) : undefined;
+    const markerRow = mayBeForeign ? await versions.find(versionMarker) : undefined;
     // A deleted version's foreign ID has no position. Repeating the name's other versions is safer than skipping them.
-    if (mayBeForeign && found === undefined && !isOrder(versionMarker))
+    if (mayBeForeign && markerRow === undefined && !isOrder(versionMarker))
       return { heads: name, table: name };
-    const after = versionMarker === 'null' ? nullOrder : (found?.version.order ?? versionMarker);
+    const after =
+      versionMarker === 'null' ? nullOrder : (markerRow?.version.order ?? versionMarker);
     if (after === undefined || !isOrder(after)) return afterName;
     const inside = { name, after, hasNull: nullOrder !== undefined && nullOrder <= after };
     return { heads: cut < 0 ? name : afterName.heads, table: `${name}\0${after}\0`, inside };

@@ -29,18 +29,18 @@ export class NameVersions {
   hasReadTable = false;
   private newestRow: Promise<VersionRow | undefined> | undefined;
 
-  constructor(context: ObjectContext, ref: ObjectRef, found: FoundRow, readMs: number) {
+  constructor(context: ObjectContext, ref: ObjectRef, lookup: FoundRow, readMs: number) {
     this.context = context;
     this.ref = ref;
-    this.head = found.row && toVersionRow(found.row);
-    this.stamp = found.row?.version ?? found.deletedAs;
+    this.head = lookup.row && toVersionRow(lookup.row);
+    this.stamp = lookup.row?.version ?? lookup.deletedAs;
     this.readMs = readMs;
   }
 
   static async read(context: ObjectContext, ref: ObjectRef, body: boolean): Promise<NameVersions> {
     const readMs = context.clock.monotonicMs();
-    const found = await context.tables.lookUp(objectRef(ref.container, ref.name), { body });
-    return new NameVersions(context, ref, found, readMs);
+    const lookup = await context.tables.lookUp(objectRef(ref.container, ref.name), { body });
+    return new NameVersions(context, ref, lookup, readMs);
   }
 
   /** False when the name has been changed since the head was read. */
@@ -86,18 +86,18 @@ export class NameVersions {
   /** An object or a delete marker, by the id that clients know. */
   async find(versionId: string): Promise<VersionRow | undefined> {
     const order = versionId === 'null' ? nullOrderOf(await this.top()) : versionId;
-    const found = order !== undefined && isOrder(order) ? await this.at(order) : undefined;
-    if (found === undefined && versionId !== 'null' && hasImport(this.ref.container)) {
+    const row = order !== undefined && isOrder(order) ? await this.at(order) : undefined;
+    if (row === undefined && versionId !== 'null' && hasImport(this.ref.container)) {
       const imported = await this.first(({ version }) => version.foreignId === versionId);
       return imported && (await this.withBody(imported));
     }
     // An imported version's order is not its ID.
-    if ((found?.version.foreignId ?? versionId) !== versionId) return undefined;
-    return found?.version.kind === 'absence' ? undefined : found;
+    if ((row?.version.foreignId ?? versionId) !== versionId) return undefined;
+    return row?.version.kind === 'absence' ? undefined : row;
   }
 
-  async first(isWanted: (row: VersionRow) => boolean): Promise<VersionRow | undefined> {
-    for await (const row of this.all()) if (isWanted(row)) return row;
+  async first(matches: (row: VersionRow) => boolean): Promise<VersionRow | undefined> {
+    for await (const row of this.all()) if (matches(row)) return row;
     return undefined;
   }
 
@@ -105,16 +105,15 @@ export class NameVersions {
   async *all(newerThan?: string): AsyncIterable<VersionRow> {
     const { context, ref, head } = this;
     const isBefore = (a: string, b: string) => (newerThan === undefined ? a < b : a > b);
-    const isWanted = ({ version }: VersionRow) =>
+    const matches = ({ version }: VersionRow) =>
       version.kind !== 'none' && (newerThan === undefined || version.order < newerThan);
-    let waiting = head !== undefined && isWanted(head) ? head : undefined;
+    let waiting = head !== undefined && matches(head) ? head : undefined;
     const from = newerThan && { from: `${ref.name}\0${newerThan}`, reverse: true };
     this.hasReadTable = true;
     const range = { ...tableOf(ref), ...from };
     for await (const stored of listAll(context.tables, range, from ? undefined : this.newestKey)) {
       const row = underHead(head, stored);
-      if (row === undefined || !isWanted(row) || row.version.order === head?.version.order)
-        continue;
+      if (row === undefined || !matches(row) || row.version.order === head?.version.order) continue;
       if (waiting !== undefined && isBefore(waiting.version.order, row.version.order)) {
         yield waiting;
         waiting = undefined;

@@ -15,11 +15,13 @@ export async function placeVersion(
   { add, remove }: Placing,
 ): Promise<Change | undefined> {
   const change = { deleted: remove === undefined ? [] : [remove], frees: add === undefined };
-  const gone = remove?.version.order;
-  const staysTop = top === undefined || top.version.order !== gone;
+  const removedOrder = remove?.version.order;
+  const staysTop = top === undefined || top.version.order !== removedOrder;
   const newest = staysTop
     ? await versions.newest()
-    : await versions.first(({ version }) => version.kind !== 'absence' && version.order !== gone);
+    : await versions.first(
+        ({ version }) => version.kind !== 'absence' && version.order !== removedOrder,
+      );
   if (add !== undefined && (newest === undefined || add.version.order < newest.version.order))
     return { ...change, top: add };
   const next = staysTop ? top : newest && (await versions.withBody(newest));
@@ -28,8 +30,8 @@ export async function placeVersion(
 }
 
 /** Gives a version other fields. */
-export function reviseVersion(top: Entry | undefined, found: Entry, info: Entry['info']): Change {
-  const next = { ...found, info };
-  const isTop = found.version.order === top?.version.order;
-  return isTop ? { top: next } : { top, replaced: asReplacement(found, next) };
+export function reviseVersion(top: Entry | undefined, entry: Entry, info: Entry['info']): Change {
+  const next = { ...entry, info };
+  const isTop = entry.version.order === top?.version.order;
+  return isTop ? { top: next } : { top, replaced: asReplacement(entry, next) };
 }

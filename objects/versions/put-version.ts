@@ -36,9 +36,9 @@ export function putVersion(
   body: Buffer,
 ): Promise<PutOutcome> {
   return changeVersions<PutOutcome>(context, request, async (versions, top) => {
-    const made =
+    const created =
       request.isRepeat && (await versions.first(({ uploadId }) => uploadId === row.uploadId));
-    if (made) return { answer: { info: made.info, replaced: false } };
+    if (created) return { answer: { info: created.info, replaced: false } };
     if (request.conditions !== undefined) checkConditions(request.conditions, versions.live);
     const { version, ...change } = await addVersion(versions, top, request, 'object');
     const info = { ...row.info, versionId: publicVersionId(version) };
@@ -92,12 +92,12 @@ async function addVersion(
 /** Makes a noncurrent version current under its own id; newer ones stay where they are. */
 export function restoreVersion(context: ObjectContext, request: VersionedRef): Promise<ObjectInfo> {
   return changeVersions<ObjectInfo>(context, request, async (versions) => {
-    const found = await versions.find(request.versionId);
-    if (found?.version.kind !== 'object') throw versionMissing(request);
-    if (found === versions.head) return { answer: found.info };
+    const row = await versions.find(request.versionId);
+    if (row?.version.kind !== 'object') throw versionMissing(request);
+    if (row === versions.head) return { answer: row.info };
     return {
-      answer: found.info,
-      change: { top: { ...found, version: { ...found.version, restored: true } } },
+      answer: row.info,
+      change: { top: { ...row, version: { ...row.version, restored: true } } },
     };
   });
 }

@@ -31,9 +31,9 @@ export async function writePending(versions: NameVersions): Promise<void> {
   if (head?.pending === undefined) return;
   const { deleted, replaced, insertedBody } = head.pending;
   const replace = async (meta: Buffer) => {
-    const given = toVersionRow({ ...head.stored, meta });
-    const { order } = given.version;
-    const row = insertedBody ? { ...given, body: insertedBody } : await versions.at(order);
+    const replacement = toVersionRow({ ...head.stored, meta });
+    const { order } = replacement.version;
+    const row = insertedBody ? { ...replacement, body: insertedBody } : await versions.at(order);
     if (row !== undefined) await store(versions, order, noncurrentValue(row), { frees: true });
   };
   await Promise.all([
@@ -74,16 +74,16 @@ async function store(
   // Where there is neither a row nor a tombstone, no later head has written anything.
   let expected: Version | undefined;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    let found: Version | undefined;
+    let observed: Version | undefined;
     const change = (present: { readonly version: Version } | undefined, deletedAs?: Version) => {
       allow();
-      found = present?.version ?? deletedAs;
-      return sameVersion(found, expected) ? (value ?? 'delete-again') : 'keep';
+      observed = present?.version ?? deletedAs;
+      return sameVersion(observed, expected) ? (value ?? 'delete-again') : 'keep';
     };
     const { changed } = await context.tables.update(row, change, { frees, wasRead: true });
     // A head is replaced only after all that it decided is in the table.
     if (changed || !(await versions.isUnchanged())) return;
-    expected = found;
+    expected = observed;
   }
   throw tooManyChanges(versions);
 }

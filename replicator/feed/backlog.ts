@@ -13,7 +13,7 @@ export class Backlog {
   totals: PartitionTotals = { rows: 0, bytes: 0 };
   private readonly context: ObjectContext;
   private readonly container: Container;
-  private readonly place: { readonly table: string; readonly partition: string };
+  private readonly rows: { readonly table: string; readonly partition: string };
   /** The same, of the rows that were added during the present pass. */
   private addedSinceUs = never;
 
@@ -23,7 +23,7 @@ export class Backlog {
   ) {
     this.context = context;
     this.container = job.container;
-    this.place = backlogOf(job.id);
+    this.rows = backlogOf(job.id);
     this.sinceUs = job.throughUs;
   }
 
@@ -38,7 +38,7 @@ export class Backlog {
       const earlierUs = row === undefined ? never : backlogRow.decode(row).sinceUs;
       return backlogRow.encode({ sinceUs: Math.min(sinceUs, earlierUs) }, object?.bytes);
     };
-    await tables.update({ ...this.place, sort: name }, merge, { wasRead: true });
+    await tables.update({ ...this.rows, sort: name }, merge, { wasRead: true });
     this.sinceUs = Math.min(this.sinceUs, sinceUs);
     this.addedSinceUs = Math.min(this.addedSinceUs, sinceUs);
   }
@@ -49,25 +49,25 @@ export class Backlog {
       present === undefined || sameVersion(present.version, row.version)
         ? 'delete'
         : backlogRow.encode({ sinceUs: sentThroughUs }, present.bytes);
-    await this.context.tables.update({ ...this.place, sort: row.sort }, change, {
+    await this.context.tables.update({ ...this.rows, sort: row.sort }, change, {
       wasRead: true,
       frees: true,
     });
   }
 
   async count(): Promise<void> {
-    this.totals = await this.context.tables.totals(this.place.table, this.place.partition);
+    this.totals = await this.context.tables.totals(this.rows.table, this.rows.partition);
   }
 
   /** A pass that reaches the end determines `sinceUs`. Rows that it has yielded count until the next pass no longer finds them. */
   async *pass(): AsyncIterable<StoredRow> {
     this.addedSinceUs = never;
-    let foundSinceUs = never;
-    for await (const row of listAll(this.context.tables, this.place)) {
-      foundSinceUs = Math.min(foundSinceUs, backlogRow.decode(row).sinceUs);
+    let oldestUs = never;
+    for await (const row of listAll(this.context.tables, this.rows)) {
+      oldestUs = Math.min(oldestUs, backlogRow.decode(row).sinceUs);
       yield row;
     }
-    this.sinceUs = Math.min(foundSinceUs, this.addedSinceUs);
+    this.sinceUs = Math.min(oldestUs, this.addedSinceUs);
     if (this.isEmpty) this.totals = { rows: 0, bytes: 0 };
   }
 }

@@ -69,8 +69,8 @@ export class JobFailures {
     const { retryAfterMs, isDeferred } = isFailure(error) ? error.facts : {};
     const reason = isFailure(error) ? error.sentence : messageOf(error);
     const isOfObject = retryAfterMs === undefined && !name.startsWith(wholeJob);
-    const said = printable(isOfObject ? `${name.slice(0, 100)}: ${reason}` : reason);
-    const text = isDeferred === true ? undefined : said.slice(0, textLengthMax);
+    const message = printable(isOfObject ? `${name.slice(0, 100)}: ${reason}` : reason);
+    const text = isDeferred === true ? undefined : message.slice(0, textLengthMax);
     if (!isFailure(error)) log.error({ err: error, ...this.work }, 'replication failed');
     else if (text !== undefined && this.list().length === 0)
       log.warn({ ...this.work, reason: text }, 'replication failed; will retry');

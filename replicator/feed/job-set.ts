@@ -29,7 +29,7 @@ export class JobSet {
   private readonly options: Options;
   private readonly taken: Checkpoint;
   private readonly byContainer = new Map<string, readonly Job[]>();
-  private readonly places = new Map<string, Container>();
+  private readonly byName = new Map<string, Container>();
   private readonly unused = new Map<string, DutyPlace & { readonly sinceMs: number }>();
   private readonly stale = new Map<string, DutyPlace>();
   /** Job rows that no job has claimed. Their backlogs are deleted page by page. */
@@ -44,7 +44,7 @@ export class JobSet {
   }
 
   get isEmpty(): boolean {
-    return this.places.size + this.unused.size + this.stale.size + this.orphans.size === 0;
+    return this.byName.size + this.unused.size + this.stale.size + this.orphans.size === 0;
   }
 
   get unsaved(): number {
@@ -56,15 +56,15 @@ export class JobSet {
   }
 
   containers(): readonly Container[] {
-    return [...this.places.values()];
+    return [...this.byName.values()];
   }
 
   of(containerId: string): readonly Job[] {
     return this.byContainer.get(containerId) ?? [];
   }
 
-  markStale(place: DutyPlace): void {
-    this.stale.set(keyOf(place), place);
+  markStale(named: DutyPlace): void {
+    this.stale.set(keyOf(named), named);
   }
 
   async load(): Promise<void> {
@@ -79,11 +79,11 @@ export class JobSet {
     const { clock } = this.context;
     // A listed container counts as unused until its row has been read.
     await this.readStale(epoch, throughUs);
-    for (const [key, place] of this.unused) {
-      if (clock.monotonicMs() - place.sinceMs < unusedPolls * this.options.pollMs) continue;
+    for (const [key, named] of this.unused) {
+      if (clock.monotonicMs() - named.sinceMs < unusedPolls * this.options.pollMs) continue;
       // Read once more afterwards: it may have been registered again just now.
-      this.markStale(place);
-      await createDuties(this.context).drop(replicationDuty, place);
+      this.markStale(named);
+      await createDuties(this.context).drop(replicationDuty, named);
       this.unused.delete(key);
     }
     await this.readStale(epoch, throughUs);
@@ -96,13 +96,13 @@ export class JobSet {
 
   private async readStale(epoch: string, throughUs: number): Promise<void> {
     if (this.listedEpoch !== epoch)
-      for await (const place of allPlaces(createDuties(this.context), replicationDuty)) {
-        this.markStale(place);
-        this.markUnused(place);
+      for await (const named of allPlaces(createDuties(this.context), replicationDuty)) {
+        this.markStale(named);
+        this.markUnused(named);
       }
     this.listedEpoch = epoch;
-    for (const [key, place] of this.stale) {
-      await this.reload(place, throughUs);
+    for (const [key, named] of this.stale) {
+      await this.reload(named, throughUs);
       this.stale.delete(key);
     }
   }
@@ -112,14 +112,14 @@ export class JobSet {
     this.unused.set(keyOf({ account, name }), { account, name, sinceMs });
   }
 
-  private async reload(place: DutyPlace, throughUs: number): Promise<void> {
-    const key = keyOf(place);
-    const container = await readContainer(this.context, place);
-    const beforeId = this.places.get(key)?.id ?? '';
+  private async reload(named: DutyPlace, throughUs: number): Promise<void> {
+    const key = keyOf(named);
+    const container = await readContainer(this.context, named);
+    const beforeId = this.byName.get(key)?.id ?? '';
     const before = this.of(beforeId);
     const jobs = container === undefined ? [] : this.jobsOf(container, before);
     if (this.isLoaded && before.length === 0 && jobs.length > 0)
-      await createDuties(this.context).ensure(replicationDuty, place);
+      await createDuties(this.context).ensure(replicationDuty, named);
     const ended = before.filter((job) => !jobs.includes(job));
     for (const job of ended) await this.abandon(job.id);
     for (const job of ended) {
@@ -127,10 +127,10 @@ export class JobSet {
       this.stopping.add(stopped);
     }
     this.byContainer.delete(beforeId);
-    if (this.places.delete(key)) this.markUnused(place);
+    if (this.byName.delete(key)) this.markUnused(named);
     if (container === undefined || jobs.length === 0) return;
     this.unused.delete(key);
-    this.places.set(key, container);
+    this.byName.set(key, container);
     this.byContainer.set(container.id, jobs);
     for (const job of jobs) {
       this.orphans.delete(job.id);

@@ -49,8 +49,8 @@ class LazyReplication implements Replication {
     };
   }
 
-  async follow(place: DutyPlace): Promise<void> {
-    await createDuties(this.context).ensure(replicationDuty, place);
+  async follow(container: DutyPlace): Promise<void> {
+    await createDuties(this.context).ensure(replicationDuty, container);
     if (!this.isActive) void this.restart();
   }
 

@@ -133,12 +133,12 @@ export async function stampChange({ context, ref }: NameVersions, change: Change
   const replaced = added?.version.isNull
     ? deleted.find(({ version }) => version.isNull)
     : undefined;
-  for (const gone of deleted) {
-    if (gone === replaced) continue;
-    const stamp = justAfter(stampOf(gone.info), regions.self);
+  for (const removed of deleted) {
+    if (removed === replaced) continue;
+    const stamp = justAfter(stampOf(removed.info), regions.self);
     await recordDeletion(context, regions, {
       name: ref.name,
-      versionId: publicVersionId(gone.version),
+      versionId: publicVersionId(removed.version),
       stamp,
     });
   }

@@ -162,9 +162,9 @@ export class ImportJob {
     }
   }
 
-  private pause(wantedMs: number, signal: AbortSignal): Promise<void> {
+  private pause(requestedMs: number, signal: AbortSignal): Promise<void> {
     return this.parts.context.clock.sleep(
-      Math.min(Math.max(wantedMs, retryMs), pauseMsMax),
+      Math.min(Math.max(requestedMs, retryMs), pauseMsMax),
       signal,
     );
   }

@@ -58,35 +58,36 @@ export class Imports {
     const { account, source, bucket } = request;
     const open = (name: string) =>
       host.open({ source, bucket: name, isImported: async () => false });
-    const found = await open(bucket).inspect();
-    if (found === undefined)
+    const sourceBucket = await open(bucket).inspect();
+    if (sourceBucket === undefined)
       throw importRefused(`Import source ${source} has no bucket ${bucket}. Check the name`);
     const existing = await readContainer(context, request);
     // Refuses before any segment container is touched.
-    if (existing !== undefined) planStart(context, existing, { ...request, found });
+    if (existing !== undefined) planStart(context, existing, { ...request, found: sourceBucket });
     const started: Container[] = [];
     for (const name of open(bucket).companions) {
       const [here, there] = [
         await readContainer(context, { account, name }),
         await open(name).inspect(),
       ];
-      const isWanted = here === undefined || !hasImport(here) || isImporting(here) || request.again;
-      if (there !== undefined && isWanted)
+      const needsImport =
+        here === undefined || !hasImport(here) || isImporting(here) || request.again;
+      if (there !== undefined && needsImport)
         started.push(await this.activate({ ...request, name, bucket: name }, there));
     }
-    started.unshift(await this.activate(request, found));
+    started.unshift(await this.activate(request, sourceBucket));
     if (!context.sole.isActive) await context.clock.sleep(context.settings.containerCacheMs);
     return await Promise.all(started.map((container) => this.show(container)));
   }
 
-  private async activate(request: StartImport, found: SourceBucket): Promise<Container> {
+  private async activate(request: StartImport, sourceBucket: SourceBucket): Promise<Container> {
     const { context } = this.parts;
     const { account, name } = request;
     await this.containers.create({ account, name });
     // Before the update in case of a crash, and after it because a duty without an import is dropped.
     await createDuties(context).ensure(importDuty, { account, name });
     const container = await this.containers.update(account, name, (present) =>
-      planStart(context, present, { ...request, found }),
+      planStart(context, present, { ...request, found: sourceBucket }),
     );
     await context.tables.update(progressRef(container), (row) =>
       progressRow.encode(progressOf(container, row)),
@@ -103,21 +104,21 @@ export class Imports {
   }
 
   async change(
-    place: DutyPlace,
+    target: DutyPlace,
     options: ImportOptions & { readonly state?: 'cancelled' },
   ): Promise<ImportStatus> {
     return await this.statusOf(
-      await changeConfig(this.containers, place, (config) => ({ ...config, ...options })),
+      await changeConfig(this.containers, target, (config) => ({ ...config, ...options })),
     );
   }
 
-  async show(place: DutyPlace): Promise<ImportStatus> {
-    const container = await readContainer(this.parts.context, place);
+  async show(target: DutyPlace): Promise<ImportStatus> {
+    const container = await readContainer(this.parts.context, target);
     if (container !== undefined && hasImport(container)) return await this.statusOf(container);
     throw new Failure(
       'missing',
       'import-missing',
-      `There is no import into ${place.account}/${place.name}. Check the account and the name`,
+      `There is no import into ${target.account}/${target.name}. Check the account and the name`,
     );
   }
 
@@ -141,11 +142,11 @@ export class Imports {
   }
 
   /** Runs the container's job here, or stands by while another process does. */
-  resume(place: DutyPlace): void {
+  resume(target: DutyPlace): void {
     const { log } = this.parts.context;
-    const work = workOf(place);
+    const work = workOf(target);
     if (this.jobs.has(work.subject)) return;
-    const job = this.run(place)
+    const job = this.run(target)
       .then(
         () => reportSuccess(log, work),
         (error: unknown) => {
@@ -158,18 +159,18 @@ export class Imports {
     this.jobs.set(work.subject, job);
   }
 
-  private async run(place: DutyPlace): Promise<void> {
+  private async run(target: DutyPlace): Promise<void> {
     const { parts, containers, slots } = this;
-    const container = await readContainer(parts.context, place);
+    const container = await readContainer(parts.context, target);
     if (container !== undefined && isImporting(container))
       return await new ImportJob({ ...parts, containers, slots }, container).run(
         this.closing.signal,
       );
-    const duties = createDuties(parts.context);
-    await duties.drop(importDuty, place);
+    const workIndex = createDuties(parts.context);
+    await workIndex.drop(importDuty, target);
     // Another import may have started meanwhile.
-    const now = await readContainer(parts.context, place);
-    if (now !== undefined && isImporting(now)) await duties.ensure(importDuty, place);
+    const now = await readContainer(parts.context, target);
+    if (now !== undefined && isImporting(now)) await workIndex.ensure(importDuty, target);
   }
 
   async close(): Promise<void> {

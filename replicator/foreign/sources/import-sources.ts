@@ -50,7 +50,7 @@ function faultOf(name: string, source: SourceSettings): string | undefined {
     return 'needs a name of letters, digits, dots, hyphens and underscores';
   if ((endpoint === undefined) === (authUrl === undefined))
     return 'needs either endpoint (S3) or authUrl (Swift)';
-  if ([endpoint, authUrl, storageUrl].some((given) => given && !URL.canParse(given)))
+  if ([endpoint, authUrl, storageUrl].some((input) => input && !URL.canParse(input)))
     return 'has an invalid URL';
   const needs = (...keys: (keyof SourceSettings)[]) => {
     const absent = keys.filter((key) => source[key] === undefined);

@@ -146,11 +146,11 @@ export class S3Source implements ImportSource {
     method: 'GET' | 'HEAD',
     name: string,
     query: Query,
-    given: Fields = {},
+    input: Fields = {},
   ): Promise<SourceResponse> {
     const target = { endpoint: '', accessKey: '', secretKey: '', ...this.http.settings };
     const path = pathOf(this.bucket, name, query);
-    const headers = signedHeaders(target, { method, path, headers: given });
+    const headers = signedHeaders(target, { method, path, headers: input });
     return this.http.send({ origin: new URL(target.endpoint).origin, method, path, headers });
   }
 }

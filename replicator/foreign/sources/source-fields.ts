@@ -39,8 +39,8 @@ export function timeUsOf(text = ''): number {
   return wholeNumber(ms * 1_000 + Number(fraction.padEnd(6, '0').slice(0, 6)), 'time');
 }
 
-export function wholeNumber(given: string | number | undefined, what: string): number {
-  const value = Number(given);
+export function wholeNumber(input: string | number | undefined, what: string): number {
+  const value = Number(input);
   if (Number.isSafeInteger(value) && value >= 0) return value;
   throw sourceFailure(
     `The import source sent an invalid ${what}. Check that its address is an S3 or Swift endpoint`,

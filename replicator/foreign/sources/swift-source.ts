@@ -57,7 +57,7 @@ const newest = { 'x-newest': 'true' };
 const isTrue = (value: string | undefined) => value?.toLowerCase() === 'true';
 const containerOf = (path: string) => path.replace(/^\/+/, '').split('/', 1)[0] ?? '';
 
-type Found = SourceObject & { readonly headers: Fields };
+type SwiftObject = SourceObject & { readonly headers: Fields };
 
 export class SwiftSource implements ImportSource {
   readonly companions: readonly string[];
@@ -119,14 +119,14 @@ export class SwiftSource implements ImportSource {
 
   async find(name: string, versionId?: string): Promise<SourceObject | undefined> {
     const query = { 'version-id': versionId };
-    const found = await this.head(name, { ...query, symlink: 'get' });
-    if (found === undefined) return undefined;
-    if (found.headers['x-symlink-target'] !== undefined) return await this.symlink(found, query);
-    if (isTrue(found.headers['x-static-large-object']))
-      return await this.staticManifest(found, query);
-    const prefix = textOfHeader(found.headers['x-object-manifest'] ?? '');
+    const object = await this.head(name, { ...query, symlink: 'get' });
+    if (object === undefined) return undefined;
+    if (object.headers['x-symlink-target'] !== undefined) return await this.symlink(object, query);
+    if (isTrue(object.headers['x-static-large-object']))
+      return await this.staticManifest(object, query);
+    const prefix = textOfHeader(object.headers['x-object-manifest'] ?? '');
     if (prefix === '' || !(await this.opened.isImported(containerOf(decodePercent(prefix)))))
-      return found;
+      return object;
     const own = await this.head(name, { ...query, 'multipart-manifest': 'get' });
     return (
       own && { ...own, info: { ...own.info, kind: 'dlo', system: { 'x-object-manifest': prefix } } }
@@ -134,7 +134,7 @@ export class SwiftSource implements ImportSource {
   }
 
   /** A link into another account is never followed with the operator's credentials. */
-  private async symlink(link: Found, query: Query): Promise<SourceObject> {
+  private async symlink(link: SwiftObject, query: Query): Promise<SourceObject> {
     const { headers, info } = link;
     const target = decodePercent(headers['x-symlink-target'] ?? '');
     const account = decodePercent(headers['x-symlink-target-account'] ?? '');
@@ -157,7 +157,7 @@ export class SwiftSource implements ImportSource {
     return { ...link, info: { ...info, kind: 'symlink', system } };
   }
 
-  private async staticManifest(whole: Found, query: Query): Promise<SourceObject> {
+  private async staticManifest(whole: SwiftObject, query: Query): Promise<SourceObject> {
     const { info } = whole;
     const response = await this.send('GET', info.name, { ...query, 'multipart-manifest': 'get' });
     const [manifest, segments] = await this.http.document(
@@ -179,7 +179,7 @@ export class SwiftSource implements ImportSource {
   }
 
   /** What a GET with this query returns, as a plain object. */
-  private async head(name: string, query: Query): Promise<Found | undefined> {
+  private async head(name: string, query: Query): Promise<SwiftObject | undefined> {
     const response = await this.send('HEAD', name, query);
     if (response.status === 404) return undefined;
     this.http.check(response);

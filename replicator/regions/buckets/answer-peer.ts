@@ -91,8 +91,8 @@ export function answerPeer(parts: AnswerParts, from: Region): BucketCalls {
     flush: async (bucket, name) => {
       await shipper.ship({ ...(await open(bucket)), name, isForced: true });
     },
-    settings: async (place) => {
-      const container = await readContainer(context, place);
+    settings: async (named) => {
+      const container = await readContainer(context, named);
       return container && regionsOf(container) && settingsOf(container);
     },
     isNameFree: async ({ account, name }, isGlobal) => {
@@ -106,8 +106,8 @@ export function answerPeer(parts: AnswerParts, from: Region): BucketCalls {
       );
     },
     isEmpty: async (bucket) => isEmptyHere(site, await containerOf(bucket)),
-    refresh: async (place) => {
-      const container = await readContainer(context, place);
+    refresh: async (named) => {
+      const container = await readContainer(context, named);
       if (container !== undefined && !isAtHome(container)) await askHome(site, container);
     },
     setPolicy: (policy) => policies.store(policy),
@@ -154,12 +154,12 @@ function answerAtHome({ site, home }: AnswerParts, from: Region): Pick<BucketCal
   return {
     propose: async (bucket, proposed) => home.accept(await open(bucket, proposed.name), proposed),
     deleteObject: async (bucket, name, options) => {
-      const asked = await open(bucket, name);
-      return await home.answer(asked, home.delete(asked, options));
+      const request = await open(bucket, name);
+      return await home.answer(request, home.delete(request, options));
     },
     setLock: async (bucket, version, lock) => {
-      const asked = await open(bucket, version.name);
-      return await home.answer(asked, home.setLock(asked, version, lock));
+      const request = await open(bucket, version.name);
+      return await home.answer(request, home.setLock(request, version, lock));
     },
     changeSettings: async (bucket, { metadata, system }) => {
       const stale = notYet('The settings have changed');

@@ -108,10 +108,10 @@ export class AsyncBuckets {
   }
 
   conflicts(
-    place: DutyPlace,
+    container: DutyPlace,
     page: { readonly prefix: string; readonly limit: number },
   ): Promise<Page<Conflict>> {
-    return listConflicts(this.site.context, place, page);
+    return listConflicts(this.site.context, container, page);
   }
 
   restoreConflict(
@@ -135,12 +135,12 @@ export class AsyncBuckets {
   private async sweep(signal: AbortSignal): Promise<StepOutcome> {
     if (this.sending === undefined) return 'idle';
     const { context } = this.site;
-    const duties = createDuties(context);
+    const workIndex = createDuties(context);
     await expireHeldRows(context, signal);
-    for await (const place of allPlaces(duties, cleanupDuty)) {
-      const records = deletionsOf({ self: place.name });
+    for await (const entry of allPlaces(workIndex, cleanupDuty)) {
+      const records = deletionsOf({ self: entry.name });
       await deleteRows(context.tables, records, { signal });
-      await duties.drop(cleanupDuty, place);
+      await workIndex.drop(cleanupDuty, entry);
     }
     return 'idle';
   }

@@ -128,11 +128,11 @@ export interface BucketCalls {
   compare(bucket: BucketRef, range: RowRange): Promise<readonly string[] | undefined>;
   /** Sends one name to the caller. */
   flush(bucket: BucketRef, name: string): Promise<void>;
-  settings(place: DutyPlace): Promise<BucketSettings | undefined>;
-  isNameFree(place: DutyPlace, isGlobal: boolean): Promise<boolean>;
+  settings(container: DutyPlace): Promise<BucketSettings | undefined>;
+  isNameFree(container: DutyPlace, isGlobal: boolean): Promise<boolean>;
   isEmpty(bucket: BucketRef): Promise<boolean>;
   /** Makes the callee ask the bucket's home. */
-  refresh(place: DutyPlace): Promise<void>;
+  refresh(container: DutyPlace): Promise<void>;
   /** A policy without regions is removed. */
   setPolicy(policy: RegionPolicy): Promise<void>;
 

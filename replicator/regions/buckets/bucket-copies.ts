@@ -98,14 +98,15 @@ export async function createBucket(
   if (present !== undefined) return { container: present, created: false };
   const regions = newRegions(site, policy.name, await newCopies(site, request, policy.regions));
   await site.replication.follow(request);
-  const made = await site.containers.create({
+  const creation = await site.containers.create({
     ...request,
     mode: 'strict',
     system: withRegions(request.system ?? {}, { ...regions, isClosing: true }),
   });
-  if (made.created) return { ...made, container: await finishCreation(site, made.container) };
-  checkCreated(made.container);
-  return made;
+  if (creation.created)
+    return { ...creation, container: await finishCreation(site, creation.container) };
+  checkCreated(creation.container);
+  return creation;
 }
 
 /**
@@ -127,41 +128,42 @@ export async function finishCreation(site: Site, container: Container): Promise<
 /** A policy without regions leaves only the home's copy. */
 export async function setRegions(
   site: Site,
-  given: Container,
+  initial: Container,
   policy: RegionPolicy,
 ): Promise<void> {
-  if (!isAtHome(given)) return await callHome(site, given).setRegions(bucketRef(given), policy);
-  checkCreated(given);
+  if (!isAtHome(initial))
+    return await callHome(site, initial).setRegions(bucketRef(initial), policy);
+  checkCreated(initial);
   const home = site.link.self().name;
-  const wanted = policy.regions.length === 0 ? [home] : policy.regions;
+  const targets = policy.regions.length === 0 ? [home] : policy.regions;
   const refusal = (why: string) =>
     new Failure(
       'conflict',
       'policy-unavailable',
-      `Container ${given.name} cannot have policy ${policy.name}: ${why}`,
+      `Container ${initial.name} cannot have policy ${policy.name}: ${why}`,
     );
-  if (!wanted.includes(home))
+  if (!targets.includes(home))
     throw refusal(`its home is region ${home}. Choose a policy with that region`);
-  const before = regionsOf(given)?.copies ?? [];
-  if (before.length === 0 && wanted.length === 1) return;
+  const before = regionsOf(initial)?.copies ?? [];
+  if (before.length === 0 && targets.length === 1) return;
   const added = await newCopies(
     site,
-    given,
-    wanted.filter((name) => !before.some(({ region }) => region === name)),
+    initial,
+    targets.filter((name) => !before.some(({ region }) => region === name)),
   );
-  const container = await stampWrites(site, given, policy.name);
+  const container = await stampWrites(site, initial, policy.name);
   const revised = await reviseRegions(site, container, ({ copies, awaited }) => {
-    const leaving = copies.find(({ region, isLeaving }) => isLeaving && wanted.includes(region));
+    const leaving = copies.find(({ region, isLeaving }) => isLeaving && targets.includes(region));
     if (leaving !== undefined)
       throw refusal(`its copy in region ${leaving.region} is still being removed. Retry later`);
-    const kept = copies.map((copy) => ({ ...copy, isLeaving: !wanted.includes(copy.region) }));
+    const retained = copies.map((copy) => ({ ...copy, isLeaving: !targets.includes(copy.region) }));
     return {
       policy: policy.name,
       copies: [
-        ...kept,
-        ...added.filter(({ region }) => !kept.some((copy) => copy.region === region)),
+        ...retained,
+        ...added.filter(({ region }) => !retained.some((copy) => copy.region === region)),
       ],
-      awaited: kept
+      awaited: retained
         .filter(({ tag, isLeaving }) => isLeaving || awaited.includes(tag))
         .map(({ tag }) => tag),
     };

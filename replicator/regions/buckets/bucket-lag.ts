@@ -26,8 +26,8 @@ export const consumerName = 'region replication';
 const writeUsMax = 1_500_000;
 
 function jobOf({ behind }: Progress, container: Container, { tag }: Copy) {
-  const wanted = jobIdOf(container, consumerName, tag);
-  return behind.find(({ id }) => id === wanted);
+  const jobId = jobIdOf(container, consumerName, tag);
+  return behind.find(({ id }) => id === jobId);
 }
 
 export const throughUsOf = (progress: Progress, container: Container, peer: Copy): number =>

@@ -33,7 +33,7 @@ import {
 import type { BucketCalls, BucketRef, BucketSettings, Region, Site } from './bucket-calls.ts';
 
 /** Workers that find their buckets by duty, and drop those without rules. */
-const ruleDuties = ['lifecycle', 'inventory'];
+const ruleWorkKinds = ['lifecycle', 'inventory'];
 const attemptsMax = 10;
 
 export function bucketRef(container: Container): BucketRef {
@@ -110,14 +110,14 @@ export async function fetchSettings(
   { account, name, uid }: BucketRef,
   region: string,
 ): Promise<Container | undefined> {
-  const place = { account, name };
-  const settings = await site.link.call(region, true).settings(place);
+  const named = { account, name };
+  const settings = await site.link.call(region, true).settings(named);
   const shared =
     settings?.system[sharedField] === undefined ? undefined : sharedOf(settings.system);
   if (settings === undefined || shared?.uid !== uid) return undefined;
   const container =
-    (await readContainer(site.context, place)) ??
-    (await createCopy(site, { ...place, ...settings }, region));
+    (await readContainer(site.context, named)) ??
+    (await createCopy(site, { ...named, ...settings }, region));
   const regions = regionsOf(container);
   if (regions?.uid !== uid) throw nameTaken(name, site.link.self().name);
   if (compareRevisions(regions, shared) >= 0) return container;
@@ -154,9 +154,9 @@ async function createCopy(
 }
 
 export async function ensureRuleDuties({ context }: Site, container: Container): Promise<void> {
-  for (const duty of ruleDuties)
-    if (Object.keys(container.system).some((field) => field.startsWith(`s3-${duty}`)))
-      await createDuties(context).ensure(duty, placeOf(container));
+  for (const kind of ruleWorkKinds)
+    if (Object.keys(container.system).some((field) => field.startsWith(`s3-${kind}`)))
+      await createDuties(context).ensure(kind, placeOf(container));
 }
 
 export function updateBucket(
@@ -195,9 +195,9 @@ export const reviseRegions = (
 
 /** Tells the peers at once. One that fails is told by its job later, so its failure is only returned. */
 export async function announce({ link }: Site, container: Container): Promise<readonly unknown[]> {
-  const tell = ({ region }: Copy) =>
+  const notify = ({ region }: Copy) =>
     link.call(region, true).merge(bucketRef(container), [], 'forced');
-  const outcomes = await Promise.allSettled(peersOf(getRegions(container)).map(tell));
+  const outcomes = await Promise.allSettled(peersOf(getRegions(container)).map(notify));
   return outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));
 }
 
@@ -206,20 +206,20 @@ export async function changeSettings(
   container: Container,
   change: ContainerUpdate,
 ): Promise<Container> {
-  const wantedOf = (present: Container) => settingsOf({ ...present, ...change(present) });
+  const requestedOf = (present: Container) => settingsOf({ ...present, ...change(present) });
   // Swift clients PUT the container before each upload, which must not wait for another region.
   if (
     change(container).setsVersioning !== true &&
-    isDeepStrictEqual(wantedOf(container), settingsOf(container))
+    isDeepStrictEqual(requestedOf(container), settingsOf(container))
   )
     return container;
   if (isAtHome(container)) {
     const changed = await updateBucket(site, container, (regions, present) => {
       checkCreated(present);
-      const wanted = change(present);
+      const requested = change(present);
       return {
-        ...wanted,
-        system: withRegions(wanted.system ?? present.system, {
+        ...requested,
+        system: withRegions(requested.system ?? present.system, {
           ...regions,
           revision: regions.revision + 1,
         }),
@@ -236,9 +236,9 @@ export async function changeSettings(
   };
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const present = await fetch();
-    const wanted = wantedOf(present);
-    if (isDeepStrictEqual(wanted, settingsOf(present))) return present;
-    if (await callHome(site, present).changeSettings(bucketRef(present), wanted))
+    const requested = requestedOf(present);
+    if (isDeepStrictEqual(requested, settingsOf(present))) return present;
+    if (await callHome(site, present).changeSettings(bucketRef(present), requested))
       return await fetch();
   }
   throw notYet(`Too many concurrent changes to container ${container.name}. Retry the request`);

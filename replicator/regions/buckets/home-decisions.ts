@@ -44,7 +44,7 @@ import { metaOf } from './shipping/send-content.ts';
 import { offerOf, type Shipper, urgentBytesMax } from './shipping/shipper.ts';
 
 /** At the home: the object, and the copy that asks. */
-type Asked = ObjectRef & { readonly to: Copy };
+type PeerRequest = ObjectRef & { readonly to: Copy };
 
 const attemptsMax = 10;
 
@@ -90,24 +90,24 @@ export class HomeDecisions {
     return { info: versionId === undefined ? info : { ...info, versionId }, replaced };
   }
 
-  async accept(asked: Asked, proposed: Proposed): Promise<Accepted> {
+  async accept(request: PeerRequest, proposed: Proposed): Promise<Accepted> {
     const { context } = this.site;
-    const { container } = asked;
+    const { container } = request;
     const { id, conditions } = proposed;
-    const given = (await receiveFields(context, asked.name, proposed.meta)).info;
-    const info = { ...given, system: { ...given.system, [proposalField]: id } };
+    const received = (await receiveFields(context, request.name, proposed.meta)).info;
+    const info = { ...received, system: { ...received.system, [proposalField]: id } };
     const bytes = await receiveBytes(context, container, { ...proposed, info });
-    if (bytes === undefined) throw notYet(`Object ${asked.name} was proposed without its bytes`);
+    if (bytes === undefined) throw notYet(`Object ${request.name} was proposed without its bytes`);
     const write = this.propose({
-      ...asked,
+      ...request,
       conditions,
       row: { info, blobs: bytes.blobs },
       inline: bytes.body,
     });
-    const outcome = await this.shippingRefusal(asked, write).finally(() =>
+    const outcome = await this.shippingRefusal(request, write).finally(() =>
       endTransfer(context, container, proposed.transfer),
     );
-    const held = await this.shipper.ship({ ...asked, isForced: true, except: id });
+    const held = await this.shipper.ship({ ...request, isForced: true, except: id });
     const own = held.find(({ stamp }) => stamp.proposal === id);
     const offer = own?.row && { ...offerOf(own), meta: await metaOf(this.site, own.row) };
     return { offer, versionId: outcome.info.versionId, replaced: outcome.replaced };
@@ -185,15 +185,15 @@ export class HomeDecisions {
   }
 
   /** Step 3. */
-  async answer<T>(asked: Asked, decision: Promise<T>): Promise<T> {
-    const outcome = await this.shippingRefusal(asked, decision);
-    await this.shipper.ship({ ...asked, isForced: true });
+  async answer<T>(request: PeerRequest, decision: Promise<T>): Promise<T> {
+    const outcome = await this.shippingRefusal(request, decision);
+    await this.shipper.ship({ ...request, isForced: true });
     return outcome;
   }
 
-  private shippingRefusal<T>(asked: Asked, decision: Promise<T>): Promise<T> {
+  private shippingRefusal<T>(request: PeerRequest, decision: Promise<T>): Promise<T> {
     return decision.catch(async (error: unknown) => {
-      if (isRefusal(error)) await this.shipper.ship({ ...asked, isForced: true });
+      if (isRefusal(error)) await this.shipper.ship({ ...request, isForced: true });
       throw error;
     });
   }

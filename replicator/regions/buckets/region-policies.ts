@@ -4,7 +4,7 @@ import { createRecords } from '#objects';
 import { defaultPolicy } from '#objects/for-replicator';
 import type { RegionPolicy, Site } from './bucket-calls.ts';
 
-const place = { kind: 'region-policy', owner: '' };
+const recordKey = { kind: 'region-policy', owner: '' };
 const policiesMax = 100;
 
 const invalid = (message: string) => new Failure('invalid', 'bad-policy', message);
@@ -19,7 +19,9 @@ export class RegionPolicies {
   }
 
   async list(): Promise<readonly RegionPolicy[]> {
-    const { entries } = await createRecords(this.site.context).list(place, { limit: policiesMax });
+    const { entries } = await createRecords(this.site.context).list(recordKey, {
+      limit: policiesMax,
+    });
     this.cached = entries.map(({ name, text }) => ({ name, regions: text.split(',') }));
     return this.cached;
   }
@@ -35,9 +37,9 @@ export class RegionPolicies {
   }
 
   /** May be repeated after a failure. */
-  async add({ name, regions: given }: RegionPolicy): Promise<RegionPolicy> {
+  async add({ name, regions: requested }: RegionPolicy): Promise<RegionPolicy> {
     const { link } = this.site;
-    const regions = [...new Set(given)].sort();
+    const regions = [...new Set(requested)].sort();
     const joined = [link.self(), ...link.peers()].map((region) => region.name);
     const unknown = regions.find((region) => !joined.includes(region));
     if (!/^[a-z][a-z0-9-]{0,62}$/.test(name) || [defaultPolicy, ...joined].includes(name))
@@ -64,7 +66,7 @@ export class RegionPolicies {
     const { context, link, pollMs } = this.site;
     const text = regions.join() || undefined;
     const isFull = (await this.list()).length >= policiesMax;
-    await createRecords(context).update({ ...place, name }, (present) => {
+    await createRecords(context).update({ ...recordKey, name }, (present) => {
       if (text === undefined || text === present) return text;
       if (present !== undefined)
         throw invalid(

@@ -23,11 +23,13 @@ export function containerCalls({
   readonly shards: Pick<ObjectService['shards'], 'show' | 'spread'>;
 }): Handlers<'container-'> {
   const change =
-    (pick: (present: number, asked: number | undefined) => number): Handlers['container-split'] =>
-    async ({ account, container: name, shards: asked }) => {
+    (
+      pick: (present: number, requested: number | undefined) => number,
+    ): Handlers['container-split'] =>
+    async ({ account, container: name, shards: requested }) => {
       const container = await containers.open(account, name);
       const { shards: present } = await shards.show(container);
-      return await shards.spread(container, pick(present, asked));
+      return await shards.spread(container, pick(present, requested));
     };
   return {
     'container-show': async ({ account, container: name }) => {
@@ -35,13 +37,13 @@ export function containerCalls({
       const { objects, bytes } = await containers.usage(container);
       return { ...(await shards.show(container)), objects, bytes };
     },
-    'container-split': change((present, asked = Math.min(256, present * splitBy)) => {
-      if (asked < present) throw wrongWay(present, 'merge');
-      return asked;
+    'container-split': change((present, requested = Math.min(256, present * splitBy)) => {
+      if (requested < present) throw wrongWay(present, 'merge');
+      return requested;
     }),
-    'container-merge': change((present, asked = 1) => {
-      if (asked > present) throw wrongWay(present, 'split');
-      return asked;
+    'container-merge': change((present, requested = 1) => {
+      if (requested > present) throw wrongWay(present, 'split');
+      return requested;
     }),
   };
 }

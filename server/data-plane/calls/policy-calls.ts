@@ -25,8 +25,8 @@ export function policyCalls(
     container,
   }: Pick<BucketCopies, 'account' | 'container'>): Promise<BucketCopies> => {
     containers.forget(account, container);
-    const found = await containers.open(account, container);
-    const { policy = found.policy, home, copies = [] } = regionsOf(found) ?? {};
+    const opened = await containers.open(account, container);
+    const { policy = opened.policy, home, copies = [] } = regionsOf(opened) ?? {};
     const names = (leaving: boolean) =>
       copies.filter(({ isLeaving }) => isLeaving === leaving).map(({ region }) => region);
     const region = copies.find(({ tag }) => tag === home)?.region ?? null;
@@ -47,9 +47,9 @@ export function policyCalls(
       return { name };
     },
     'policy-show': show,
-    'policy-apply': async ({ name, ...place }) => {
-      await buckets().setPolicy(await containers.open(place.account, place.container), name);
-      return await show(place);
+    'policy-apply': async ({ name, ...target }) => {
+      await buckets().setPolicy(await containers.open(target.account, target.container), name);
+      return await show(target);
     },
     'conflict-list': async ({ account, container: name, prefix = '' }) => {
       const { entries, more } = await buckets().conflicts(

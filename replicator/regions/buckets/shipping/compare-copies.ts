@@ -30,9 +30,9 @@ export async function scanDifferences(
 ): Promise<ScanPage> {
   const [phase, after] = [Number(position[0] ?? 0), position.slice(1)];
   const table = phases[phase];
-  const place =
+  const scope =
     table === undefined ? deletionsOf(getRegions(container)) : { table, partition: container.id };
-  const page = await context.tables.list({ ...place, marker: after, limit: pageRows });
+  const page = await context.tables.list({ ...scope, marker: after, limit: pageRows });
   let rows = page.entries.flatMap(({ row }) => row ?? []);
   const last = rows.at(-1)?.sort;
   if (table !== undefined && last !== undefined) {

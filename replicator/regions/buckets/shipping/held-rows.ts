@@ -43,14 +43,14 @@ export async function keepConflict(
   loser: Entry,
 ): Promise<void> {
   const { tables, log } = context;
-  const place = conflictRef(ref, String(stampOf(loser.info).timeUs));
-  if ((await tables.get(place)) !== undefined) return;
+  const rowRef = conflictRef(ref, String(stampOf(loser.info).timeUs));
+  if ((await tables.get(rowRef)) !== undefined) return;
   const { [borrowedField]: _, ...system } = loser.info.system;
   const { info, body = Buffer.alloc(0) } = loser;
   const facts = { account: ref.container.account, container: ref.container.name, object: ref.name };
   try {
     await rewriteBlobs(context, loser.blobs, undefined, (blobs) =>
-      tables.put(place, {
+      tables.put(rowRef, {
         meta: encodeObjectRow({ info: { ...info, system }, blobs }),
         bytes: info.size,
         body,
@@ -65,12 +65,12 @@ export async function keepConflict(
 
 export async function listConflicts(
   { tables }: ObjectContext,
-  place: DutyPlace,
+  container: DutyPlace,
   { prefix, limit }: { readonly prefix: string; readonly limit: number },
 ): Promise<Page<Conflict>> {
-  const page = await tables.list({ ...conflicts, prefix: prefixOf(place) + prefix, limit });
+  const page = await tables.list({ ...conflicts, prefix: prefixOf(container) + prefix, limit });
   const conflictOf = (row: StoredRow): Conflict => {
-    const [object = '', id = ''] = row.sort.slice(prefixOf(place).length).split('\0');
+    const [object = '', id = ''] = row.sort.slice(prefixOf(container).length).split('\0');
     const { size, etag, modifiedUs } = decodeObjectRow(row).info;
     return { object, id, size, etag, modifiedUs, keptUntilUs: row.version.timeUs + lifeUs };
   };
@@ -87,13 +87,13 @@ export async function restoreConflict(
   { id, as }: { readonly id: string; readonly as: string },
 ): Promise<void> {
   checkName(as);
-  const kept = await context.tables.get(conflictRef(ref, id), { body: true });
-  if (kept === undefined)
+  const stored = await context.tables.get(conflictRef(ref, id), { body: true });
+  if (stored === undefined)
     throw objectFailure(
       'object-missing',
       `This region keeps no conflict ${id} of ${ref.name}. List them with \`pileus conflict list\``,
     );
-  const row = decodeObjectRow(kept);
+  const row = decodeObjectRow(stored);
   const target = { container: ref.container, name: as, conditions: { ifNoneMatch: ['*'] } };
   const code = context.coding.codeFor(ref.container.policy, row.info.system);
   await rewriteBlobs(context, row.blobs, code, (blobs) =>
@@ -101,7 +101,7 @@ export async function restoreConflict(
       context,
       target,
       { info: { ...row.info, name: as }, blobs },
-      kept.body ?? Buffer.alloc(0),
+      stored.body ?? Buffer.alloc(0),
     ),
   );
 }
@@ -112,5 +112,5 @@ export async function expireHeldRows(
   signal: AbortSignal,
 ): Promise<void> {
   const isDue = ({ version }: StoredRow) => version.timeUs + lifeUs < clock.nowUs();
-  for (const place of [conflicts, transfers]) await deleteRows(tables, place, { signal, isDue });
+  for (const scope of [conflicts, transfers]) await deleteRows(tables, scope, { signal, isDue });
 }

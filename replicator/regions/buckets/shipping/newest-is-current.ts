@@ -16,11 +16,11 @@ import {
 export function restoreAsCopy(context: ObjectContext, ref: VersionedRef): Promise<ObjectInfo> {
   return byPresentContainer(context, ref, (under) =>
     changeVersions<ObjectInfo>(context, { ...ref, ...under }, async (versions) => {
-      const found = await versions.find(ref.versionId);
-      if (versioningOf(under.container) === 'off' || found?.version.kind !== 'object')
+      const row = await versions.find(ref.versionId);
+      if (versioningOf(under.container) === 'off' || row?.version.kind !== 'object')
         throw versionMissing(ref);
-      if (found === versions.head) return { answer: found.info };
-      const top = await copyOnTop(versions, found);
+      if (row === versions.head) return { answer: row.info };
+      const top = await copyOnTop(versions, row);
       return { answer: top.info, change: { top, under } };
     }),
   );

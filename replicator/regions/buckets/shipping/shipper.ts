@@ -121,10 +121,10 @@ export class Shipper {
       Math.abs(context.clock.nowUs() - stamp.timeUs) < recentUs;
     const isProposer = isRecent && !isForced && stamp.proposal.startsWith(`${to.tag}:`);
     const isNew = isRecent && !isProposer && stamp.reviser === '' && held.row.blobs.length === 0;
-    const wanted = isNew ? 'body' : await offer();
+    const needed = isNew ? 'body' : await offer();
     const row = { ...held.row, info: withStamp(held.row.info, stamp) };
-    if (wanted === 'fields') return await offer({ meta: await metaOf(this.site, row) });
-    if (wanted !== 'body' || isProposer) return wanted;
+    if (needed === 'fields') return await offer({ meta: await metaOf(this.site, row) });
+    if (needed !== 'body' || isProposer) return needed;
     if (row.body === undefined && row.stored.bodyLength > 0) {
       row.body = (
         await (await NameVersions.read(context, shipment, true)).at(row.version.order)
