@@ -6,7 +6,7 @@ function listed(etags: readonly string[], etag: string): boolean {
   return etags.some((candidate) => candidate === '*' || candidate.toLowerCase() === etag);
 }
 
-/** The ETag a client knows an object by: a static large object is known by that of its segments. */
+/** The ETag that clients see. For a static large object it is that of its segments. */
 export function publicEtag(info: ObjectInfo): string {
   return (info.kind === 'slo' ? info.system['slo-etag'] : undefined) ?? info.etag;
 }
@@ -16,12 +16,12 @@ function conditionFailed(condition: string): Error {
   return objectFailure('condition-failed', message, { facts: { condition } });
 }
 
-/** The object is no longer what a rule wanted to delete: see `DeleteOptions.onlyIf`. */
+/** The failure when `DeleteOptions.onlyIf` does not hold. */
 export function notJustified(): Error {
   return conditionFailed('only-if');
 }
 
-/** Throws `condition-failed`, or `object-missing` for an If-Match on nothing. */
+/** Throws `condition-failed`, or `object-missing` for If-Match on a missing object. */
 export function checkConditions(
   conditions: WriteConditions,
   present: ObjectInfo | undefined,
@@ -55,7 +55,7 @@ function checkSizeAndTime({ ifSize, ifModifiedAtS }: WriteConditions, present: O
   if (!sameSize || !sameTime) throw conditionFailed(sameSize ? 'if-modified-at' : 'if-size');
 }
 
-/** Of a deletion: what is not there cannot fail it, and behind a marker there is only a name to match. */
+/** A missing object passes all conditions. Behind a delete marker, only `*` matches. */
 export function checkDeletion(
   conditions: WriteConditions,
   present: ObjectInfo | undefined,

@@ -32,12 +32,12 @@ export interface ObjectContext {
   readonly locks: Locks;
   readonly listings: ListingQueue;
   readonly regions: RegionHooks;
-  /** Counts the bytes of `spareBodyBytes`. */
+  /** The budget of `spareBodyBytes`, shared between accounts. */
   readonly spareBodyMemory: Shares;
   readonly encryption: ObjectEncryption;
-  /** Random: tells what this process began from what another did. */
+  /** Random. It distinguishes this service's claims and leases from those of others. */
   readonly processId: string;
-  /** The same for all workers of the process, for what they do under `locks`. */
+  /** One ID for all workers of the process, for operations under `locks`. */
   readonly sharedProcessId: () => Promise<string>;
   readonly sole: SoleCoordinator;
   readonly fences: ContainerFences;

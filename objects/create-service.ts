@@ -1,4 +1,4 @@
-/** Puts the object service together. */
+/** Assembles the object service. */
 
 import { type Blobs, ownerLagMs, type Tables } from '#cluster';
 import {
@@ -64,13 +64,13 @@ export interface ObjectServiceOptions {
   readonly importHost?: () => Promise<ImportHost>;
   /** This process alone writes and reads these tables; see `blob-garbage.ts`. */
   readonly soleCoordinator?: boolean;
-  /** The cluster secret, which wraps the keys of encrypted objects. Without it, only this process can decrypt them. */
+  /** The cluster secret, which wraps encryption keys. Defaults to a random one. */
   readonly secret?: Buffer;
-  /** How many devices there are to spread fragments over; unknown, policies with fragments are refused. */
+  /** The number of devices. Without it, erasure-coded policies are refused. */
   readonly deviceCount?: () => number;
-  /** Where each worker of this process has a service. All of them must be created before any is used. */
+  /** Set if each worker has a service. All of them must be created before any is used. */
   readonly workers?: ObjectWorkers | undefined;
-  /** Where the workers of this process keep their deletion queues. Without it, a stop loses them. */
+  /** The folder of the deletion queues. Without it, a stop loses them. */
   readonly deletions?: WorkFolder;
   /** For tests: all services over the same tables must agree on it. */
   readonly mapLifeMs?: number;

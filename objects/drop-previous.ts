@@ -5,7 +5,7 @@ import type { ObjectContext } from './context.ts';
 import { isExpired } from './live-rows.ts';
 import { decodeObjectRow, type ObjectRow } from './rows/object-row.ts';
 
-/** Hands the replaced object's blobs to the garbage; says whether a live one was replaced. */
+/** Queues the replaced object's blobs for deletion. True if that object was live. */
 export function dropPrevious(
   context: ObjectContext,
   ref: RowRef,
@@ -16,7 +16,6 @@ export function dropPrevious(
   const old = decodeObjectRow(previous);
   // A repeated completion, or a metadata update, refers to the same blobs.
   const shared = next !== undefined && next.blobs[0]?.id === old.blobs[0]?.id;
-  // Of an upload's blobs its parts' rows know as well.
   const isBorrower = old.info.system[borrowedField] !== undefined;
   if (!shared)
     context.garbage.add(ref, old.blobs, {

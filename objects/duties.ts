@@ -1,4 +1,7 @@
-/** An index of the containers that background workers must visit, which saves scanning all accounts, and each worker's cursor. */
+/**
+ * The work index: the containers that each kind of background work must visit, and each worker's
+ * cursor. It saves scanning all accounts.
+ */
 import { Buffer } from 'node:buffer';
 import type { RowRef, RowValue } from '#cluster';
 import type { Container } from './containers/container-service.ts';
@@ -16,13 +19,12 @@ export interface DutyPlace {
 }
 
 export interface Duties {
-  /** May be repeated. `kind` is a short word of the work's own, such as `lifecycle`. */
+  /** Idempotent. `kind` names the work, such as `lifecycle`. */
   ensure(kind: string, container: DutyPlace): Promise<void>;
   drop(kind: string, container: DutyPlace): Promise<void>;
-  /** In a fixed order, after a place. */
   list(kind: string, after: DutyPlace | undefined, limit: number): Promise<Page<DutyPlace>>;
   count(kind: string): Promise<number>;
-  /** What `note` last wrote under a name; undefined at first. */
+  /** The text that `note` last stored under this name. */
   recall(name: string): Promise<string | undefined>;
   note(name: string, text: string): Promise<void>;
 }
@@ -83,7 +85,7 @@ export function createDuties({ tables }: Pick<ObjectContext, 'tables'>): Duties 
   };
 }
 
-/** Neither half holds a slash of its own. */
+/** Neither account nor container names contain a slash. */
 function parseSortKey(sort: string): DutyPlace {
   const slash = sort.indexOf('/');
   return { account: sort.slice(0, slash), name: sort.slice(slash + 1) };

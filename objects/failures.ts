@@ -1,6 +1,6 @@
 /**
- * Every failure code that the object service itself throws, so that a dialect's table can be total over it.
- * Codes of the cluster (`no-quorum`, `update-contended`, `row-too-large`, …) pass through unchanged: see `ClusterFailureCode`.
+ * The failure codes of the object service, so that the S3 and Swift error tables can cover them
+ * all. Codes of the cluster pass through unchanged; see `ClusterFailureCode`.
  */
 import { type Facts, Failure, type FailureKind, isFailure } from '#common';
 
@@ -43,10 +43,9 @@ const kinds = {
   'service-closed': 'closed',
 } as const satisfies Record<string, FailureKind>;
 
-/** What the object service throws of its own. */
 export type ObjectFailureCode = keyof typeof kinds;
 
-/** What comes through from the cluster and the bounds under it. */
+/** Codes that pass through from the cluster client and its limits. */
 export const clusterFailureCodes = [
   'no-quorum',
   'update-contended',
@@ -59,8 +58,8 @@ export const clusterFailureCodes = [
 export type ClusterFailureCode = (typeof clusterFailureCodes)[number];
 
 /**
- * A row was not written, and will not be: what was to be its bytes may go. After any other failure, `update-contended` above all, a replica may have
- * the row and it may yet win: then they stay, and reclaim decides.
+ * True if the row was definitely not written, so its blobs may be deleted. After any other failure,
+ * above all `update-contended`, a replica may hold the row and it may still win.
  */
 export function isRefusal(error: unknown): boolean {
   if (!isFailure(error)) return false;
@@ -68,7 +67,7 @@ export function isRefusal(error: unknown): boolean {
   return code === 'row-too-large' || refusals.some((refusal) => refusal === code);
 }
 
-/** What is thrown while it is decided what the row shall be. */
+/** Codes that are thrown while a row's new value is being decided. */
 const refusals: readonly ObjectFailureCode[] = [
   'condition-failed',
   'object-missing',

@@ -1,4 +1,4 @@
-/** What the object service leaves behind when storage fails under it. */
+/** What the object service leaves behind when storage fails. */
 
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
@@ -74,7 +74,7 @@ describe('a put', () => {
     ['commit', 3],
     ['commit', 5],
   ] as const) {
-    test(`that fails at ${operation} ${nth} is not there and leaves no blobs`, async () => {
+    test(`that fails at ${operation} ${nth} leaves no object and no blobs`, async () => {
       failAt(operation, nth);
       await expect(putLarge()).rejects.toMatchObject({ code: 'no-quorum' });
       cluster.fault = () => undefined;
@@ -122,7 +122,7 @@ describe('a put', () => {
 });
 
 describe('a read', () => {
-  test('that meets a missing blob fails, and does not end early', async () => {
+  test('of a missing blob fails instead of returning a short body', async () => {
     await putLarge();
     const stored = await service.objects.get({ container, name: 'o' });
     const [, second] = [...cluster.stored.keys()];
@@ -134,7 +134,7 @@ describe('a read', () => {
   });
 });
 
-describe('blobs to delete', () => {
+describe('blobs in the deletion queue', () => {
   const clock = new VirtualClock();
   const garbageOf = (changes: Partial<typeof settings> = {}) =>
     new BlobGarbage({
@@ -147,7 +147,7 @@ describe('blobs to delete', () => {
     });
   const store = async () => [await cluster.blobs.put([Buffer.from('x')])];
 
-  test('stay for the delay, and while they are read', async () => {
+  test('are kept during the delay and while they are read', async () => {
     const garbage = garbageOf();
     const blobs = await store();
     garbage.add(undefined, blobs);
@@ -161,7 +161,7 @@ describe('blobs to delete', () => {
     expect(cluster.stored.size).toBe(0);
   });
 
-  test('go after a moment where no other process could use them, and not before their put has ended', async () => {
+  test('get the short delay under a sole coordinator, but outlive their put', async () => {
     const garbage = new BlobGarbage({
       tables: cluster.tables,
       blobs: cluster.blobs,
@@ -186,7 +186,7 @@ describe('blobs to delete', () => {
     expect(cluster.stored.size).toBe(0);
   });
 
-  test('stay when the row refers to them', async () => {
+  test('are kept if the row still refers to them', async () => {
     const garbage = garbageOf();
     await putLarge();
     const [sort] = [...(cluster.rows.get(`object/${container.id}/0`)?.keys() ?? [])];
@@ -197,7 +197,7 @@ describe('blobs to delete', () => {
     expect(cluster.stored.size).toBe(live.length);
   });
 
-  test('without a journal, beyond the bound, and those whose deletion fails, are left to reclaim', async () => {
+  test('are left to garbage collection after an overflow or a failure, if there is no journal', async () => {
     const garbage = garbageOf({ blobDeletesMax: 1 });
     const blobs = await store();
     garbage.add(undefined, blobs);

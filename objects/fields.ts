@@ -1,11 +1,10 @@
-/** Small shapes that the service's files share. */
+/** Small types that are used throughout the object service. */
 
-/** Names to values; names are lower-case. */
+/** Field names are lower-case. */
 export type Fields = Readonly<Record<string, string>>;
 
 export const noFields: Fields = Object.freeze({});
 
-/** One page of a listing. */
 export interface Page<T> {
   readonly entries: readonly T[];
   /** True when at least one more entry follows. */

@@ -1,4 +1,4 @@
-/** The dialect-free object service over `cluster`. */
+/** The object service, on which the S3 and Swift APIs are built. */
 
 export * from './accounts/account-service.ts';
 export { type CodingPolicy, parseCodingPolicies } from './blobs/coding-policies.ts';

@@ -1,6 +1,6 @@
 /**
- * Objects whose bytes are stored in other objects: static large objects (a manifest names the segments) and dynamic ones (all objects under
- * a prefix). Segments are found when they are read, so a segment that changed since ends the read rather than mixing versions.
+ * Static large objects, whose manifest lists their segments, and dynamic ones, which consist of all
+ * objects under a prefix. A segment that has changed fails the read, so versions are never mixed.
  */
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
@@ -11,12 +11,12 @@ import { objectFailure } from './failures.ts';
 import type { ObjectInfo, ObjectRef, ReadableObjects, StoredObject } from './object-service.ts';
 import { type FollowedObject, followLinks, hopsMaxDefault } from './symlinks.ts';
 
-/** A segment as the stored manifest (JSON, the keys of Swift's) has it. */
+/** A segment in the stored JSON manifest, with Swift's keys. */
 export interface ManifestSegment {
   /** `/container/object`; absent for inline data. */
   readonly name?: string;
   readonly hash?: string;
-  /** Of the whole segment object. */
+  /** The size of the whole segment object. */
   readonly bytes?: number;
   /** `first-last`, inclusive. */
   readonly range?: string;
@@ -48,13 +48,13 @@ export const manifestBytesMax = 8 * 1024 * 1024;
 const listingPagesMax = 10;
 const pageMax = 10_000;
 
-/** A dynamic large object is told by the prefix it names, which a change of metadata may set and take away. */
+/** A metadata update can set or remove the prefix that makes an object dynamic. */
 export function isDynamic(info: ObjectInfo): boolean {
   const { kind, system } = info;
   return (kind === 'dlo' || kind === 'plain') && system['x-object-manifest'] !== undefined;
 }
 
-/** What a GET of the object returns: for a plain one simply its own bytes. */
+/** The content that a GET returns. For a plain object, its own bytes. */
 export async function assemble(
   options: AssembleOptions,
   stored: StoredObject,
@@ -95,7 +95,7 @@ export async function readSegments(stored: StoredObject): Promise<readonly Manif
   return parsed;
 }
 
-/** First and last byte of the segment object that belong to the large object. */
+/** The range of the segment object that belongs to the large object. */
 export function segmentBounds(segment: ManifestSegment): { first: number; length: number } {
   if (segment.data !== undefined)
     return { first: 0, length: Buffer.byteLength(segment.data, 'base64') };
@@ -163,7 +163,7 @@ async function openSegment(
   }
 }
 
-/** Failures of the moment; every other says that the manifest and its segments no longer fit together. */
+/** Transient failures. Any other means that the segments no longer match the manifest. */
 const retried: ReadonlySet<FailureKind> = new Set(['busy', 'unreachable', 'closed', 'bug']);
 
 async function* readSegment(
@@ -190,7 +190,7 @@ function checkSegment(segment: ManifestSegment, { info }: StoredObject): void {
   });
 }
 
-/** As clients send it: percent-encoded, or plain where that is the same. */
+/** Clients send the value percent-encoded. */
 function decodeManifest(manifest: string): string {
   try {
     return decodeURIComponent(manifest);
@@ -245,8 +245,8 @@ async function dynamicSegments(
 }
 
 /**
- * The objects whose bytes, one after the other, are those of a large one; undefined when some are less than that: a range of an object,
- * bytes in the manifest, another manifest.
+ * The objects whose concatenation is the large object. Undefined if any segment is a range, inline
+ * data or another manifest.
  */
 export async function wholeSegments(
   options: AssembleOptions,

@@ -4,7 +4,7 @@ import { ListingQueue } from './listing-queue.ts';
 
 const long = { entries: Array.from({ length: 1_000 }, () => 0), more: true };
 
-/** When each listing starts, after one long listing of `big`. */
+/** Returns the start time of each listing, after one long listing of `big`. */
 async function startsMs(keys: readonly string[], takesMs: number): Promise<number[]> {
   const clock = new VirtualClock();
   const queue = new ListingQueue(clock);
@@ -23,11 +23,11 @@ async function startsMs(keys: readonly string[], takesMs: number): Promise<numbe
   return starts;
 }
 
-test('long listings run two at a time, also after a failure, and others do not wait', async () => {
+test('long listings run two at a time, also after a failure, and short ones do not wait', async () => {
   const keys = ['big', 'big', 'big', 'big', 'big', 'other'];
   expect(await startsMs(keys, 10)).toEqual([0, 0, 10, 10, 20, 0]);
 });
 
-test('a listing that hangs holds the others up for a limited time', async () => {
+test('a hanging listing delays the others only for a limited time', async () => {
   expect(await startsMs(Array(5).fill('big'), 10_000)).toEqual([0, 0, 100, 100, 200]);
 });

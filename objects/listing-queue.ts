@@ -1,6 +1,7 @@
 /**
- * Admits long listings a few at a time. They share one thread, so more at once finish no sooner, but the rows that they all hold make every garbage
- * collection, and so every other request, slower.
+ * Admits long listings a few at a time. They share one thread, so more at once finish no sooner,
+ * but the rows that they all hold make every garbage collection, and so every other request,
+ * slower.
  *
  * A listing counts as long if the last one with the same key was. Others never wait.
  */
@@ -9,7 +10,7 @@ import type { Page } from './fields.ts';
 
 const longEntriesMin = 256;
 const runningMax = 2;
-/** A listing that waits this long for slow or distant replicas gives up its place. */
+/** A listing that waits this long for slow replicas releases its slot. */
 const slotMsMax = 100;
 const keysMax = 1_024;
 

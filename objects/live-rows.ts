@@ -11,7 +11,7 @@ export const defaultContentType = 'application/octet-stream';
 const nameBytesMax = 1024;
 
 export function checkName(name: string): void {
-  // Three bytes a character at the most, so most names need no count of their bytes.
+  // A UTF-16 unit takes at most three bytes, so most names need no byte count.
   const short = name.length * 3 <= nameBytesMax || Buffer.byteLength(name) <= nameBytesMax;
   if (name.length > 0 && short && !name.includes('\0') && name.isWellFormed()) return;
   const facts = { length: name.length };
@@ -29,7 +29,7 @@ export function isExpired(context: ObjectContext, info: ObjectInfo): boolean {
   return info.deleteAtS !== undefined && info.deleteAtS * 1_000_000 <= context.clock.nowUs();
 }
 
-/** The decoded row, unless there is none, it is a delete marker, or its time has come. */
+/** Undefined for a missing row, a delete marker or an expired object. */
 export function findLive(
   context: ObjectContext,
   row: StoredRow | undefined,

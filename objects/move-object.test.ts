@@ -41,7 +41,7 @@ const spec = {
   })),
 };
 const body = Buffer.alloc(600_000, 'the very same bytes ');
-/** In pieces, so that it is kept in several blobs. */
+/** Streamed, so that the body is stored in several blobs. */
 async function* stream(): AsyncGenerator<Buffer> {
   for (let at = 0; at < body.length; at += 50_000)
     yield Buffer.from(body.subarray(at, at + 50_000));
@@ -99,7 +99,7 @@ async function bytesOf(
   return { info: found.info, bytes: Buffer.concat(pieces) };
 }
 
-it('stores an object where its class keeps it', async () => {
+it('stores an object under the policy of its storage class', async () => {
   const { service, container, codes } = await start();
   const put = { container, name: 'o', length: body.length };
   const system = (name: string) => ({ system: { [storageClassField]: name } });
@@ -111,7 +111,7 @@ it('stores an object where its class keeps it', async () => {
   expect(await codes()).toEqual([undefined, undefined, undefined]);
 });
 
-it('moves the bytes of an object, there and back, and lets go of the old ones', async () => {
+it('a transition rewrites the blobs in either direction and frees the old ones', async () => {
   const { service, container, blobsOf, codes, held } = await start();
   await service.objects.put({ container, name: 'o', body: stream(), length: body.length });
   const before = await bytesOf(service, container);
@@ -129,7 +129,7 @@ it('moves the bytes of an object, there and back, and lets go of the old ones', 
   }
 });
 
-it('changes the class alone where the bytes stay', async () => {
+it('a transition within one policy changes only the storage class', async () => {
   const { service, container, blobsOf } = await start();
   await service.objects.put({ container, name: 'o', body, length: body.length });
   const before = await blobsOf();
@@ -138,14 +138,14 @@ it('changes the class alone where the bytes stay', async () => {
   expect((await bytesOf(service, container)).info.system[storageClassField]).toBe('ONEZONE_IA');
 });
 
-it('leaves what somebody writes meanwhile, and keeps nothing of its own', async () => {
+it('a transition loses against a concurrent write and frees its own blobs', async () => {
   const { service, container, blobsOf, held } = await start();
   await service.objects.put({ container, name: 'o', body, length: body.length });
   const newer = Buffer.alloc(300_000, 'newer ');
   let isWritten = false;
   const ref = { container, name: 'o' };
   const moving = service.objects.move(ref, (present) => {
-    // Decided twice: before the bytes are rewritten, and as the row changes over.
+    // The callback runs twice: before the blobs are rewritten, and when the row is updated.
     if (!isWritten) {
       isWritten = true;
       const put = service.objects.put({ ...ref, body: newer, length: newer.length });
@@ -161,7 +161,7 @@ it('leaves what somebody writes meanwhile, and keeps nothing of its own', async 
   await until(async () => expect(await held()).toEqual(owned));
 });
 
-it('moves an older version by its id', async () => {
+it('transitions a noncurrent version by its ID', async () => {
   const { service, container } = await start('enabled');
   const ref = { container, name: 'o' };
   const first = await service.objects.put({ ...ref, body, length: body.length });
@@ -174,7 +174,7 @@ it('moves an older version by its id', async () => {
   expect((await bytesOf(service, container)).bytes.toString()).toBe('newer');
 });
 
-it('moves what was put together from parts', async () => {
+it('transitions a multipart object', async () => {
   const { service, container, codes } = await start();
   const ref = { container, name: 'o' };
   const { uploadId } = await service.uploads.create(ref, {});

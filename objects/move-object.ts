@@ -1,6 +1,7 @@
 /**
- * Transitions an object to the storage policy of its class. The stored bytes are copied as they are, encrypted or not.
- * The row then switches to the copy if it still refers to the original. A failure changes nothing.
+ * Transitions an object to the storage policy of its class. The stored bytes are copied as they
+ * are, encrypted or not. The row then switches to the copy if it still refers to the original. A
+ * failure changes nothing.
  */
 import { codeOfId } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';
@@ -60,7 +61,7 @@ function liesAs({ id, length }: BodyBlob, code: Code): boolean {
   return now?.k === then?.k && now?.m === then?.m;
 }
 
-/** A completion that is not over yet may write the row again, with the blobs that its parts know. */
+/** An unfinished completion may write the row again, with the blobs of its parts. */
 async function checkUpload(context: ObjectContext, ref: ObjectRef, row: ObjectRow): Promise<void> {
   const { uploadId } = row;
   if (uploadId === undefined) return;
@@ -71,7 +72,7 @@ async function checkUpload(context: ObjectContext, ref: ObjectRef, row: ObjectRo
   });
 }
 
-/** All of them, so that none belongs to both rows. */
+/** Rewrites every blob, so that the old and the new row share none. */
 export async function rewriteBlobs<T>(
   context: ObjectContext,
   blobs: readonly BodyBlob[],
@@ -84,7 +85,7 @@ export async function rewriteBlobs<T>(
   let isUsed = false;
   try {
     for (const blob of blobs) written.push(await rewriteOne(context, blob, code));
-    // Invariant: no row comes to refer to blobs that reclaim may already hold for garbage.
+    // Garbage collection may already treat the blobs of a slower copy as unreferenced.
     if (tookMs() > context.settings.bodyDurationMsMax) throw tooSlow(context.settings);
     release = context.garbage.hold(written);
     isUsed = true;

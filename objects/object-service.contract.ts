@@ -1,4 +1,4 @@
-/** What every object service promises, whatever it stands on. */
+/** The contract tests of the object service, for any cluster client. */
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -42,12 +42,12 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
 
 export interface ContractSubject {
   readonly service: ObjectService;
-  /** How many blobs are stored; after the garbage was emptied. */
+  /** The number of stored blobs after the deletion queue has drained. */
   settledBlobs(): Promise<number>;
   close(): Promise<void>;
 }
 
-/** The subject's settings: inline up to 1,000 bytes, blobs of 65,536, parts from 100 bytes, no cache. */
+/** Expects inline bodies up to 1,000 bytes, blobs of 65,536, parts from 100, and no cache. */
 export function objectServiceContract(name: string, open: () => Promise<ContractSubject>): void {
   describe(`object service: ${name}`, () => {
     let subject: ContractSubject;
@@ -65,7 +65,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       return (await service.containers.create({ account, name: `box-${count}` })).container;
     };
 
-    test('a container is made once, found, changed and deleted', async () => {
+    test('a container is created once, and can be opened, updated and deleted', async () => {
       const first = await service.containers.create({
         account: 'AUTH_c',
         name: 'made',
@@ -91,7 +91,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       expect(await codeOf(service.containers.delete('AUTH_c', 'made'))).toBe('container-missing');
     });
 
-    test('a global name belongs to who had it first, and is free again after deletion', async () => {
+    test('a bucket name belongs to its first account, and is free again after deletion', async () => {
       const names = { name: 'shared-name' };
       await service.containers.create({ account: 'AUTH_n1', ...names });
       const taken = service.containers.create({ account: 'AUTH_n2', ...names, globalName: true });
@@ -113,7 +113,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
     });
 
     for (const size of [0, 1, 1000, 1001, 65_536, 65_537, 300_000]) {
-      test(`a body of ${size} bytes comes back whole and in ranges`, async () => {
+      test(`a body of ${size} bytes is read back whole and in ranges`, async () => {
         const container = await fresh();
         const bytes = patterned(size);
         for (const length of [size, undefined]) {
@@ -140,7 +140,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       });
     }
 
-    test('nothing of a refused body becomes visible, and its blobs go', async () => {
+    test('a refused body never becomes visible, and its blobs are deleted', async () => {
       const before = await subject.settledBlobs();
       const container = await fresh();
       const bytes = patterned(200_000);
@@ -163,7 +163,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       expect(await subject.settledBlobs()).toBe(before);
     });
 
-    test('the blobs of what was replaced and deleted go, those of what is there stay', async () => {
+    test('the blobs of replaced and deleted objects are deleted, and live ones are kept', async () => {
       const before = await subject.settledBlobs();
       const container = await fresh();
       const put = (seed: number) =>
@@ -180,7 +180,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       expect(await subject.settledBlobs()).toBe(before);
     });
 
-    test('conditions decide', async () => {
+    test('conditional writes succeed only if their conditions hold', async () => {
       const container = await fresh();
       const ref = { container, name: 'o' };
       const put = (conditions: object) =>
@@ -196,7 +196,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       expect(await remove(md5Of(Buffer.from('a')))).toBe('fine');
     });
 
-    test('of fifty who create if absent one wins', async () => {
+    test('of fifty concurrent puts with If-None-Match, one succeeds', async () => {
       const container = await fresh();
       const outcomes = await Promise.all(
         Array.from({ length: 50 }, (_, n) =>
@@ -214,13 +214,13 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       expect(new Set(outcomes).size).toBe(2);
     });
 
-    test('an expired object is gone', async () => {
+    test('an expired object is not served', async () => {
       const container = await fresh();
       await service.objects.put({ container, name: 'o', body: Buffer.from('a'), deleteAtS: 1 });
       expect(await codeOf(service.objects.head({ container, name: 'o' }))).toBe('object-missing');
     });
 
-    test('a copy keeps or replaces what is known of its source', async () => {
+    test('a copy keeps or replaces the fields of its source', async () => {
       const container = await fresh();
       const bytes = patterned(150_000);
       await service.objects.put({
@@ -246,7 +246,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       expect(changed).toMatchObject({ contentType: 'a/b', metadata: { other: 'x' } });
     });
 
-    test('listings page, collapse, turn round and stay in byte order', async () => {
+    test('listings support paging, delimiters and reverse order, and sort by bytes', async () => {
       const container = await fresh();
       const names = ['a', 'b/1', 'b/2', 'b/3', 'c', 'd/x', '\u{ff5e}', '\u{1f600}'];
       for (const name of names)
@@ -266,7 +266,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       expect(page.entries[0]).toMatchObject({ name: 'a', size: 1, etag: md5Of(Buffer.from('a')) });
     });
 
-    test('a container with an object is not deleted; one being written into neither', async () => {
+    test('a container with an object or a write in progress is not deleted', async () => {
       const container = await fresh('AUTH_d');
       let release: (() => void) | undefined;
       const gate = new Promise<void>((resolve) => {
@@ -288,7 +288,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       await service.objects.put({ container: other, name: 'p', body: Buffer.from('x') });
     });
 
-    test('accounts count all that is in them', async () => {
+    test('account usage includes all containers', async () => {
       for (const name of ['one', 'two']) {
         const { container } = await service.containers.create({ account: 'AUTH_a', name });
         await service.objects.put({ container, name: 'o', body: Buffer.from('12345') });
@@ -307,7 +307,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       expect((await service.accounts.get('AUTH_none')).createdUs).toBeUndefined();
     });
 
-    test('an upload becomes an object by reference', async () => {
+    test('a completed multipart upload becomes an object without copying data', async () => {
       const before = await subject.settledBlobs();
       const container = await fresh();
       const ref = { container, name: 'big' };
@@ -350,7 +350,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       expect(await subject.settledBlobs()).toBe(before);
     });
 
-    test('a small part in the middle is refused; an abort takes everything back', async () => {
+    test('a small part before the last is refused, and an abort frees all parts', async () => {
       const before = await subject.settledBlobs();
       const container = await fresh();
       const ref = { container, name: 'big' };
@@ -383,7 +383,7 @@ export function objectServiceContract(name: string, open: () => Promise<Contract
       expect(await codeOf(service.uploads.complete({ ...at, parts: [one] }))).toBe('fine');
     });
 
-    test('names that cannot be are refused', async () => {
+    test('invalid names are refused', async () => {
       const container = await fresh();
       for (const name of ['', 'a\0b', 'x'.repeat(1025), '\ud800'])
         expect(await codeOf(service.objects.put({ container, name, body: Buffer.alloc(0) }))).toBe(

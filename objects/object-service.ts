@@ -1,4 +1,4 @@
-/** Objects, and the façade over everything the dialects render. */
+/** The interface of the object service, which the S3 and Swift APIs call. */
 
 import type { WriteMode } from '#cluster';
 import type { AccountService } from './accounts/account-service.ts';
@@ -24,36 +24,37 @@ export interface ObjectRef {
 }
 
 /**
- * How the bytes of an object are to be found.
- * `plain`: its own, whole. `multipart`: its own, put together from parts. `slo`: the body is a manifest of other objects
- * (Swift static large object); `dlo`: what a GET returns are the objects under a prefix (dynamic large object). `symlink`: no bytes of
- * its own, it stands for another object (`symlinks.ts`).
+ * - `plain`: stores its own bytes.
+ * - `multipart`: stores its own bytes, from the parts of an upload.
+ * - `slo`: a Swift static large object, whose body is a manifest of other objects.
+ * - `dlo`: a dynamic large object, which consists of the objects under a prefix.
+ * - `symlink`: refers to another object (`symlinks.ts`).
  */
 export type ObjectKind = 'plain' | 'multipart' | 'slo' | 'dlo' | 'symlink';
 
 export interface ObjectInfo {
   readonly name: string;
   readonly kind: ObjectKind;
-  /** Bytes that the object itself stores; of a manifest, the manifest. */
+  /** The size of the stored body. For a large object, that is its manifest. */
   readonly size: number;
-  /** Without quotes; of what the object itself stores. */
+  /** The ETag of the stored body, without quotes. */
   readonly etag: string;
   readonly contentType: string;
-  /** When the object (or its metadata, by a metadata update) was last written. */
+  /** The time of the last write or metadata update. */
   readonly modifiedUs: number;
   /** User metadata: lower-case names without header prefix. */
   readonly metadata: Fields;
-  /** Standard headers kept with it: content-encoding, content-disposition, content-language, cache-control, expires, … */
+  /** Stored HTTP headers, such as `content-encoding` and `cache-control`. */
   readonly headers: Fields;
-  /** A dialect's own, for example `slo-etag`, `slo-size`, `x-object-manifest`, `storage-class`. */
+  /** Fields of the S3 and Swift APIs, such as `slo-etag` and `storage-class`. */
   readonly system: Fields;
-  /** Whole-object checksums by algorithm (`crc32c`, …), base64, as a dialect gave them; plus `type` where it matters. */
+  /** Base64 checksums of the whole object by algorithm, and optionally their `type`. */
   readonly checksums: Fields;
-  /** Of a multipart object: its parts in order. */
+  /** The parts of a multipart object, in order. */
   readonly parts?: readonly ObjectPart[];
-  /** Seconds since 1970 after which it is not served any more. */
+  /** The expiry time, in seconds since 1970. */
   readonly deleteAtS?: number;
-  /** `null` for the one written while versions were not kept; absent where they never were. */
+  /** `null` if written while versioning was off or suspended. Absent if never versioned. */
   readonly versionId?: string;
 }
 
@@ -69,7 +70,7 @@ export interface WriteConditions {
   readonly ifMatch?: readonly string[];
   readonly ifNoneMatch?: readonly string[];
   readonly ifUnmodifiedSinceS?: number;
-  /** Exactly this size; exactly this second of modification. */
+  /** The object must have exactly this size, and this modification time in seconds. */
   readonly ifSize?: number;
   readonly ifModifiedAtS?: number;
   /** As `ifUnmodifiedSinceS`, to the microsecond. */
@@ -78,14 +79,14 @@ export interface WriteConditions {
   readonly ifDeleteAtS?: number;
 }
 
-/** What the body turned out to be. */
+/** The size and MD5 of a received body. */
 export interface BodyFacts {
   readonly size: number;
   /** Hex. */
   readonly md5: string;
 }
 
-/** What is kept of an object beside its bytes; what is absent is empty. */
+/** The fields that are stored with an object. Absent ones are empty. */
 export interface ObjectFields {
   readonly contentType?: string;
   readonly metadata?: Fields;
@@ -95,7 +96,7 @@ export interface ObjectFields {
   readonly deleteAtS?: number;
 }
 
-/** Removes a framing from a body, such as `aws-chunked`. Both methods throw when it is malformed. */
+/** Removes framing, such as `aws-chunked`, from a body. Throws if it is malformed. */
 export interface BodyFraming {
   /** Data that `push` has yet to return. */
   readonly leftBytes: number;
@@ -104,51 +105,51 @@ export interface BodyFraming {
   end(): void;
 }
 
-/** Bytes as they come. A reader uses either iteration or `nextChunk`. */
+/** A streamed body. A reader uses either iteration or `nextChunk`. */
 export interface BodySource extends AsyncIterable<Buffer> {
   /**
-   * Lends the next chunk, or returns undefined at the end. Only the last chunk is shorter than `sizeOf` says, which is asked once bytes have arrived.
-   * Large chunks are in aligned memory, so that devices write them in place.
+   * Returns the next pooled chunk, or undefined at the end. `sizeOf` is called once bytes have
+   * arrived, and only the last chunk is shorter. Large chunks are aligned for direct I/O.
    */
   nextChunk?(sizeOf: () => number, framing?: BodyFraming): Promise<Buffer | undefined>;
-  /** Hex, of all of it, once it has ended: where somebody computes it on the way here. */
+  /** The hex MD5 of the whole body after its end, if the source computes it. */
   md5?(): string;
 }
 
 export interface PutObject extends ObjectRef, ObjectFields {
-  /** An error thrown by it ends the put with nothing visible. Chunks are not changed, and not held once stored. */
+  /** If it throws, nothing becomes visible. Chunks are neither changed nor retained. */
   readonly body: Buffer | BodySource;
-  /** When known: a body that is shorter or longer fails. */
+  /** If set, a shorter or longer body fails. */
   readonly length?: number;
   /** Hex. */
   readonly expectedMd5?: string;
   readonly conditions?: WriteConditions;
   readonly mode?: WriteMode;
   readonly kind?: ObjectKind;
-  /** An empty object that records a deletion in a container without versions, so full devices accept it. */
+  /** Lets full devices accept it. For an empty object that records a deletion. */
   readonly frees?: boolean;
-  /** Encrypts the body; its fields are kept with the object. */
+  /** Encrypts the body, and adds the encryption fields to the object. */
   readonly encryption?: WriteKey;
-  /** For an object that was written elsewhere, and when: now, unless it is said. */
+  /** The original time of an object that was written elsewhere. Defaults to now. */
   readonly modifiedUs?: number;
   /**
-   * Called once the body has ended and matches `length` and `expectedMd5`, before anything becomes visible: throws to
-   * refuse (a checksum in a trailer), and may add fields that are known only now.
+   * Called after `length` and `expectedMd5` are verified, before the object is visible. It throws
+   * to refuse, for example for a trailing checksum, and may add fields.
    */
   readonly onBodyEnd?: (facts: BodyFacts) => ObjectFields | undefined;
 }
 
-/** An object found: what it is, and its bytes when they are asked for. */
+/** An object's fields, with a reader for its body. */
 export interface StoredObject {
   readonly info: ObjectInfo;
   /** The whole body when it is small enough to be stored in the row. */
   readonly inline: Buffer | undefined;
-  /** A range as a stream, read ahead by one; leaving the iteration early stops reading. */
+  /** Streams a range with read-ahead. Ending the iteration stops the read. */
   read(offset: number, length: number): AsyncIterable<Buffer>;
 }
 
 export interface CopyObject {
-  /** The dialect has decided that the caller may read it. */
+  /** The caller must already be authorized to read it. */
   readonly source: StoredObject;
   readonly target: ObjectRef;
   /** Replaces all of the source's fields; without it they are kept. */
@@ -158,21 +159,21 @@ export interface CopyObject {
   readonly encryption?: WriteKey;
 }
 
-/** A run of an object's bytes, as it is stored in the cluster. */
+/** A blob of an object, as stored in the cluster. */
 export interface HeldBlob {
   readonly id: string;
   readonly length: number;
 }
 
 export interface LendBlobs {
-  /** Objects with bytes of their own, in the order of their bytes; the dialect has decided that the caller may read them. */
+  /** Objects with their own blobs, in order. The caller must be authorized to read them. */
   readonly sources: readonly ObjectRef[];
   readonly target: ObjectRef;
 }
 
 export interface PutOutcome {
   readonly info: ObjectInfo;
-  /** Whether an object was replaced, as far as the replicas that answered know. */
+  /** Whether an object was replaced, according to the replicas that responded. */
   readonly replaced: boolean;
 }
 
@@ -182,100 +183,113 @@ export interface VersionChoice {
 }
 
 export interface ReadChoice extends VersionChoice {
-  /** Of an object that is encrypted with a key which its client keeps. */
+  /** The key of an SSE-C object. */
   readonly customerKey?: Buffer;
 }
 
 export interface UpdateOptions extends VersionChoice {
-  /** The change is none that `modifiedUs` tells of. */
+  /** Leaves `modifiedUs` unchanged. */
   readonly keepModified?: boolean;
-  /** It sets the object's lock and nothing else, which the home of an asynchronous bucket decides. */
+  /** The update only sets the object lock, which an asynchronous bucket's home decides. */
   readonly changesLock?: boolean;
-  /** The change lets the object be deleted (a time of expiry, the end of a legal hold), so full devices accept it. */
+  /** Lets full devices accept it. For changes that allow a deletion, such as an expiry time. */
   readonly frees?: boolean;
 }
 
-/** What is about to be deleted, in the state that the deletion is atomic with. */
+/** The version that is about to be deleted, read atomically with the deletion. */
 export interface DeletionFacts {
-  /** With its present settings. */
+  /** With its current settings. */
   readonly container: Container;
   readonly info: ObjectInfo;
   readonly isLatest: boolean;
   readonly isDeleteMarker: boolean;
   /** A delete marker that is the only version of its name. */
   readonly isExpiredMarker: boolean;
-  /** Of a noncurrent version: when the next newer one was written. */
+  /** For a noncurrent version, when its successor was written. */
   readonly noncurrentSinceUs: number | undefined;
   /** How many noncurrent versions are newer, counted up to `newerCountedMax`. */
   readonly newerNoncurrent: number;
 }
 
 export interface DeleteOptions extends VersionChoice {
-  /** For deletions by rule: fails `condition-failed` unless there is something to delete and this is true of it. May be called again. */
+  /**
+   * For lifecycle rules: fails `condition-failed` unless a version exists and satisfies this. It
+   * may be called more than once.
+   */
   readonly onlyIf?: (facts: DeletionFacts) => boolean;
   readonly newerCountedMax?: number;
   readonly mode?: WriteMode;
   readonly conditions?: WriteConditions;
-  /** The caller may, and wants to, delete a version under governance. */
+  /** Deletes a version despite a lock in governance mode. The caller must be authorized. */
   readonly bypassGovernance?: boolean;
   /**
-   * `nothing`: where versions are kept the name has no current one after, but what is older stays: no marker is made, and no other
-   * version takes the place of a deleted one. The `null` version is gone for good when it was the current one.
+   * For Swift: leaves a versioned name without a current version. No delete marker is created, and
+   * no older version becomes current. A current `null` version is deleted permanently.
    */
   readonly leaves?: 'nothing';
 }
 
 export interface DeleteOutcome {
-  /** Whether there was an object (or, with a version id, such a version). */
+  /** Whether the object, or the requested version, existed. */
   readonly existed: boolean;
-  /** The version that was deleted for good, or the delete marker that was made. */
+  /** The ID of the permanently deleted version, or of the new delete marker. */
   readonly versionId?: string;
-  /** A delete marker was made, or was what was deleted. */
+  /** A delete marker was created or deleted. */
   readonly deleteMarker?: boolean;
 }
 
 export interface ObjectOperations {
   put(request: PutObject): Promise<PutOutcome>;
   /**
-   * Fails `object-missing` (also past its `deleteAtS`; with facts `deleteMarker` and `versionId` when it was deleted where versions
-   * are kept), `version-missing`, or `delete-marker` when that is what the version is.
+   * Fails `version-missing`, `delete-marker` if that version is one, or `object-missing`, also
+   * after `deleteAtS`. Behind a delete marker, the failure has the facts `deleteMarker` and
+   * `versionId`.
    */
   get(ref: ObjectRef, choice?: ReadChoice): Promise<StoredObject>;
   head(ref: ObjectRef, choice?: VersionChoice): Promise<ObjectInfo>;
-  /** Replaces fields of the object, never its bytes, atomically; `change` may run again and may throw to refuse. */
+  /** Replaces the object's fields atomically. `change` may run again, and throws to refuse. */
   update(
     ref: ObjectRef,
     change: (present: ObjectInfo) => ObjectFields,
     options?: UpdateOptions,
   ): Promise<ObjectInfo>;
-  /** The same, and its bytes are rewritten where the storage class that it has then keeps them; fails `condition-failed` when others come meanwhile. */
+  /**
+   * Like `update`, and also rewrites the blobs under the policy of the new storage class. Fails
+   * `condition-failed` if the object is overwritten meanwhile.
+   */
   move(
     ref: ObjectRef,
     change: (present: ObjectInfo) => ObjectFields,
     options?: UpdateOptions,
   ): Promise<ObjectInfo>;
   /**
-   * Where versions are kept, without a version id, a delete marker is made. With conditions: atomically, `condition-failed`; what is
-   * not there fails none of them, and what a marker hides only `*` does not fail.
+   * Without a version ID, creates a delete marker in a versioned container. Conditions are atomic:
+   * a missing object passes them all, and one behind a marker matches only `*`.
    */
   delete(ref: ObjectRef, options?: DeleteOptions): Promise<DeleteOutcome>;
-  /** Makes an older version the current one, under its own id; fails `version-missing`. */
+  /** Makes a noncurrent version current under its own ID. Fails `version-missing`. */
   restore(ref: ObjectRef, choice: Required<VersionChoice>): Promise<ObjectInfo>;
   /** Server-side: the bytes are read and rewritten. */
   copy(request: CopyObject): Promise<PutOutcome>;
-  /** A copy that shares the source's bytes, for deletions that move an object while the store is full. False where either container is versioned. */
+  /**
+   * Copies by sharing blobs, so that it works on a full cluster. False if either container is
+   * versioned.
+   */
   link(source: ObjectRef, target: ObjectRef): Promise<boolean>;
   /**
-   * Makes the target of the sources' bytes by reference: nothing is copied, and it keeps them when the sources go. Undefined where that
-   * cannot be done (small bodies, which are stored in rows; a key that the client keeps). Fails `object-missing`, or `segment-changed`
-   * when a source is replaced meanwhile. Only for containers without versions.
+   * Creates the target by sharing the sources' blobs, which then outlive the sources. Only for
+   * unversioned containers. Undefined for inline or SSE-C sources. Fails `object-missing`, or
+   * `segment-changed` if a source is replaced meanwhile.
    */
   lend(request: LendBlobs): Promise<ObjectInfo | undefined>;
-  /** Like `lend`, but returns the blobs in order for a caller that reads them directly. They stay until the target is deleted. Also undefined for encrypted sources. */
+  /**
+   * Like `lend`, but returns the blobs for direct reading. They stay until the target is deleted.
+   * Also undefined for encrypted sources.
+   */
   hold(request: LendBlobs): Promise<readonly HeldBlob[] | undefined>;
 }
 
-/** What is needed to follow links and to read large objects. */
+/** The operations that following symlinks and reading large objects need. */
 export interface ReadableObjects {
   readonly containers: Pick<ContainerService, 'open' | 'list'>;
   readonly objects: Pick<ObjectOperations, 'get'>;
@@ -290,17 +304,17 @@ export interface ObjectInternals {
   importHost(): Promise<ImportHost>;
 }
 
-/** The dialect-free object store: Swift and S3 parse, call this, and render. */
+/** The object store. The S3 and Swift APIs parse a request, call this, and render the result. */
 export interface ObjectService {
   readonly accounts: AccountService;
   readonly containers: ContainerService;
   readonly objects: ObjectOperations;
   readonly uploads: UploadService;
-  /** Keys for writes that ask for encryption. */
+  /** Provides the keys for encrypted writes. */
   readonly encryption: ObjectEncryption;
   readonly keys: KeyStore;
   readonly duties: Duties;
-  /** Policies of containers whose bodies are kept in fragments. */
+  /** The erasure-coded storage policies. */
   readonly codingPolicies: readonly CodingPolicy[];
   readonly records: Records;
   readonly shards: ContainerShards;
@@ -312,6 +326,6 @@ export interface ObjectService {
   readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive'>;
   /** Ends `soleCoordinator` for good. Another API node may start when this has resolved. */
   endSoleCoordination(): Promise<void>;
-  /** Waits (bounded) for background deletions. */
+  /** Waits a limited time for background deletions. */
   close(): Promise<void>;
 }

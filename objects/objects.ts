@@ -1,6 +1,7 @@
 /**
- * Objects over rows and blobs. A put is: body in (blobs stored, nothing visible) → checks → the row, which is the object →
- * what it replaced goes to the garbage. A conditional one writes its row by compare-and-set.
+ * Object operations on rows and blobs. A put stores the body, verifies it, writes the row that
+ * makes the object visible, and queues the replaced blobs for deletion. A conditional put writes
+ * its row by compare-and-set.
  */
 
 import type { RowValue, WriteOptions } from '#cluster';
@@ -103,7 +104,7 @@ async function readObject(
   const versionId = choice?.versionId;
   if (versioningOf(ref.container) !== 'off') {
     const row = await findVersion(context, { ...ref, versionId }, body);
-    // A version outlives the time at which it stops being the current one; what never was one does not.
+    // Expiry makes a real version noncurrent, but removes the `null` version.
     if (versionId === 'null' && isExpired(context, row.info))
       throw versionMissing({ ...ref, versionId });
     return { row, body: row.body };
@@ -165,7 +166,7 @@ async function storeObjectBody(
   return await storeBody(context, context.settings, storable, discard);
 }
 
-/** Spares the body of a put that cannot succeed; the decision that counts is made when the row is written. */
+/** Avoids receiving a body in vain. The binding check is made when the row is written. */
 async function checkEarly(
   context: ObjectContext,
   ref: ObjectRef,
@@ -194,7 +195,10 @@ export interface RowWriteRequest extends ObjectRef, WriteOptions {
   readonly isRepeat?: boolean;
 }
 
-/** Makes the object visible. On a refusal its blobs are discarded; on an unknown outcome they are left alone. */
+/**
+ * Makes the object visible. Its blobs are discarded after a refusal, but not after an unknown
+ * outcome.
+ */
 export function writeRow(
   context: ObjectContext,
   request: RowWriteRequest,
@@ -209,14 +213,14 @@ export function writeRow(
     .propose({ ...request, conditions, row, inline: unlent(inline) });
 }
 
-/** The same, decided by this region. */
+/** Like `writeRow`, without involving the bucket's home region. */
 export async function writeRowHere(
   context: ObjectContext,
   request: RowWriteRequest,
   row: ObjectRow,
   inline: Buffer,
 ): Promise<PutOutcome> {
-  // Until its outcome is known the put may be tried again, and then win over what replaced it meanwhile.
+  // Until its outcome is known, the put may be retried and win over a later write.
   const release = context.garbage.hold(row.blobs);
   try {
     const target = { container: request.container, followsName: row.uploadId === undefined };
@@ -239,7 +243,7 @@ export async function writeRowHere(
 
 type RowWrite = RowWriteRequest & PresentContainer;
 
-/** Where versions are not kept, there is one row. */
+/** Writes the single row of an unversioned object. */
 async function writeOnly(
   context: ObjectContext,
   request: RowWrite,
@@ -248,7 +252,8 @@ async function writeOnly(
 ): Promise<PutOutcome> {
   const ref = objectRef(request.container, request.name);
   const value: RowValue = { meta: encodeObjectRow(row), bytes: row.info.size, body: inline };
-  // Another process must be able to outvote a failed completion whatever its clock says, so that leaves a promise on a majority.
+  // A completion uses compare-and-set, so that another process can supersede a failed one whatever
+  // its clock shows.
   const isConditional =
     request.conditions !== undefined || (row.uploadId !== undefined && !context.sole.isActive);
   const write = isConditional ? { ...request, isConditional } : request;
@@ -259,7 +264,7 @@ async function writeOnly(
   return { info: row.info, replaced: dropPrevious(context, ref, previous, row) };
 }
 
-/** What is said of how the source's bytes are kept is not true of the copy's. */
+/** Drops the fields that describe how the source's bytes are stored. */
 function ownFields(system: Fields): Fields {
   const { [borrowedField]: _, [stampField]: __, ...fields } = withoutEncryption(system);
   return fields;
@@ -281,7 +286,7 @@ async function copyObject(context: ObjectContext, request: CopyObject): Promise<
     metadata: fields.metadata ?? noFields,
     headers: fields.headers ?? noFields,
     system: ownFields(fields.system ?? noFields),
-    // A multipart object's checksum may be one of checksums, which its copy in one piece does not have.
+    // A multipart checksum may be composite, which does not apply to a single-part copy.
     checksums: info.kind === 'multipart' ? noFields : (fields.checksums ?? info.checksums),
     ...(deleteAtS === undefined ? {} : { deleteAtS }),
     ...(conditions === undefined ? {} : { conditions }),

@@ -1,4 +1,4 @@
-/** Following links and reading large objects, for the control plane, which does not load the rest of this module. */
+/** The entry for the control plane, which reads symlinks and large objects and loads no more. */
 export { publicEtag } from './conditions.ts';
 export * from './large-objects.ts';
 export * from './symlinks.ts';

@@ -1,4 +1,4 @@
-/** Small documents that a dialect keeps for an account: users, roles and their like. Texts by kind, owner and name. */
+/** Small documents of the S3 and Swift APIs, such as users and roles, by kind, owner and name. */
 import { Buffer } from 'node:buffer';
 import type { RowChange, RowRef, UpdateOptions } from '#cluster';
 import type { ObjectContext } from './context.ts';
@@ -15,7 +15,7 @@ export interface RecordPlace {
 
 export interface Records {
   find(key: RecordPlace): Promise<string | undefined>;
-  /** Atomically: what `change` makes of what is there; undefined removes it. It may run again and may throw to refuse. */
+  /** Atomic. `change` may run again, throws to refuse, and returns undefined to delete. */
   update(
     key: RecordPlace,
     change: (present: string | undefined) => string | undefined,

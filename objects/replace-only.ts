@@ -1,4 +1,4 @@
-/** Replaces or deletes an object's row where versions are not kept. */
+/** Replaces or deletes the row of an unversioned object. */
 
 import type { RowRef, RowValue, StoredRow, WriteMode, WriteOptions } from '#cluster';
 import { isFailure, messageOf } from '#common';
@@ -15,11 +15,11 @@ import { containerRef } from './rows/tables.ts';
 import { isStarting } from './versions/versioning.ts';
 
 export interface ReplaceOnly extends ObjectRef, WriteOptions, PresentContainer {
-  /** The decision depends on what is there. */
+  /** The decision depends on the existing object. */
   readonly isConditional?: boolean;
 }
 
-/** `decide` sees what is there, if that matters, and throws to refuse. */
+/** `decide` receives the existing object if the write is conditional, and throws to refuse. */
 export async function replaceOnly(
   context: ObjectContext,
   request: ReplaceOnly,
@@ -32,7 +32,7 @@ export async function replaceOnly(
     allow?.();
     if (!isPresent(version)) throw containerChanged();
   };
-  // One trip, whatever is there.
+  // An unconditional write takes one round trip.
   if (request.isConditional !== true && !isStarting(container)) {
     const requestedMode = request.mode ?? 'strict';
     const isFirst = requestedMode === 'available' && container.strictOnly === true;
@@ -60,7 +60,10 @@ export async function replaceOnly(
   return await context.tables.update(ref, change, { frees });
 }
 
-/** Records in the container's row that handoff devices may acknowledge its writes. Until that succeeds, writes are `strict`. */
+/**
+ * Records in the container's row that handoff devices may acknowledge its writes. Until then,
+ * writes are `strict`.
+ */
 async function allowHandoffs(
   { tables, cache, log }: ObjectContext,
   { container: { account, name, id } }: ObjectRef,

@@ -1,4 +1,4 @@
-/** Settings of the object service; they stand among those of `proxy`, as users know them. */
+/** Settings of the object service. Users set them in the `proxy` section. */
 import { declareSettings, type SettingsOf } from '#common';
 
 export const objectSettings = declareSettings({

@@ -5,9 +5,9 @@ import type { ReadableObjects, StoredObject } from './object-service.ts';
 
 /** `container/object`. */
 export const linkTargetField = 'symlink-target';
-/** Only when it is another account than the link's. */
+/** Set only if the target is in another account. */
 export const linkAccountField = 'symlink-target-account';
-/** Of a static link. */
+/** Set only for a static link. */
 export const linkEtagField = 'symlink-target-etag';
 export const linkBytesField = 'symlink-target-bytes';
 
@@ -21,25 +21,25 @@ export interface FollowOptions {
   readonly service: ReadableObjects;
   /** Throws when the caller may not read objects of the container. */
   readonly mayRead: (container: Container, object: string) => void | Promise<void>;
-  /** Links followed one after another. */
+  /** The longest chain of links that is followed. */
   readonly hopsMax: number;
-  /** The ETag that the object at the end must have. */
+  /** The ETag that the final target must have. */
   readonly etag?: string;
-  /** Told of each target before it is looked at. */
+  /** Called with each target before it is read. */
   readonly onHop?: (target: ObjectPlace) => void;
-  /** Only static links are followed: what they stand for is known. */
+  /** Follows only static links, whose target is fixed by its ETag. */
   readonly staticOnly?: boolean;
 }
 
 export interface FollowedObject {
   readonly stored: StoredObject;
-  /** Where the links led; undefined when there were none. */
+  /** The final target. Undefined if no link was followed. */
   readonly at: ObjectPlace | undefined;
 }
 
 export const hopsMaxDefault = 2;
 
-/** Where a link leads, seen from its own account. */
+/** A link's target. `account` is the link's own. */
 export function linkTarget(system: Fields, account: string): ObjectPlace | undefined {
   const target = system[linkTargetField];
   if (target === undefined) return undefined;
@@ -51,7 +51,7 @@ export function linkTarget(system: Fields, account: string): ObjectPlace | undef
   };
 }
 
-/** The object that `stored`, found in `account`, stands for: itself, unless it is a symlink. */
+/** Resolves `stored`, an object of `account`, if it is a symlink. */
 export async function followLinks(
   options: FollowOptions,
   stored: StoredObject,

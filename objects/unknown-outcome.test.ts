@@ -1,4 +1,4 @@
-/** Rows of which nobody can know whether they were written: nothing that they may refer to goes. */
+/** After a write with an unknown outcome, no blob that the row may refer to is deleted. */
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Tables } from '#cluster';
@@ -15,16 +15,16 @@ import { createMemoryCluster, type MemoryCluster } from './testing/memory-cluste
 import type { UploadRef } from './uploads/upload-service.ts';
 import { withVersioning } from './versions/versioning.ts';
 
-/** By then the garbage has deleted what it may, the bytes of uploads included. */
+/** Long enough for the deletion queue to drain, including the blobs of uploads. */
 const garbageMs = 60_000;
 
 let clock: VirtualClock;
 let cluster: MemoryCluster;
 let one: ObjectService;
 let other: ObjectService;
-/** Runs once an object's row was changed; then nobody can know whether it was. */
+/** Runs once after an object's row is changed; the outcome is then reported as unknown. */
 let afterwards: (() => Promise<void>) | undefined;
-/** Instead of changing an object's row. */
+/** Thrown instead of changing an object's row. */
 let instead: Failure | undefined;
 /** Runs once, before an object's row is changed. */
 let before: (() => Promise<void>) | undefined;
@@ -90,7 +90,7 @@ const bytesOf = async (container: Container, versionId?: string) =>
     )
   ).toString();
 
-test('an object that moved to another class keeps its bytes', async () => {
+test('an object keeps its data if its transition has an unknown outcome', async () => {
   const { container } = await one.containers.create({ account: 'a', name: 'box' });
   const ref = { container, name: 'k' };
   const body = Buffer.alloc(300_000, 'the very same bytes ');
@@ -108,7 +108,7 @@ test('an object that moved to another class keeps its bytes', async () => {
 });
 
 test.each(['enabled', 'suspended'] as const)(
-  'a deletion that was broken off is no version and hides none, versions %s',
+  'an interrupted deletion neither creates nor hides a version, with versioning %s',
   async (state) => {
     const enabled = withVersioning({}, 'enabled');
     const made = await one.containers.create({ account: 'a', name: 'box', system: enabled });
@@ -143,7 +143,7 @@ test.each(['enabled', 'suspended'] as const)(
   },
 );
 
-describe('an upload that was completed, perhaps', () => {
+describe('an upload whose completion has an unknown outcome', () => {
   let container: Container;
   let at: UploadRef;
   let complete: (service?: ObjectService) => Promise<string>;
@@ -167,7 +167,7 @@ describe('an upload that was completed, perhaps', () => {
     return last?.prefix === undefined ? last?.versionId : undefined;
   };
 
-  test('keeps its bytes as an older version when it is called off', async () => {
+  test('keeps its data as a noncurrent version when it is aborted', async () => {
     afterwards = async () => {
       await newest();
     };
@@ -178,7 +178,7 @@ describe('an upload that was completed, perhaps', () => {
     expect(await uploads()).toBe(0);
   });
 
-  test('is found as an older version when it is completed again', async () => {
+  test('is found as a noncurrent version when it is completed again', async () => {
     afterwards = async () => {
       await newest();
     };
@@ -196,14 +196,14 @@ describe('an upload that was completed, perhaps', () => {
     await clock.advance(garbageMs);
   };
 
-  test('is whole when it is completed again after its object was deleted', async () => {
+  test('is intact when it is completed again after its object was deleted', async () => {
     afterwards = deleteForGood;
     expect(await complete()).toBe('update-contended');
     expect(await complete()).toBe('fine');
     expect(await bytesOf(container)).toBe('part');
   });
 
-  test('is not written by a process that stood still while another completed it', async () => {
+  test('is not written by a process that stalled while another completed it', async () => {
     before = async () => {
       await clock.advance(31_000);
       expect(await complete(other)).toBe('fine');
@@ -214,7 +214,7 @@ describe('an upload that was completed, perhaps', () => {
     expect(await complete()).toBe('upload-missing');
   });
 
-  test('has outvoted what one device may hold when it is called off', async () => {
+  test('supersedes a write on a single device when it is aborted', async () => {
     instead = contended();
     expect(await complete()).toBe('update-contended');
     instead = undefined;
@@ -224,7 +224,7 @@ describe('an upload that was completed, perhaps', () => {
     expect(found.deletedAs).toBeDefined();
   });
 
-  test('and was not, can be called off; what a replica may refer to is left to reclaim', async () => {
+  test('can be aborted if it had failed, and leaves possibly referenced blobs to garbage collection', async () => {
     instead = contended();
     expect(await complete()).toBe('update-contended');
     instead = undefined;
@@ -236,7 +236,7 @@ describe('an upload that was completed, perhaps', () => {
     expect(cluster.stored.size).toBe(1);
   });
 
-  test('and was not, can be completed again', async () => {
+  test('can be completed again if it had failed', async () => {
     instead = contended();
     expect(await complete()).toBe('update-contended');
     instead = undefined;
@@ -244,7 +244,7 @@ describe('an upload that was completed, perhaps', () => {
     expect(await bytesOf(container)).toBe('part');
   });
 
-  test('keeps no part that arrives after it was called off', async () => {
+  test('keeps no part that arrives after it was aborted', async () => {
     async function* body() {
       yield Buffer.from('late');
       await other.uploads.abort(at);

@@ -24,7 +24,7 @@ import { objectRef } from './rows/tables.ts';
 import { changeVersion, versionMissing } from './versions/find-version.ts';
 import { versioningOf } from './versions/versioning.ts';
 
-/** The same bytes at another place. */
+/** New blobs with the same content. */
 export interface ChangedBlobs {
   readonly from: readonly BodyBlob[];
   readonly to: readonly BodyBlob[];
@@ -118,10 +118,10 @@ function ownBytes(info: ObjectInfo): ObjectInfo {
   return { ...info, system };
 }
 
-/** How often an object may be rewritten, under yet another master key, between fetching a key and using it. */
+/** How often the object may change its master key between fetching a key and using it. */
 const keyTriesMax = 5;
 
-/** A row is decided on without waiting. A key that is not at hand then is fetched, and it is decided again. */
+/** Row updates are decided synchronously, so a missing key is fetched and the update retried. */
 async function withKeyAtHand(
   { encryption }: ObjectContext,
   write: () => Promise<void>,
@@ -138,7 +138,7 @@ async function withKeyAtHand(
     }
 }
 
-/** Without these fields the bytes could not be read any more, whatever else a dialect makes of an object. */
+/** Preserves the encryption fields, without which the body would be unreadable. */
 function keepEncryption(present: ObjectInfo, next: ObjectFields): ObjectFields {
   if (present.system[encryptionField] === undefined) return next;
   const retained = encryptionFields.flatMap((name) => {

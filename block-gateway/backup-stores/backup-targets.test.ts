@@ -28,17 +28,17 @@ function read(text: string, mode = 0o600) {
 }
 
 describe('backup-targets.yaml', () => {
-  it('is nothing when it is not there, and what it says when it is', () => {
+  it('yields no targets when it is absent, and its targets when it exists', () => {
     expect(readBackupTargets(join(folder, 'none'))).toEqual({});
     expect(read(JSON.stringify({ offsite }))).toEqual({ offsite });
   });
 
-  it('is refused when others may read it', () => {
+  it('is refused when other users can read it', () => {
     for (const mode of [0o644, 0o640, 0o602])
       expect(() => read(JSON.stringify({ offsite }), mode)).toThrow(/chmod 600/);
   });
 
-  it('is refused with what is wrong, but never with what it says', () => {
+  it('is refused with a reason that never quotes its content', () => {
     const wrong = [
       { ...offsite, projects: undefined },
       { ...offsite, endpoint: 'ftp://x' },
@@ -60,7 +60,7 @@ describe('backup-targets.yaml', () => {
   });
 });
 
-describe('places of backups', () => {
+describe('backup destinations', () => {
   const targets = { offsite, all: { ...offsite, projects: ['*'], buckets: ['*'] } };
 
   it('are containers of the project, or buckets of targets', () => {
@@ -72,11 +72,11 @@ describe('places of backups', () => {
       expect(() => findPlace(targets, `offsite:${bucket}`)).toThrow(/not a valid bucket name/);
   });
 
-  it('are for the projects and of the buckets that the target names', () => {
+  it('are limited to the projects and buckets that the target lists', () => {
     for (const place of ['anything', 'offsite:ship', 'offsite:of-p1'])
       expect(() => checkPlace(targets, 'p1', place)).not.toThrow();
     expect(() => checkPlace(targets, 'p1', 'offsite:of-p2')).toThrow(/may not use bucket/);
-    // Whether there is one for others is not told.
+    // The error does not reveal that the target exists for other projects.
     expect(() => checkPlace(targets, 'p2', 'offsite:ship')).toThrow(/no backup target offsite/);
     expect(() => checkPlace(targets, 'p2', 'all:whatever')).not.toThrow();
   });

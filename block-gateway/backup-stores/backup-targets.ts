@@ -7,10 +7,10 @@ import {
   type TargetPlace,
 } from '#common/http/s3-targets';
 
-/** Names that S3 has; nothing that leads a signed request to another place. */
+/** Only valid S3 bucket names, so that a signed request cannot reach another path. */
 const bucketName = /^[a-z0-9](?:[a-z0-9-]|\.(?!\.)){1,61}[a-z0-9]$/;
 
-/** Where `TARGET:BUCKET` leads; nothing for the name of a container, which has no colon. */
+/** Undefined for a plain container name, which has no colon. */
 export function findPlace(targets: BackupTargets, container: string): TargetPlace | undefined {
   const cut = container.indexOf(':');
   if (cut < 0) return undefined;
@@ -28,11 +28,11 @@ export function findPlace(targets: BackupTargets, container: string): TargetPlac
   return { target, bucket };
 }
 
-/** Throws `invalid` or `denied` when no new backup of the project may go there. */
+/** Throws `invalid` if the project may not create a backup there. */
 export function checkPlace(targets: BackupTargets, project: string, container: string): void {
   const destination = findPlace(targets, container);
   if (destination === undefined) return;
-  // The same words as for a target that is not there: whom it serves is the operator's affair.
+  // The message for an unknown target, so that other projects' targets stay hidden.
   if (!servesProject(destination.target, project))
     throw invalidTarget(
       `there is no backup target ${container.slice(0, container.indexOf(':'))}; ask the operator for the configured targets`,

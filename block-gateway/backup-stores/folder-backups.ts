@@ -17,7 +17,7 @@ export function folderBackups(root: string): BackupStore {
       const path = pathOf(name);
       await systemDisk.makeDirectory(dirname(path));
       const partial = `${path}.partial`;
-      // What an attempt that was cut off left.
+      // An interrupted attempt may have left the file.
       if (await systemDisk.exists(partial)) await systemDisk.remove(partial);
       const file = await systemDisk.open(partial, 'create');
       try {

@@ -9,7 +9,7 @@ import { s3Backups } from './s3-backups.ts';
 const withoutPauses = { clock: { ...systemClock, sleep: async () => {} }, random: seededRandom(1) };
 
 const before = getGlobalDispatcher();
-/** The pieces of each body as the client was given them. */
+/** The request bodies that were passed to the HTTP client. */
 let bodies: unknown[] = [];
 
 class Watched extends Agent {
@@ -51,19 +51,19 @@ afterEach(async () => {
 
 const chunks = [Buffer.alloc(100_000, 'a'), Buffer.alloc(100_000, 'b')];
 
-it('sends in pieces, so that the time limit is one of standstill', async () => {
+it('sends a body in pieces, so that the timeout limits only stalls', async () => {
   await s3Backups(place, withoutPauses).put('o', chunks);
   expect(received).toEqual([Buffer.concat(chunks)]);
   expect(bodies.map((body) => Buffer.isBuffer(body))).toEqual([false]);
 });
 
-it('sends again what S3 gave up waiting for', async () => {
+it("retries an upload after S3's RequestTimeout", async () => {
   refusals = 2;
   await s3Backups(place, withoutPauses).put('o', chunks);
   expect(received.map((body) => body.length)).toEqual([200_000, 200_000, 200_000]);
 });
 
-it('tells whether an object is there', async () => {
+it('reports whether an object exists', async () => {
   const store = s3Backups(place, withoutPauses);
   expect([await store.has('o'), await store.has('gone')]).toEqual([true, false]);
 });

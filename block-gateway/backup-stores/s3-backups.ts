@@ -29,7 +29,8 @@ export function s3Backups(
       return await send('PUT', key, body);
     } catch (error) {
       if (!isConnectionReset(error)) throw error;
-      // A store that refuses before it has read the body resets the connection. An empty upload reveals its reason.
+      // A store that refuses before reading the body resets the connection. An empty upload reveals
+      // its reason.
       const probe = await send('PUT', `${key}.probe`, Buffer.alloc(0));
       if (probe.status >= 300) return probe;
       await send('DELETE', `${key}.probe`);

@@ -14,7 +14,7 @@ export interface S3Endpoint {
   readonly sessionToken?: string | undefined;
   readonly region?: string | undefined;
   readonly caFile?: string | undefined;
-  /** How long a transfer may stall, and how long the response may take after the request is sent. */
+  /** Limits each stall of the transfer, and the wait for the response. */
   readonly timeoutSeconds?: number | undefined;
 }
 

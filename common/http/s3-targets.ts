@@ -13,12 +13,12 @@ const Target = Type.Object(
     accessKey: Type.String({ minLength: 1 }),
     secretKey: Type.String({ minLength: 1 }),
     region: Type.Optional(Type.String({ minLength: 1 })),
-    /** Certificates that the endpoint's is checked against, beside those that everybody trusts. */
+    /** CA certificates that are trusted in addition to Node's. */
     caFile: Type.Optional(Type.String({ minLength: 1 })),
     timeoutSeconds: Type.Optional(Type.Integer({ minimum: 1, maximum: 3_600 })),
-    /** Ids of the projects whose backups may go there, or `*`. */
+    /** IDs of the projects that may use the target, or `*`. */
     projects: Type.Array(Type.String({ minLength: 1 }), { minItems: 1 }),
-    /** Names of buckets, `{project}` in them being the id of the backup's project, or `*`. */
+    /** Bucket names, or `*`. `{project}` in a name stands for the project's ID. */
     buckets: Type.Array(Type.String({ minLength: 1 }), { minItems: 1 }),
   },
   { additionalProperties: false },
@@ -27,7 +27,7 @@ const Targets = Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), Targe
 export type BackupTarget = Static<typeof Target>;
 export type BackupTargets = Readonly<Record<string, BackupTarget>>;
 
-/** Nothing when there is no such file; one that others may read is refused, since it holds keys. */
+/** Empty if the file is absent. It holds keys, so it is refused if others can read it. */
 export const readBackupTargets = (path: string): BackupTargets =>
   readSecretFile(path, {
     schema: Targets,

@@ -1,11 +1,11 @@
-/** Accounts: always there, empty until used. */
+/** The account interface. Every account exists, and is empty until it is used. */
 import type { UpdateOptions } from '#cluster';
 import type { Container } from '../containers/container-service.ts';
 import type { Fields, Page } from '../fields.ts';
 
 export interface Account {
   readonly name: string;
-  /** When its first row was written; undefined for an account that was never written to. */
+  /** Undefined for an account that was never written to. */
   readonly createdUs: number | undefined;
   readonly metadata: Fields;
   readonly system: Fields;
@@ -18,7 +18,7 @@ export interface PolicyUsage {
 }
 
 export interface AccountUsage extends PolicyUsage {
-  /** By storage policy, of those that the account's containers have. */
+  /** Usage by storage policy, for the policies of the account's containers. */
   readonly policies: ReadonlyMap<string, PolicyUsage>;
 }
 
@@ -29,7 +29,7 @@ export interface ListContainers {
   readonly endMarker?: string;
   readonly reverse?: boolean;
   readonly limit: number;
-  /** Also the count and bytes of each container: one more question per container. */
+  /** Adds each container's object count and bytes, at one more read per container. */
   readonly usage?: boolean;
 }
 
@@ -40,7 +40,7 @@ export type ContainerListEntry =
       readonly createdUs: number;
       readonly modifiedUs: number;
       readonly policy: string;
-      /** 0 unless `usage` was asked for. */
+      /** 0 unless `usage` was requested. */
       readonly objects: number;
       readonly bytes: number;
     }
@@ -48,13 +48,13 @@ export type ContainerListEntry =
 
 export interface AccountService {
   get(account: string): Promise<Account>;
-  /** The same from a short-lived cache: changes by this process are seen at once, those of others within `containerCacheMs`. */
+  /** Cached. Changes by other processes appear within `containerCacheMs`. */
   peek(account: string): Account | Promise<Account>;
   /** Exact. It counts every container, so requests use `recentUsage`. */
   usage(account: string): Promise<AccountUsage>;
   /**
-   * Exact for `container`, and for all that this process has changed. In an account with many
-   * containers, other API nodes' changes to the rest show after the next count in the background.
+   * Exact for `container` and for this process's changes. In a large account, other API nodes'
+   * changes appear after the next background count.
    */
   recentUsage(account: string, container?: Container): Promise<AccountUsage>;
   countContainers(account: string): Promise<number>;
@@ -63,7 +63,7 @@ export interface AccountService {
     change: (present: Account) => { readonly metadata?: Fields; readonly system?: Fields },
     options?: Pick<UpdateOptions, 'frees'>,
   ): Promise<Account>;
-  /** Deletes the account's metadata, if `mayGo` holds for it at that moment. Its containers are not touched. */
+  /** Deletes the account's metadata if `mayGo` holds atomically. Containers are not touched. */
   remove(account: string, mayGo: (present: Account) => boolean): Promise<void>;
   listContainers(account: string, request: ListContainers): Promise<Page<ContainerListEntry>>;
 }

@@ -1,4 +1,4 @@
-/** Accounts: a metadata row that may be absent, and the container rows under the account's partition key. */
+/** Accounts: an optional metadata row, and container rows under one partition key. */
 import type { RowValue, StoredRow } from '#cluster';
 import { afterPrefix } from '#common';
 import type { Container } from '../containers/container-service.ts';
@@ -98,7 +98,7 @@ async function containerEntry(
   return { name, createdUs, modifiedUs, policy, ...counted };
 }
 
-/** `work` over all items, a bounded number at once, results in order. */
+/** Maps with bounded concurrency, and keeps the order. */
 async function mapBounded<T, R>(
   items: readonly T[],
   inFlightMax: number,
@@ -118,8 +118,8 @@ interface Range {
 }
 
 /**
- * A marker that is itself a collapsed prefix (`photos/` with delimiter `/`) stands for all names under it: going on
- * after it means after all of them, or the same prefix would be shown again.
+ * A marker that is a collapsed prefix (`photos/` with delimiter `/`) skips all names under it.
+ * Otherwise the prefix would be listed again.
  */
 export function skipCollapsed<R extends Range>(
   request: R,

@@ -1,7 +1,7 @@
-/** The containers that this worker has changed since `RecentUsage` last asked. */
+/** Tracks the containers that this worker has changed, until `RecentUsage` collects them. */
 import type { Container } from '../containers/container-service.ts';
 
-/** A container that exists, or no longer does. */
+/** The creation or deletion of a container. */
 export interface ContainerFact extends Pick<Container, 'account' | 'id' | 'policy'> {
   readonly isDeleted: boolean;
 }

@@ -7,7 +7,7 @@ import { decodeContainer } from '../rows/container-row.ts';
 import { containerTable, objectTable } from '../rows/tables.ts';
 import type { AccountUsage, PolicyUsage } from './account-service.ts';
 
-/** Small enough that a page is counted before what its rows say of shards has expired. */
+/** Small enough that a page is counted before its cached shard maps expire. */
 const pageMax = 1_000;
 const nothing: PolicyUsage = { containers: 0, objects: 0, bytes: 0 };
 
@@ -15,7 +15,7 @@ const nothing: PolicyUsage = { containers: 0, objects: 0, bytes: 0 };
 export class UsageSums {
   private readonly policies = new Map<string, PolicyUsage>();
 
-  /** Adds a container, or with the sign −1 takes it away. */
+  /** Adds a container's totals, or subtracts them if `sign` is −1. */
   add(policy: string, { rows, bytes }: PartitionTotals, sign: 1 | -1 = 1): void {
     const change = { containers: sign, objects: sign * rows, bytes: sign * bytes };
     const sum = plus(this.policies.get(policy) ?? nothing, change);
@@ -70,7 +70,7 @@ export async function* containerPages(
   }
 }
 
-/** Also spares `totals` the lookup of each container's shard map. */
+/** Also caches each container's shard map, which saves `totals` a lookup. */
 export async function listAccount(
   { cache, tables, shardMaps }: ObjectContext,
   account: string,

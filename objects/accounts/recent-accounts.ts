@@ -1,4 +1,4 @@
-/** Caches account rows for `containerCacheMs`. Requests that miss at the same time share one read. */
+/** Caches account rows for `containerCacheMs`. Concurrent misses share one read. */
 import type { ObjectContext } from '../context.ts';
 import type { Account } from './account-service.ts';
 
@@ -42,7 +42,7 @@ export class RecentAccounts {
     return entry.account;
   }
 
-  /** Also a read in progress, which may return the row from before a change. */
+  /** Also discards a read in progress, which may return the row from before a change. */
   forget(name: string): void {
     this.held.delete(name);
   }

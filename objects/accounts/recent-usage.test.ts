@@ -32,7 +32,7 @@ async function put(service: ObjectService, name: string, bytes: number) {
   return container;
 }
 
-test('the usage of a large account counts only the containers that have changed', async () => {
+test('the usage of a large account recounts only the changed containers', async () => {
   const { cluster, main, worker } = await largeAccount();
   let counts = 0;
   cluster.fault = (operation) => {
@@ -46,7 +46,7 @@ test('the usage of a large account counts only the containers that have changed'
   expect(counts).toBe(10);
 });
 
-test('every change by a worker of the process shows at once', async () => {
+test('changes by any worker of the process appear in the usage at once', async () => {
   const { main, worker } = await largeAccount();
   const expectExact = async () => {
     const exact = await main.accounts.usage(account);
@@ -64,7 +64,7 @@ test('every change by a worker of the process shows at once', async () => {
   await expectExact();
 });
 
-test("another node's writes show at once in the target, elsewhere after a count", async () => {
+test("another node's writes appear at once for the requested container, and after a recount for others", async () => {
   const { clock, main, other } = await largeAccount();
   const target = await put(other, 'c1', 10);
   await put(other, 'c2', 100);
@@ -74,7 +74,7 @@ test("another node's writes show at once in the target, elsewhere after a count"
   expect(await main.accounts.recentUsage(account)).toEqual(await main.accounts.usage(account));
 });
 
-test('a change is not forgotten when its count fails', async () => {
+test('a changed container is counted again if its count fails', async () => {
   const { cluster, main } = await largeAccount();
   await put(main, 'c1', 10);
   cluster.fault = (operation) => {

@@ -1,7 +1,7 @@
 /**
- * Account usage at a cost per request that does not grow with the account
+ * Account usage at a constant cost per request
  * (docs/decisions/0096-work-that-grows-with-the-data.md). A small account is counted each time. For
- * a large one, the main thread keeps a ledger, and asks all workers what they have changed.
+ * a large one, the main thread keeps a ledger and collects the changes of all workers.
  */
 import type { ThreadCalls } from '#common';
 import type { Container } from '../containers/container-service.ts';
@@ -15,7 +15,7 @@ type Target = Pick<Container, 'id' | 'policy'>;
 type ByPolicy = [string, PolicyUsage][];
 
 const countedEachTimeMax = 32;
-/** Containers in all ledgers together, about 200 bytes each. A new ledger comes on top. */
+/** Containers in all ledgers, at about 200 bytes each. A new ledger may exceed it. */
 const entriesMax = 250_000;
 const ledgersMax = 1_000;
 
@@ -84,7 +84,7 @@ export class RecentUsage {
       .then((all) => this.apply(all))
       .finally(() => this.collecting.delete(collected));
     this.collecting.add(collected);
-    // Another request may have taken a change that this one must see.
+    // A concurrent request may be collecting a change that this one must see.
     await Promise.all(this.collecting);
   }
 

@@ -1,7 +1,7 @@
 /**
- * The usage of one account with many containers, kept container by container. A container that is
- * known to have changed is counted again before the next answer. The others, which only another API
- * node can have changed, are counted in the background for a small share of the time.
+ * The usage of one large account, by container. A container that is known to have changed is
+ * recounted before the next response. The others, which only another API node can have changed, are
+ * recounted in the background.
  */
 import type { PartitionTotals } from '#cluster';
 import { inParallel, messageOf } from '#common';
@@ -14,14 +14,14 @@ import { containerPages, UsageSums } from './count-account.ts';
 interface Entry {
   readonly policy: string;
   totals: PartitionTotals;
-  /** When the count in `totals` began. Counts may end in another order. */
+  /** When the count in `totals` began. Counts may finish out of order. */
   countedTick: number;
   /** When the container was last seen to exist, or to be deleted. */
   seenTick: number;
   isDeleted: boolean;
 }
 
-/** A count of all containers is reused for so many times as long as it took. */
+/** A full count is reused for this multiple of its duration. */
 const reuseRatio = 20;
 const reuseMsMin = 2_000;
 /** After an idle time, a request waits this long for the new count. */
@@ -72,7 +72,7 @@ export class UsageLedger {
       })
       .finally(() => this.recounts.delete(recount));
     this.recounts.add(recount);
-    // Another request may have taken a change that this one must see.
+    // A concurrent request may be recounting a change that this one must see.
     await Promise.all(this.recounts);
     return this.sums.usage;
   }

@@ -1,6 +1,7 @@
 /**
- * The deletion queue. Deletes the blobs of replaced and deleted objects, after a delay for running reads and a quorum check that no row refers to them.
- * Entries outlive the process in a journal, which also takes those that do not fit in memory or have failed.
+ * The deletion queue. It deletes the blobs of replaced and deleted objects, after a delay for
+ * running reads and a quorum check that no row refers to them. A journal stores the entries across
+ * restarts, and takes those that overflow memory or fail.
  */
 import assert from 'node:assert/strict';
 import type { Blobs, RowRef, StoredRow, Tables } from '#cluster';
@@ -41,10 +42,10 @@ export interface BlobGarbageOptions {
   readonly log: Logger;
   readonly settings: Pick<ObjectSettings, 'blobDeleteDelayMs' | 'blobDeletesMax'>;
   readonly sole: Pick<SoleCoordinator, 'isActive'>;
-  /** No other process writes or reads these rows: then `holds` knows of everybody who uses a blob. By default `sole`. */
+  /** Active if no other process uses these rows, so `holds` is complete. Defaults to `sole`. */
   readonly soleProcess?: Pick<SoleCoordinator, 'isActive'>;
   readonly holds?: BlobHolds | undefined;
-  /** For the journal, with `random`. Without it, overflow, failures and a stop leave entries to garbage collection. */
+  /** The journal's folder; needs `random`. Without it, lost entries are garbage collected. */
   readonly deletions?: WorkFolder | undefined;
   readonly random?: Random;
   readonly workers?:
@@ -54,11 +55,11 @@ export interface BlobGarbageOptions {
 
 interface Waiting {
   readonly entry: DeletionEntry;
-  /** Tells the journal. */
+  /** Marks the entry as done in the journal. */
   readonly done: () => void;
 }
 
-/** For a request of this very process that has read the row and not yet begun to read its blobs. */
+/** Covers a local request that has read the row but does not hold its blobs yet. */
 const soonMsMax = 2_000;
 /** With the default delay, an outage of an hour loses no entry. */
 const failuresMax = 60;
@@ -68,13 +69,13 @@ export class BlobGarbage {
   private readonly shares: BlobShares;
   private readonly soon: DelayQueue<Waiting>;
   private readonly late: DelayQueue<Waiting>;
-  /** Of uploads whose rows have gone, while another process may still be completing them. */
+  /** Entries of ended uploads, which another process may still be completing. */
   private readonly ended: DelayQueue<Waiting>;
   private readonly journal: DeletionJournal | undefined;
   private readonly job: JobTracker;
   private readonly held: BlobHolds;
   private closed = false;
-  /** Since the queue was last empty. */
+  /** Entries handled since the queue was last empty. */
   private handled = 0;
   /** Entries that did not fit and were left to garbage collection. */
   overflowed = 0;
@@ -97,8 +98,10 @@ export class BlobGarbage {
   }
 
   /**
-   * `refs`: the rows that may refer to the blobs; empty if none ever did. `own`: only that row and its put knew them, so a sole coordinator needs only a short delay.
-   * `borrower`: the row shared them from another object. `uploadId`: they were parts, and stay while that upload can still be completed.
+   * - `refs`: the rows that may refer to the blobs; empty if none ever did.
+   * - `own`: only one row and its put used them, so a sole coordinator needs only a short delay.
+   * - `borrower`: the row that shared them with another object.
+   * - `uploadId`: they were parts, and stay while that upload can be completed.
    */
   add(
     refs: RowRef | readonly RowRef[] | undefined,
@@ -118,7 +121,7 @@ export class BlobGarbage {
     this.reportProgress();
   }
 
-  /** Keeps blobs from being deleted by this process while they are read, or written into a row. Returns how to end that. */
+  /** Keeps this process from deleting the blobs until the returned function is called. */
   hold(blobs: readonly BodyBlob[]): () => void {
     const id = blobs[0]?.id;
     if (id === undefined) return nothing;
@@ -155,7 +158,7 @@ export class BlobGarbage {
       log,
       worker: workers?.threads ?? { self: 0, count: 1 },
       startId: randomHex(random, 8),
-      // The downloads of a sole process ended with it.
+      // No download of a sole process survives its restart.
       recoveryDelayMs: () => (this.isSoleProcess ? this.soon : this.late).delayMs,
       handle: async (line, isRecovered) => {
         const entry = parseEntry(line, isRecovered);
@@ -179,7 +182,7 @@ export class BlobGarbage {
   private async handle(queue: DelayQueue<Waiting>, entry: DeletionEntry): Promise<void> {
     try {
       if (this.held.has(entry.blobs[0] ?? '')) this.queue(queue, entry);
-      // Before the object's rows, which a completion writes first.
+      // The upload is checked first, because a completion writes the object's row before it ends.
       else if (await this.endCompletions(entry)) await this.deleteBlobs(entry);
     } catch (error) {
       const failures = (entry.failures ?? 0) + 1;
@@ -204,8 +207,9 @@ export class BlobGarbage {
   }
 
   /**
-   * True when no completion of the upload can come to refer to the blobs any more. Another process may still be at one when the upload's row has just gone:
-   * the entry waits once more for it. What a completion left on a single replica is outvoted.
+   * True when no completion of the upload can refer to the blobs any more. Another process may be
+   * completing it just as its row is deleted, so the entry waits once more. A completion that
+   * reached only one replica is then superseded.
    */
   private async endCompletions(entry: DeletionEntry): Promise<boolean> {
     const { tables, sole } = this.options;
@@ -223,8 +227,9 @@ export class BlobGarbage {
   }
 
   /**
-   * The older versions come last: what is current may become one of them meanwhile, and is then seen twice. A recovered
-   * entry may name any live version, which may become current meanwhile, so its rows are read once more.
+   * Noncurrent versions are read last, so a version that becomes noncurrent meanwhile is seen twice
+   * rather than missed. A recovered entry may name a live version that becomes current meanwhile,
+   * so its rows are read again.
    */
   private async referredTo(entry: DeletionEntry): Promise<ReadonlySet<string>> {
     const { tables } = this.options;

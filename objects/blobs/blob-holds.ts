@@ -1,4 +1,4 @@
-/** Counts the requests that use a blob, so that it is not deleted under them. */
+/** Counts the requests that use a blob, so that it is not deleted while in use. */
 import { crc32c } from '#common';
 
 export interface BlobHolds {
@@ -18,7 +18,7 @@ export function localHolds(): BlobHolds {
   };
 }
 
-/** For all workers of a process, in shared memory. Blobs that share a counter only delay each other's deletion. */
+/** Counts in shared memory, for all workers. A hash collision only delays a deletion. */
 export function sharedHolds(counts: Int32Array): BlobHolds {
   const at = (id: string) => crc32c(id) % counts.length;
   return {

@@ -1,14 +1,19 @@
 /**
- * Blobs that two objects refer to: their *owner*, which wrote them, and *borrowers*, which were made of it by reference.
+ * Reference tracking for shared blobs. The *owner* is the object that wrote a blob. A *borrower* is
+ * an object that refers to the same blob. A `blob-share` row lists a blob's borrowers.
  *
- *  lend: 1. the borrower's row is written, marked as one; 2. it is noted down beside every blob; 3. the owner's row is read again
- *        by a majority. Only when it still refers to the blobs does the borrower stand.
- *  give up: whoever no longer refers to a blob says so. What is noted down for it decides, by compare-and-set, whether the blob goes.
+ * To share blobs:
+ * 1. Write the borrower's row, marked as borrowed.
+ * 2. Add the borrower to the share row of every blob.
+ * 3. Read the owner's row again from a quorum. The borrower is valid only if that row still refers
+ *    to the blobs.
  *
- * Invariant: an owner's blob is deleted only after a look at its note, and that look comes after the owner's row went. So when step 3
- * saw the row, every later deletion sees the note of step 2. A borrower never deletes a blob for which there is no note.
+ * An object that drops a blob updates the share row by compare-and-set. The last one deletes it.
  *
- * Wherever the process dies, a blob may stay without a referrer (reclaim finds it), and none goes that has one.
+ * Invariant: an owner's blob is deleted only after its share row is read, which follows the removal
+ * of the owner's row. So if step 3 saw that row, every later deletion sees step 2. A borrower never
+ * deletes a blob without a share row. A crash can leak a blob to garbage collection, but cannot
+ * delete one that is referenced.
  */
 import { Buffer } from 'node:buffer';
 import type { RowRef, Tables } from '#cluster';
@@ -17,13 +22,13 @@ import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
 import { type BodyBlob, decodeObjectRow } from '../rows/object-row.ts';
 import { containerAt, firstPartition } from '../shards/shard-map.ts';
 
-/** In `system` of an object whose blobs another one wrote. */
+/** The system field that marks an object whose blobs another object wrote. */
 export const borrowedField = 'borrowed';
 
 const table = 'blob-share';
 
 interface Share {
-  /** Its owner is gone: the last borrower takes it along. */
+  /** The owner was deleted, so the last borrower deletes the blob. */
   readonly ownerGone: boolean;
   readonly borrowers: ReadonlySet<string>;
 }
@@ -45,9 +50,9 @@ export class BlobShares {
       }));
   }
 
-  /** Whether the blob is to be deleted now that this object no longer refers to it; `borrower` when it is one. */
+  /** Drops the reference of the owner or of `borrower`. True if the blob must be deleted. */
   async giveUp(id: string, borrower: RowRef | undefined): Promise<boolean> {
-    // Nearly every blob has one owner and nothing else.
+    // Nearly every blob is unshared.
     if ((await this.tables.get(refOf(id))) === undefined) return borrower === undefined;
     let isLast = false;
     await this.change(id, (now) => {
@@ -61,8 +66,8 @@ export class BlobShares {
   }
 
   /**
-   * Whether an object currently shares the blob; the last check of garbage collection. A concurrent change of the share row counts as yes,
-   * because a new borrower registers before the last one leaves.
+   * The last check of garbage collection: is the blob shared? A concurrent change of the share row
+   * counts as yes, because a new borrower registers before the last one leaves.
    */
   async isLent(id: string): Promise<boolean> {
     const note = await this.tables.get(refOf(id));
@@ -76,7 +81,7 @@ export class BlobShares {
     return reread === undefined || !reread.meta.equals(note.meta);
   }
 
-  /** A note that says nothing is none. */
+  /** An empty share row is deleted. */
   private async change(id: string, change: (present: Share) => Share): Promise<void> {
     await this.tables.update(
       refOf(id),

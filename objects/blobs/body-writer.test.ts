@@ -40,13 +40,13 @@ test.each([
   { spareMib: 8, bodyMib: 5, appends: 5 },
   { spareMib: 1, bodyMib: 2, appends: 8 },
   { spareMib: 0, bodyMib: 5, appends: 20 },
-])('with $spareMib MiB to spare, $bodyMib MiB go on in $appends batches', async (row) => {
+])('with $spareMib MiB of spare memory, $bodyMib MiB are written in $appends batches', async (row) => {
   const { store, appends, spareBodyMemory } = world(row.spareMib * mebibyte);
   await store(row.bodyMib * mebibyte);
   expect([appends.count, spareBodyMemory.inUse]).toEqual([row.appends, 0]);
 });
 
-test('an account that holds its share of the spare memory leaves some to another', async () => {
+test('one account cannot take all the spare memory', async () => {
   const { store, appends, spareBodyMemory } = world(8 * mebibyte);
   spareBodyMemory.tryTake('a', 6 * mebibyte);
   await store(2 * mebibyte, undefined, 'b');
@@ -55,10 +55,10 @@ test('an account that holds its share of the spare memory leaves some to another
   expect(appends.count).toBe(8);
 });
 
-test('bodies share the spare memory, and one that breaks off gives its part back', async () => {
+test('bodies share the spare memory, and an aborted body releases its part', async () => {
   const { store, appends, spareBodyMemory } = world(3 * mebibyte);
   await Promise.all([store(2 * mebibyte), store(2 * mebibyte)]);
-  // The second goes in small batches, until the first is done.
+  // The second body is written in small batches until the first ends.
   expect(appends.count).toBeGreaterThan(2);
   await expect(store(2 * mebibyte, mebibyte)).rejects.toThrow('the client left');
   expect(spareBodyMemory.inUse).toBe(0);

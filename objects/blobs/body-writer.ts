@@ -1,13 +1,15 @@
 /**
- * Takes a body in, once, as it comes:
- * 1. a body within the inline limit is gathered and goes into the row;
- * 2. a larger one is cut into blobs; what has arrived is sent on in batches of `bodyBufferBytes`, and the body is not
- *    read further until a majority of replicas can take more. While there is memory to spare (`spareBodyBytes`), batches are four times as large, and a
- *    body of two such batches goes in one piece: each batch wakes threads or processes of all replicas. A source with `nextChunk` delivers each batch as one chunk;
- * 3. while a full blob is being committed the next one is opened and filled; never more than two are unfinished;
- * 4. the MD5 is computed on the way, that of a large body together with those of others. Nothing is visible: that is the row's doing.
+ * Stores a request body in one pass. The object becomes visible only later, with its row.
  *
- * Invariant: whatever goes wrong, every blob begun here is aborted, or handed to `discard`.
+ * 1. A body within the inline limit is buffered for the row.
+ * 2. A larger one is split into blobs and sent in batches of `bodyBufferBytes`. Reading pauses
+ *    until a majority of replicas can take more.
+ * 3. While `spareBodyBytes` lasts, batches are four times as large, and a body of two such batches
+ *    is sent whole, because each batch wakes all replicas.
+ * 4. The next blob is filled while the previous one commits.
+ * 5. The MD5 is computed on the fly, for large bodies in parallel lanes.
+ *
+ * Invariant: after any failure, every blob begun here is aborted or passed to `discard`.
  */
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
@@ -27,17 +29,17 @@ export interface StoredBody {
   readonly md5: string;
   /** Empty when the body is in `inline`. */
   readonly blobs: readonly BodyBlob[];
-  /** May be lent: the caller gives it back once its row is written. */
+  /** May be a pooled buffer, which the caller returns once the row is written. */
   readonly inline: Buffer;
 }
 
 export interface BodyRequest {
-  /** Its account's share of the spare memory is used. */
+  /** Spare memory is charged to the container's account. */
   readonly container: { readonly account: string };
   readonly body: Buffer | BodySource;
   readonly length?: number;
   readonly expectedMd5?: string;
-  /** Kept in fragments, where it is not too small for that. */
+  /** The erasure code. Small bodies are replicated instead. */
   readonly code?: Code | undefined;
 }
 
@@ -49,18 +51,17 @@ export type BodySettings = Pick<
 export interface BodyParts {
   readonly blobs: Blobs;
   readonly clock: Clock;
-  /** Counts bytes. */
   readonly spareBodyMemory: Shares;
 }
 
 export const noBody = Buffer.alloc(0);
 
-/** From here on a body's MD5 shares lanes with others. Invariant: it is below `bodyBufferBytes`, so nothing was sent on before. */
+/** Larger bodies use multi-lane MD5. Must be below `bodyBufferBytes`: no batch is sent yet. */
 const summedBytesMin = 32_768;
 
 const wideFactor = 4;
 
-/** `discard` is given blobs that were stored and will not be referred to. */
+/** `discard` receives blobs that were stored but will never be referenced. */
 export async function storeBody(
   { blobs, clock, spareBodyMemory }: BodyParts,
   settings: BodySettings,
@@ -77,7 +78,7 @@ export async function storeBody(
     const blobBytes = stored.blobs.reduce((sum, blob) => sum + blob.length, 0);
     assert(blobBytes + stored.inline.length === stored.size, 'a body is stored in full');
     checkBody(request, stored);
-    // Invariant: no row comes to refer to blobs that reclaim may already hold for garbage.
+    // Garbage collection may already treat the blobs of a slower upload as unreferenced.
     if (tookMs() > settings.bodyDurationMsMax) throw tooSlow(settings);
     return stored;
   } catch (error) {
@@ -101,7 +102,10 @@ function checkBody(request: BodyRequest, stored: StoredBody): void {
   }
 }
 
-/** By the clock that goes further: the one that only rises stands still in a machine that is suspended, the other may be set back. */
+/**
+ * Uses the larger of two clocks: monotonic time stops during a suspend, and wall time can be set
+ * back.
+ */
 export function stopwatch(clock: Clock): () => number {
   const [fromMs, fromUs] = [clock.monotonicMs(), clock.nowUs()];
   return () => Math.max(clock.monotonicMs() - fromMs, (clock.nowUs() - fromUs) / 1000);
@@ -127,13 +131,13 @@ class BodyWriter {
   private readonly code: Code | undefined;
   private readonly spareMemory: Shares;
   private readonly account: string;
-  /** Taken from it. */
+  /** Bytes reserved from `spareMemory`. */
   private spareBytes = 0;
   private batchBytes: number;
   private size = 0;
-  /** Of a body whose sum is computed on its way here. */
+  /** Set if the body's source computes the MD5 itself. */
   private readonly knownMd5: (() => string) | undefined;
-  /** Of a larger one, computed together with those of other bodies. */
+  /** The multi-lane hasher, for bodies of `summedBytesMin` or more. */
   private md5: Md5 | undefined;
   private isSentOn = false;
   private pending: Buffer[] = [];
@@ -159,7 +163,7 @@ class BodyWriter {
   }
 
   async read(body: Buffer | BodySource): Promise<void> {
-    // A view, because a buffer that the caller passes stays the caller's.
+    // A view, so that the caller's buffer is not returned to a pool.
     if (Buffer.isBuffer(body)) await this.write(body.subarray());
     else if (body.nextChunk === undefined) {
       for await (const chunk of body) if (chunk.length > 0) await this.write(chunk);
@@ -170,7 +174,7 @@ class BodyWriter {
     }
   }
 
-  /** What completes the batch. */
+  /** The bytes that are missing from the current batch. */
   private nextChunkBytes(): number {
     if (this.spareBytes === 0 && (this.length ?? 0) > this.batchBytes) this.widen();
     return Math.max(1, this.batchBytes - this.pendingBytes);
@@ -196,7 +200,7 @@ class BodyWriter {
     if (this.spareBytes > 0) this.spareMemory.release(this.account, this.spareBytes);
   }
 
-  /** One batch is gathered here, one by the devices, and one is being written. */
+  /** Reserves three batches: one buffered here, one at the devices, one being written. */
   private widen(): void {
     const { length = Number.POSITIVE_INFINITY, settings } = this;
     const wideBytes = wideFactor * settings.bodyBufferBytes;
@@ -216,14 +220,14 @@ class BodyWriter {
     return { size: this.size, md5: this.wholeSum([]), blobs: this.done, inline: noBody };
   }
 
-  /** Takes everything back; returns the blobs that are stored already. */
+  /** Aborts the open blob, and returns those that are already stored. */
   async abandon(): Promise<readonly BodyBlob[]> {
     this.md5?.drop();
     this.release(this.pending);
     await this.open?.abort();
     this.open = undefined;
     if (this.committing !== undefined) {
-      // A commit that failed left nothing that can be named; one that succeeded is discarded with the others.
+      // A failed commit leaves no blob ID. A successful one is discarded with the others.
       const [outcome] = await Promise.allSettled([this.committing]);
       if (outcome.status === 'fulfilled') this.done.push(outcome.value);
     }
@@ -236,13 +240,13 @@ class BodyWriter {
     const isInline = size <= this.settings.inlineBytesMax && code === undefined;
     if (size === 0 || isInline) return await this.finishInline();
     this.pending = [];
-    // What is summed together with others has time until the body is stored.
+    // A multi-lane MD5 is not needed until the body is stored.
     const early = this.md5 === undefined ? this.wholeSum(pending) : undefined;
     const onReleased = (how: Release) => {
       if (how === 'free') this.release(pending);
     };
     const storing = this.blobs.put(pending, { onReleased, code });
-    // In the next turn the disks are at work.
+    // By the next turn of the event loop, the disk writes have started.
     if (this.md5 !== undefined) setImmediate(() => this.md5?.settleIfAlone());
     const ref = await storing;
     this.done.push({ id: ref.id, length: ref.length });
@@ -251,7 +255,7 @@ class BodyWriter {
 
   private async finishInline(): Promise<StoredBody> {
     const { pending, size } = this;
-    // The bodies that arrive in the same turn are summed together.
+    // Bodies that arrive in the same turn of the event loop are hashed together.
     if (this.md5 !== undefined) await nextTurn();
     const md5 = this.wholeSum(pending);
     const [single] = pending;
@@ -261,7 +265,7 @@ class BodyWriter {
     return { size, md5, blobs: [], inline };
   }
 
-  /** Until a body turns out to be large, all of it is pending. */
+  /** Until a body reaches `summedBytesMin`, all of it is in `pending`. */
   private sum(chunk: Buffer): void {
     if (this.knownMd5 !== undefined || this.size < summedBytesMin) return;
     const news = this.md5 === undefined ? this.pending : [chunk];
@@ -269,12 +273,12 @@ class BodyWriter {
     for (const piece of news) this.md5.update(piece);
   }
 
-  /** Hex; `small`: all of a body that is not large. */
+  /** The MD5 in hex. `small` is the whole body, if no hasher was started. */
   private wholeSum(small: readonly Buffer[]): string {
     return this.knownMd5?.() ?? this.md5?.digest() ?? hashChunks(small);
   }
 
-  /** What came from a socket is given back as soon as it is stored and summed. */
+  /** Pooled buffers are returned once they are stored and hashed. */
   private release(chunks: readonly Buffer[]): void {
     const { md5 } = this;
     for (const chunk of chunks)
@@ -322,7 +326,7 @@ class BodyWriter {
     // Invariant: one blob commits at a time, so `done` lists the blobs in the body's order.
     assert(this.committing === undefined, 'one blob of a body commits at a time');
     const commit = this.open.commit();
-    // Its failure is met in `settleCommit` or `abandon`; until then nobody awaits it.
+    // `settleCommit` or `abandon` handles its failure later.
     commit.catch(() => undefined);
     this.committing = commit;
     this.open = undefined;
@@ -349,7 +353,7 @@ function wholeBlocks(bytes: number): number {
   return bytes - (bytes % directBlockBytes);
 }
 
-/** The parts are loans of their own. */
+/** Each part holds its own reference to the pooled buffer. */
 function splitAt(chunks: readonly Buffer[], bytes: number): [Buffer[], Buffer[]] {
   const before: Buffer[] = [];
   const after: Buffer[] = [];

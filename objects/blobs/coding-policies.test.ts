@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { CodingPolicies, codeForLength, parseCodingPolicies } from './coding-policies.ts';
 
-describe('storage policies in fragments', () => {
-  it('are declared by name', () => {
+describe('erasure-coded storage policies', () => {
+  it('are parsed from the setting', () => {
     expect(parseCodingPolicies('')).toEqual([]);
     expect(parseCodingPolicies('cold=4+2, tiny=2+1=shared')).toEqual([
       { name: 'cold', code: { k: 4, m: 2 }, mayShareDevices: false },
@@ -10,7 +10,7 @@ describe('storage policies in fragments', () => {
     ]);
   });
 
-  it('are refused where there are too few devices, unless they may share them', () => {
+  it('are refused with too few devices, unless fragments may share devices', () => {
     const policies = new CodingPolicies('cold=4+2 tiny=4+2=shared', () => 4);
     expect(() => policies.check('cold')).toThrow(/needs 6 devices, and there are 4/);
     policies.check('tiny');
@@ -28,7 +28,7 @@ describe('storage policies in fragments', () => {
     expect(policies.codeFor('lax', undefined)).toEqual({ k: 3, m: 1 });
   });
 
-  it('keep small bodies in copies', () => {
+  it('store small bodies as replicas', () => {
     const code = { k: 4, m: 2 };
     expect(codeForLength(code, 65_535)).toBeUndefined();
     expect(codeForLength(code, 65_536)).toBe(code);

@@ -1,4 +1,4 @@
-/** Storage policies that keep bodies in fragments instead of copies, as the settings declare them. */
+/** Erasure-coded storage policies, as declared in the settings. */
 import type { Code } from '#cluster';
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
@@ -7,14 +7,14 @@ import { storageClassField } from '../rows/storage-class.ts';
 export interface CodingPolicy {
   readonly name: string;
   readonly code: Code;
-  /** Devices may hold several fragments of one blob, and then losing one of them loses those. */
+  /** One device may hold several fragments of a blob, and its loss loses them all. */
   readonly mayShareDevices: boolean;
 }
 
-/** Below this a fragment costs more to handle than it saves: such bodies are kept in copies. */
+/** Smaller bodies are replicated, because fragments would cost more than they save. */
 const fragmentBytesMin = 16_384;
 
-/** `cold=4+2 deep=8+4 small=4+2=shared`. */
+/** Parses `cold=4+2 deep=8+4 small=4+2=shared`. */
 export function parseCodingPolicies(text: string): readonly CodingPolicy[] {
   const policies: CodingPolicy[] = [];
   for (const token of text.split(/[\s,]+/)) {
@@ -49,23 +49,23 @@ export class CodingPolicies {
     this.deviceCount = deviceCount;
   }
 
-  /** How a body of this policy is stored; undefined for copies. */
+  /** Undefined for a replicated policy. */
   codeOf(policy: string): Code | undefined {
     return this.byName.get(policy)?.code;
   }
 
-  /** The same for an object: its storage class decides where that is mapped to a policy, else its container does. */
+  /** The policy of the object's storage class takes precedence over the container's. */
   codeFor(containerPolicy: string, system: Fields | undefined): Code | undefined {
     const name = system?.[storageClassField];
     const policy = name === undefined ? undefined : this.ofClass.get(name);
-    // The ring may have shrunk since the container was created. Replicas are then safer than fragments that share devices.
+    // The ring may have shrunk. Replicas are then safer than fragments that share devices.
     if (policy === undefined)
       return this.fits(containerPolicy) ? this.codeOf(containerPolicy) : undefined;
     this.check(policy);
     return this.codeOf(policy);
   }
 
-  /** Refuses a container whose fragments would share devices without anybody having said so. */
+  /** Refuses a policy whose fragments would share devices, unless it is declared `shared`. */
   check(policy: string): void {
     const coding = this.byName.get(policy);
     if (coding === undefined || this.fits(policy)) return;
@@ -82,7 +82,7 @@ export class CodingPolicies {
   }
 }
 
-/** Undefined where copies are cheaper. */
+/** Undefined if the body is too small for erasure coding. */
 export function codeForLength(code: Code | undefined, length: number): Code | undefined {
   return code !== undefined && length >= code.k * fragmentBytesMin ? code : undefined;
 }

@@ -1,9 +1,9 @@
-/** Entries that are handled no sooner than a fixed time after they were added, in order, a few at a time. */
+/** A queue that handles entries in order, a few at a time, after a fixed delay. */
 import type { Clock, Timer } from '#common';
 
-// Handled side by side: devices sync what arrives together once. More would stand in the way of requests.
+// Concurrent deletions share a disk sync. More would delay client requests.
 const atOnceMax = 16;
-/** Entries that fall due one by one would each take a sync of their own, so the next round waits for several. */
+/** A round waits this long for more entries, so that they share a disk sync. */
 const gatherMsMax = 250;
 
 export class DelayQueue<T> {
@@ -32,7 +32,7 @@ export class DelayQueue<T> {
     this.arm(this.delayMs);
   }
 
-  /** Waits for what is being handled; the rest is dropped. */
+  /** Waits for the entries in progress, and drops the rest. */
   async close(): Promise<void> {
     this.closed = true;
     this.timer?.cancel();

@@ -1,4 +1,4 @@
-/** An entry of the deletion queue, as it waits in memory and as a line of a file (docs/formats/deletion-queue.md). */
+/** An entry of the deletion queue (docs/formats/deletion-queue.md). */
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { RowRef } from '#cluster';
@@ -16,19 +16,18 @@ const Entry = Type.Object({
   refs: Type.Array(Ref),
   /** Any version of the same objects may refer to them too. */
   isShared: Type.Boolean(),
-  /** The row that had borrowed them. */
+  /** The row that shared the blobs with their owner. */
   borrower: Type.Optional(Ref),
-  /** The upload that they came from. */
+  /** The multipart upload whose parts they were. */
   upload: Type.Optional(
     Type.Object({
       row: Ref,
       /** The row that its completions write. */
       object: Ref,
-      /** Its row was gone so long ago that no completion is under way any more. */
+      /** Its row was deleted so long ago that no completion is still in progress. */
       hasEnded: Type.Boolean(),
     }),
   ),
-  /** Attempts that have failed. */
   failures: Type.Optional(Type.Number()),
   /** It comes from an earlier process, or from a restored folder. */
   isRecovered: Type.Optional(Type.Boolean()),
@@ -40,7 +39,7 @@ export function storedRef({ table, partition, sort, epoch }: RowRef): Static<typ
   return epoch === undefined ? { table, partition, sort } : { table, partition, sort, epoch };
 }
 
-/** Undefined for a line that is no entry. What an earlier process knew about a row may be outdated, so it is checked again. */
+/** Undefined for an invalid line. A recovered entry may be stale, so it is checked again. */
 export function parseEntry(line: string, isRecovered: boolean): DeletionEntry | undefined {
   const entry: unknown = JSON.parse(line);
   if (!Value.Check(Entry, entry)) return undefined;

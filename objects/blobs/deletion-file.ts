@@ -1,4 +1,4 @@
-/** One file of the deletion queue while it is written. Its operations run in order, and none makes a request wait. */
+/** Writes one file of the deletion queue, in order and without delaying requests. */
 import { dirname } from 'node:path';
 import { type Disk, type DiskFile, isFailure } from '#common';
 import { LineEncoder } from '#common/work/line-file';
@@ -50,7 +50,7 @@ export class DeletionFile {
     });
   }
 
-  /** Closes it, after a sync unless all its entries are done. */
+  /** Closes the file, after a sync unless all its entries are done. */
   seal(): void {
     this.isSealed = true;
     this.enqueue(async () => {

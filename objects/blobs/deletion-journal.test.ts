@@ -1,4 +1,4 @@
-/** The deletion queue outlives its process, takes bursts, and is harmless when it is stale. */
+/** The deletion queue survives restarts, absorbs bursts, and is harmless when stale. */
 import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -81,7 +81,7 @@ test.each(['a stop', 'kill -9', 'a power loss'])(
   },
 );
 
-test('a burst beyond the memory is freed after one delay, and not before', async () => {
+test('a burst that overflows memory is freed after one delay, and not before', async () => {
   const queue = queueOf(10);
   await addBlobs(queue, 2500);
   await clock.advance(59_000);
@@ -91,7 +91,7 @@ test('a burst beyond the memory is freed after one delay, and not before', async
   expect([cluster.stored.size, await disk.list(path)]).toEqual([0, []]);
 });
 
-test.each([1, 3, 8])('the entries of four workers are taken over by %i', async (count) => {
+test.each([1, 3, 8])('the entries of four workers are taken over by %i workers', async (count) => {
   for (let self = 0; self < 4; self++) await addBlobs(queueOf(1, { self, count: 4 }), 2);
   restartWith(disk.survivors());
   let deletions = 0;
@@ -105,7 +105,7 @@ test.each([1, 3, 8])('the entries of four workers are taken over by %i', async (
   expect([deletions, cluster.stored.size]).toEqual([8, 0]);
 });
 
-test('deletions are repeated after an outage', async () => {
+test('deletions are retried after an outage', async () => {
   await addBlobs(queueOf(), 3);
   cluster.fault = () => {
     throw new Failure('unreachable', 'no-quorum', 'Too few answered');
@@ -123,7 +123,7 @@ test('with a full disk the entries in memory are still handled', async () => {
   expect(cluster.stored.size).toBe(0);
 });
 
-test('a stale queue spares what an object, an older version or a part refers to', async () => {
+test('a stale queue keeps blobs that an object, a noncurrent version or a part refers to', async () => {
   const { service, ref, uploadId, putPart } = await withObjects();
   const queue = queueOf();
   const newest = () => [{ id: [...cluster.stored.keys()].at(-1) ?? '', length: 9 }];

@@ -1,9 +1,12 @@
 /**
  * The files of one worker's deletion queue (docs/formats/deletion-queue.md).
  *
- * 1. An entry that waits in memory is also appended to a file, which is removed when all its entries are done.
- * 2. An entry that does not fit in memory goes to a backlog file only, which is read when its last entry is due.
- * 3. At a start, the files of earlier processes become backlog. An entry may therefore be handled twice.
+ * 1. An entry that waits in memory is also appended to a file, which is removed when all its
+ *    entries are done.
+ * 2. An entry that does not fit in memory goes to a backlog file only, which is read when its last
+ *    entry is due.
+ * 3. At a start, the files of earlier processes become backlog. An entry may therefore be handled
+ *    twice.
  *
  * Entries are written at once, so they survive `kill -9`, and are synced within `sealMs`.
  */
@@ -26,11 +29,11 @@ export interface JournalParts {
   readonly worker: { readonly self: number; readonly count: number };
   /** Hex digits that differ with every start. */
   readonly startId: string;
-  /** How long after the start the entries of earlier processes wait. May grow. */
+  /** The delay for entries of earlier processes, from the start. It may grow. */
   readonly recoveryDelayMs: () => number;
   /** Never rejects. */
   readonly handle: (line: string, isRecovered: boolean) => Promise<void>;
-  /** `backlogLength` has fallen. */
+  /** Called when `backlogLength` falls. */
   readonly onBacklog: () => void;
 }
 
@@ -51,12 +54,12 @@ type Kind = 'memory' | 'backlog';
 const sealMs = 5000;
 const fileLinesMax = 1000;
 const fileSizeMax = 1024 ** 2;
-/** Of all files that this process wrote: about five million entries. */
+/** The limit for all files of this process: about five million entries. */
 const sizeMax = 1024 ** 3;
 const filesMax = 50_000;
 /** Reached only if the disk hangs. */
 const unwrittenSizeMax = 64 * 1024 ** 2;
-/** More than of the entries in memory, since a backlog means that those do not keep up. */
+/** Higher than for entries in memory, because a backlog means that those fall behind. */
 const atOnceMax = 64;
 const work = { name: 'deletion queue' };
 
@@ -83,7 +86,7 @@ export class DeletionJournal {
     this.draining = this.recover().then(() => this.drain());
   }
 
-  /** For an entry that waits in memory. Returns what to call when it is done. */
+  /** Journals an entry that is also in memory. The result marks it as done. */
   record(line: string): () => void {
     const file = this.append('memory', line, 0);
     return () => {
@@ -93,7 +96,7 @@ export class DeletionJournal {
     };
   }
 
-  /** For an entry that waits on disk only. False if there is no room for it. */
+  /** Journals an entry that is only on disk. False if the journal is full. */
   defer(line: string, delayMs: number): boolean {
     const isTaken = this.append('backlog', line, delayMs) !== undefined;
     if (isTaken) this.backlogLength += 1;
@@ -106,7 +109,7 @@ export class DeletionJournal {
     await this.draining;
   }
 
-  /** After `stop`. */
+  /** Must follow `stop`. */
   async close(): Promise<void> {
     this.isClosed = true;
     for (const kind of [...this.open.keys()]) this.seal(kind);
@@ -171,7 +174,7 @@ export class DeletionJournal {
     void file.settled.then(() => this.files.delete(file));
   }
 
-  /** The workers share the files by number, so none is left over when there are fewer than before. */
+  /** Files are assigned by number, so none is left over if there are fewer workers now. */
   private async recover(): Promise<void> {
     const { folder, worker, startId } = this.parts;
     try {

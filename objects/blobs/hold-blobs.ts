@@ -1,4 +1,4 @@
-/** Holds objects' blobs for a caller that reads them directly, through an object that shares them. */
+/** Pins the blobs of objects for a direct reader, through an object that shares them. */
 import type { ObjectContext } from '../context.ts';
 import { deleteObject } from '../delete-object.ts';
 import { encryptionField } from '../encryption/object-encryption.ts';
@@ -15,7 +15,7 @@ export async function holdBlobs(
   if ((await lendBlobs(context, request)) === undefined) return undefined;
   const stored = await context.tables.get(objectRef(target.container, target.name));
   const held = findLive(context, stored);
-  // The blobs do not hold the object's plain data, or are erasure-coded, which direct readers do not support.
+  // Direct readers support neither encrypted nor erasure-coded blobs.
   const isPlain = held?.info.system[encryptionField] === undefined;
   if (isPlain && held?.blobs.every(({ id }) => id.length === 32) !== false) return held?.blobs;
   await deleteObject(context, target, {});

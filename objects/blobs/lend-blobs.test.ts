@@ -1,4 +1,4 @@
-/** Bytes by reference: no blob goes while an object refers to it, none stays when none does, and a crash at any point only leaves one too many. */
+/** Shared blobs live exactly as long as a reference, and a crash can only leak one. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -54,7 +54,7 @@ const read = async (container: Container, name: string) =>
   await readAll(await service.objects.get({ container, name }));
 const drop = (container: Container, name: string) => service.objects.delete({ container, name });
 
-test('whoever goes last takes the bytes along', async () => {
+test('the last object that refers to a shared blob deletes it', async () => {
   const body = patterned(200_000, 3);
   for (const order of [
     ['owner', 'one', 'two'],
@@ -82,7 +82,7 @@ test('whoever goes last takes the bytes along', async () => {
   ).toEqual([]);
 });
 
-test('several objects become one; what is stored in rows, or is no bytes of its own, does not', async () => {
+test('several objects can be shared as one, except inline objects and those without own data', async () => {
   const bodies = [patterned(70_000, 1), patterned(2_000, 2)];
   const sources = bodies.map((_, at) => ({ container: owned, name: `s${at}` }));
   for (const [at, source] of sources.entries())
@@ -105,7 +105,7 @@ test('several objects become one; what is stored in rows, or is no bytes of its 
   ).rejects.toMatchObject({ code: 'object-missing' });
 });
 
-test('encrypted bytes stay readable, and a copy of a borrower is nobody’s but its own', async () => {
+test('shared encrypted data stays readable, and a copy of it gets its own blobs', async () => {
   const body = patterned(100_000, 9);
   const source = { container: owned, name: 'secret' };
   const encryption = await service.encryption.forWrite({ kind: 'AES256' });
@@ -123,7 +123,7 @@ test('encrypted bytes stay readable, and a copy of a borrower is nobody’s but 
   expect(await settled()).toBe(0);
 });
 
-test('a version that is replaced, and an older one that is deleted for good, leave the borrower its bytes', async () => {
+test('shared blobs survive the replacement and the permanent deletion of their version', async () => {
   const body = patterned(100_000, 5);
   const source = { container: versioned, name: 'v' };
   const { info } = await service.objects.put({ ...source, body });
@@ -137,7 +137,7 @@ test('a version that is replaced, and an older one that is deleted for good, lea
   expect(await settled()).toBe(1);
 });
 
-test('stopped at any operation, nothing that is there loses its bytes', async () => {
+test('a crash at any operation leaves every existing object readable', async () => {
   const body = patterned(150_000, 7);
   for (let stopAt = 0, stopped = true; stopped; stopAt++) {
     const source = { container: owned, name: `owner-${stopAt}` };
@@ -146,7 +146,7 @@ test('stopped at any operation, nothing that is there loses its bytes', async ()
     await settled();
     let at = 0;
     let dead = false;
-    // From then on nothing works, clearing up included: the process is gone.
+    // Every later operation fails, including cleanup, as after a crash.
     cluster.fault = () => {
       dead ||= at++ === stopAt;
       if (dead) throw new Error('died');
@@ -154,7 +154,7 @@ test('stopped at any operation, nothing that is there loses its bytes', async ()
     const done = await service.objects.lend({ sources: [source], target }).catch(() => undefined);
     cluster.fault = () => undefined;
     stopped = done === undefined;
-    // What the next process does with a content that never was whole.
+    // The next process deletes an incomplete target.
     if (stopped) await drop(borrowed, target.name);
     await settled();
     expect((await read(owned, source.name)).equals(body), `stopped at ${stopAt}`).toBe(true);
@@ -164,7 +164,7 @@ test('stopped at any operation, nothing that is there loses its bytes', async ()
   }
 });
 
-test('an owner that goes while it lends wins: the borrower is not there, or whole', async () => {
+test('if the source is deleted during sharing, the target is either absent or complete', async () => {
   const body = patterned(150_000, 8);
   for (let seed = 0; seed < 200; seed++) {
     const source = { container: owned, name: `o${seed}` };
@@ -184,7 +184,7 @@ test('an owner that goes while it lends wins: the borrower is not there, or whol
   expect(await settled()).toBe(0);
 });
 
-test('the golden note of a shared blob is written and read as ever', async () => {
+test('the share row matches its golden file', async () => {
   const golden = fs.readFileSync(join(import.meta.dirname, '../rows/golden/blob-share-v1.bin'));
   const id = '00112233445566778899aabbccddeeff';
   const ref = { table: 'blob-share', partition: id, sort: '' };

@@ -1,4 +1,4 @@
-/** Creates an object that shares the blobs of others, and keeps them when those are deleted (`blob-shares.ts`). */
+/** Creates an object that shares the blobs of others (`blob-shares.ts`). */
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import { byPresentContainer } from '../containers/present-container.ts';
@@ -36,7 +36,7 @@ export async function lendBlobs(
         );
     });
   } catch (error) {
-    // So many blobs that no row has space for them.
+    // The list of blobs does not fit in one row.
     if (isFailure(error) && error.code === 'row-too-large') return undefined;
     throw error;
   }
@@ -72,7 +72,7 @@ function borrow(name: string, rows: readonly ObjectRow[], nowUs: number): Object
   }
   if (rows.some(({ info }) => info.system[encryptionField] !== undefined)) return undefined;
   const size = rows.reduce((sum, { info }) => sum + info.size, 0);
-  // Nobody has computed the MD5 of the whole, and nobody asks for it.
+  // The MD5 of the concatenation is unknown, and no caller uses it.
   const body = { size, etag: '0'.repeat(32), kind: 'plain' as const };
   return {
     info: infoOf(name, body, { system: own }, nowUs),
@@ -88,7 +88,7 @@ function isLendable({ info, blobs }: ObjectRow): boolean {
 const keysOf = (system: Fields): Fields =>
   Object.fromEntries(Object.entries(system).filter(([name]) => encryptionFields.includes(name)));
 
-/** Read by a majority after the blobs were noted down: see `blob-shares.ts`. */
+/** Step 3 of `blob-shares.ts`: a quorum read after the share rows were written. */
 export async function checkSame(
   context: ObjectContext,
   source: ObjectRef,

@@ -1,4 +1,4 @@
-/** A copy of an object that shares its blobs (`blob-shares.ts`). It takes the space of one row, so full devices accept it. */
+/** Copies an object by sharing its blobs. That takes one row, so full devices accept it. */
 import { Buffer } from 'node:buffer';
 import { byPresentContainer } from '../containers/present-container.ts';
 import type { ObjectContext } from '../context.ts';
@@ -37,7 +37,8 @@ export async function linkObject(
   const ref = objectRef(target.container, target.name);
   const release = context.garbage.hold(blobs);
   try {
-    // The note comes first: the target may hold an object, which must not be replaced by one whose blobs can still go.
+    // The share rows come first, so that an existing target is never replaced by an object whose
+    // blobs can still be deleted.
     await new BlobShares(context.tables).note(blobs, ref);
     await checkSame(context, source, blobs);
     return await byPresentContainer(context, target, async (present) => {

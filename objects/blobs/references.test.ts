@@ -1,6 +1,6 @@
 /**
- * What the object service's rows refer to is all that it needs of the store: random histories of plain, versioned, encrypted, multipart, copied and
- * lent objects; everything else is deleted in the middle of them; every body is still there.
+ * The declared blob references are complete. Random histories create every kind of object, all
+ * unreferenced blobs are deleted in between, and every body must stay readable.
  */
 import { expect, test } from 'vitest';
 import { defaultsOf, type Random, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -23,7 +23,7 @@ const settings = {
   containerCacheMs: 0,
 };
 
-/** A pass of reclaim without any time of grace. */
+/** A garbage collection pass without a grace period. */
 async function reclaim(cluster: MemoryCluster): Promise<number> {
   const candidates = new Set(cluster.stored.keys());
   for (const [key, rows] of [...cluster.rows]) {
@@ -113,7 +113,7 @@ class Story {
     return patterned(1 + this.random.below(12_000), this.random.below(200));
   }
 
-  /** Where versions are kept, what was there stays; elsewhere it is gone. */
+  /** A versioned container keeps the previous body; an unversioned one drops it. */
   private note({ container, name }: Omit<Stored, 'body'>, body: Buffer, versionId?: string): void {
     const isSame = (one: Stored) =>
       one.container.id === container.id && one.name === name && one.versionId === undefined;
@@ -200,7 +200,7 @@ class Story {
   }
 }
 
-test.each(Array.from({ length: 25 }, (_, at) => at + 1))('history %i', async (seed) => {
+test.each(Array.from({ length: 25 }, (_, at) => at + 1))('random history %i loses no referenced blob', async (seed) => {
   const story = new Story(seed);
   await story.begin();
   for (let step = 1; step <= 120; step++) {
@@ -215,7 +215,7 @@ test.each(Array.from({ length: 25 }, (_, at) => at + 1))('history %i', async (se
   await story.service.close();
 });
 
-test('what is lent is seen by name, until the last who has it is gone', async () => {
+test('a blob counts as shared until its last borrower is deleted', async () => {
   const story = new Story(1);
   await story.begin();
   const { service, cluster } = story;
@@ -227,7 +227,7 @@ test('what is lent is seen by name, until the last who has it is gone', async ()
   expect(await isLent(id)).toBe(false);
   await service.objects.lend({ sources: [at('owner')], target: at('one') });
   expect(await isLent(id)).toBe(true);
-  // Another one borrows while the look goes from the note to the rows, and the first goes.
+  // During the check, a second borrower is added and the first is deleted.
   let looks = 0;
   const passing: typeof cluster.tables = {
     ...cluster.tables,

@@ -1,4 +1,7 @@
-/** Blob references of every table of the object service. An unlisted table would stop garbage collection, so `test/tidy` checks the list. */
+/**
+ * The blob references of each table. An unlisted table would stop garbage collection, so
+ * `test/tidy` checks the list.
+ */
 import type { Referrers, ReferringRow, RowReferences, Tables } from '#cluster';
 import type { Clock } from '#common';
 import { ContainerFences } from '../epochs/container-fences.ts';
@@ -25,7 +28,7 @@ export const objectReferrers: Referrers = {
   container: 'nothing',
   'bucket-name': 'nothing',
   upload: 'nothing',
-  // Notes who borrowed what; the borrowers' own rows refer to it.
+  // Share rows only list borrowers, whose own rows refer to the blobs.
   'blob-share': 'nothing',
   'container-fence': 'nothing',
   'container-shards': 'nothing',
@@ -37,7 +40,10 @@ export const objectReferrers: Referrers = {
   'dialect-record': 'nothing',
 };
 
-/** The last look before a blob is freed: references pass from object to object by lending, faster perhaps than rows are read. */
+/**
+ * The last check before a blob is freed. Sharing can move a reference from one object to another
+ * faster than a pass reads their rows.
+ */
 export function lentBlobs(tables: Tables, clock: Clock): (blobId: string) => Promise<boolean> {
   const maps = new ShardMaps({
     tables,

@@ -9,7 +9,7 @@ import type { StoredObject } from '../object-service.ts';
 import type { BodyBlob, ObjectRow } from '../rows/object-row.ts';
 import { noBody } from './body-writer.ts';
 
-/** `customerKey`: of a body whose key its client keeps. */
+/** `customerKey` is needed for an SSE-C object. */
 export function openStored(
   context: ObjectContext,
   row: ObjectRow,

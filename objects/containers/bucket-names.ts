@@ -1,6 +1,6 @@
 /**
- * The registry of container names that all accounts share, so that S3 can find a bucket by its name alone. A name belongs to
- * the account whose container registered it first. Names that S3 could not use are not registered.
+ * The global registry of bucket names, by which S3 finds a bucket without its account. The first
+ * container to register a name owns it. Names that are invalid in S3 are not registered.
  */
 import type { StoredRow } from '#cluster';
 import type { ObjectContext } from '../context.ts';
@@ -10,18 +10,18 @@ import { untilKnown } from '../rows/until-known.ts';
 import type { Container } from './container-service.ts';
 
 export interface NameRegistry {
-  /** The account that the name belongs to. */
+  /** Returns the account that owns the name. */
   find(name: string): Promise<string | undefined>;
-  /** Takes the name if it is free; returns the account that has it now. */
+  /** Registers the name if it is free. Returns the account that owns it. */
   claim(name: string, account: string): Promise<string>;
-  /** Gives the name up, if it is this account's. */
+  /** Does nothing unless the account owns the name. */
   release(name: string, account: string): Promise<void>;
 }
 
-/** Finds the container behind a registered name; undefined shows that the registration outlived it. */
+/** Returns undefined if the registration has outlived its container. */
 export type FindContainer = (account: string, name: string) => Promise<Container | undefined>;
 
-// A registration this young without a container is one whose container is just being made.
+// A younger registration without a container belongs to a creation in progress.
 const claimLifeUs = 60_000_000;
 const bucketName = /^[A-Za-z0-9][A-Za-z0-9._-]{1,253}[A-Za-z0-9]$/;
 
@@ -55,7 +55,7 @@ export function createNames(context: ObjectContext, findContainer: FindContainer
       if (!bucketName.test(name)) return account;
       const owner = await untilKnown(() => take(name, account, undefined));
       if (owner === account || (await findContainer(owner, name)) !== undefined) return owner;
-      // A creation that died between name and row, or a deletion between row and name, left it behind.
+      // The registration was left by a creation or deletion that crashed halfway.
       return await untilKnown(() => take(name, account, owner));
     },
     release: async (name, account) => {

@@ -1,4 +1,4 @@
-/** The rows of a container and its account have one owner, so their reads must not grow with the requests in flight. */
+/** One worker owns a container's row, so its reads must not grow with concurrent requests. */
 import { Buffer } from 'node:buffer';
 import { expect, test, vi } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -19,7 +19,7 @@ async function start() {
   return { service, clock, get, readsOf };
 }
 
-test.each(['head', 'put'] as const)('50 at a time of %s share those reads', async (call) => {
+test.each(['head', 'put'] as const)('50 concurrent requests of %s share the reads of the container and the account', async (call) => {
   const { service, clock, readsOf } = await start();
   const request = async () => {
     const container = await service.containers.open('a', 'box');
@@ -40,7 +40,7 @@ test('a failed read of an account is not cached', async () => {
   expect(await service.accounts.peek('a')).toMatchObject({ name: 'a' });
 });
 
-test('a read of an account from before a change is not shared after it', async () => {
+test('an account read that began before a change is not shared with later requests', async () => {
   const { service, get } = await start();
   const old = Promise.withResolvers<undefined>();
   get.mockReturnValueOnce(old.promise);

@@ -1,10 +1,13 @@
 /**
- * Updates a container's row. A change of the versioning state must keep other processes from overwriting a version:
+ * Updates a container's row. A change of the versioning state must keep other processes from
+ * overwriting a version:
  *
- * 1. Write the new state with the next epoch. Rows of that epoch win over whatever a stale writer sends.
+ * 1. Write the new state with the next epoch. Rows of that epoch win over whatever a stale writer
+ *    sends.
  * 2. Raise the container's fence, so that stale writers are refused and read the row again.
  *
- * After a crash in between, the change is not acknowledged and reaches the others when their leases expire.
+ * After a crash in between, the change is not acknowledged and reaches the others when their leases
+ * expire.
  */
 
 import type { ObjectContext } from '../context.ts';
@@ -16,7 +19,7 @@ import { versioningOf } from '../versions/versioning.ts';
 import { believedMs } from './container-cache.ts';
 import type { Container, ContainerService } from './container-service.ts';
 
-/** Each process measures by its own monotonic clock, and these go at nearly the same rate. */
+/** The margin covers the drift between the monotonic clocks of processes. */
 export const leaseWaitMs: number = believedMs + 100;
 
 type Change = Parameters<ContainerService['update']>[2];
@@ -80,13 +83,15 @@ async function writeRow(
 function inNextState(changed: Container, isSole: boolean): Container {
   const hasEpochs = !isSole || changed.epoch !== undefined;
   const next = hasEpochs ? { ...changed, epoch: nextEpoch(changed) } : changed;
-  // Handoff devices may still hold acknowledged writes from before versioning: settling a head would discard them.
+  // Handoff devices may hold acknowledged writes from before versioning, which settling a head
+  // would discard.
   return next.strictOnly === true ? { ...next, versioningSinceUs: next.modifiedUs } : next;
 }
 
 /**
- * Step 2. A primary without the fence would accept a stale unversioned put, which nobody could tell from one that was acknowledged earlier. So either
- * all API nodes know of the change, or all primaries have the fence, or the leases expire.
+ * Step 2. A primary without the fence would accept a stale unversioned put, which looks like one
+ * that was acknowledged earlier. So this waits until all API nodes are notified, all primaries have
+ * the fence, or the leases expire.
  */
 async function fenceWriters(context: ObjectContext, { next, wasVersioned }: Step): Promise<void> {
   const expired = Promise.withResolvers<void>();

@@ -1,10 +1,13 @@
-/** Caches container rows, and tracks writers so that this process never acknowledges an object in a container that it is deleting. */
+/**
+ * Caches container rows. It also tracks writers, so that this process never acknowledges an object
+ * in a container that it is deleting.
+ */
 import type { Clock } from '#common';
 import type { ContainerFences } from '../epochs/container-fences.ts';
 import { objectFailure } from '../failures.ts';
 import type { Container } from './container-service.ts';
 
-/** When a container's row was asked for, and what this process had changed by then. */
+/** The time and the change counters at the start of a read of a container's row. */
 export interface Asked {
   readonly atMs: number;
   readonly change: number;
@@ -17,7 +20,7 @@ export interface CachedContainer {
 }
 
 export interface CacheEntry extends CachedContainer {
-  /** In the second half of its lease. */
+  /** Uses in the second half of the lease. */
   lateUses: number;
 }
 
@@ -27,7 +30,10 @@ interface Writers {
   idle: (() => void) | undefined;
 }
 
-/** The lease of reads and writes on a container's row, which a change outwaits where it cannot fence. Part of the protocol, not a setting. */
+/**
+ * How long requests may rely on a container's row. A change that cannot fence waits this long. It
+ * is part of the protocol, not a setting.
+ */
 export const believedMs = 1_500;
 const busyUses = 8;
 const deletedMax = 10_000;
@@ -37,13 +43,13 @@ export class ContainerCache {
   private readonly fences: ContainerFences;
   private readonly lifeMs: number;
   private readonly max: number;
-  /** Every row counts as so much older than it is. */
+  /** Added to the age of every cached row. */
   private readonly lagMs: number;
   private readonly entries = new Map<string, CacheEntry>();
   private readonly writers = new Map<string, Writers>();
-  /** Ids of containers that this process deleted lately: a body may have been under way since before. */
+  /** Recently deleted containers, for uploads that began before the deletion. */
   private readonly deletedIds = new Set<string>();
-  /** The number of the last change of a container by this process; of those that are not in here, it is at most `changedBefore`. */
+  /** The number of each container's last local change. For others it is at most `changedBefore`. */
   private readonly changes = new Map<string, number>();
   private changedBefore = 0;
   private change = 0;
@@ -64,7 +70,7 @@ export class ContainerCache {
     return this.entryOf(account, name)?.container;
   }
 
-  /** Where it was asked for lately, and at most `lifeMs` ago. */
+  /** The entry, if its read began at most `lifeMs` ago. */
   entryOf(account: string, name: string, lifeMs: number = this.lifeMs): CacheEntry | undefined {
     const entry = this.entries.get(`${account}/${name}`);
     const isOld = entry === undefined || this.ageMs(entry.asked) > Math.min(lifeMs, this.lifeMs);
@@ -92,7 +98,7 @@ export class ContainerCache {
     return this.clock.monotonicMs() - atMs;
   }
 
-  /** Since its row was asked for, this process has changed the container or learned that another may have. */
+  /** Whether the container may have changed since its row was read. */
   hasChanged({ account, name, id }: Container, { change, fenceTick }: Asked): boolean {
     if (this.fences.hasRisen(id, fenceTick)) return true;
     if (change === this.change) return false;
@@ -110,7 +116,7 @@ export class ContainerCache {
     this.entries.set(key, { container, asked: readStart, lateUses: 0 });
   }
 
-  /** The container was deleted: requests that still hold it must not write to it. */
+  /** Marks the container as deleted, so that requests in flight cannot write to it. */
   bury(container: Container): void {
     if (this.deletedIds.size >= deletedMax) {
       const [oldest] = this.deletedIds;
@@ -119,7 +125,7 @@ export class ContainerCache {
     this.deletedIds.add(container.id);
   }
 
-  /** A deleted container may have come from the cache after its deletion. Otherwise it was deleted during the request. */
+  /** Whether the cache may have returned the container after its deletion. */
   mayHaveBeenStale({ id }: Container): boolean {
     return this.lifeMs > 0 && !this.deletedIds.has(id);
   }
@@ -142,7 +148,7 @@ export class ContainerCache {
     this.changedBefore = oldest[1];
   }
 
-  /** Runs the write of an object's row; refused once the container's deletion began. */
+  /** Runs a write of an object's row. It is refused once the container's deletion has begun. */
   async writing<T>(container: Container, write: () => Promise<T>): Promise<T> {
     const writers = this.writersOf(container.id);
     if (writers.deleting || this.deletedIds.has(container.id)) {
@@ -164,7 +170,7 @@ export class ContainerCache {
     }
   }
 
-  /** Runs the deletion of a container, after the writes in flight and keeping new ones out. */
+  /** Runs a container's deletion after the writes in flight, and blocks new ones. */
   async deleting<T>(container: Container, work: () => Promise<T>): Promise<T> {
     const writers = this.writersOf(container.id);
     if (writers.deleting) {

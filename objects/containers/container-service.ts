@@ -1,26 +1,26 @@
-/** Containers, as every dialect sees them. */
+/** The container interface that S3 and Swift share. */
 import type { WriteMode, WriteOptions } from '#cluster';
 import type { Fields, Page } from '../fields.ts';
 
-/** A container as its row says; what object operations are addressed by. Obtained from `open` or `resolve`. */
+/** A container's row, from `open` or `resolve`. Object operations take it as their address. */
 export interface Container {
   readonly account: string;
   readonly name: string;
-  /** A UUID: a container deleted and made again is another one. */
+  /** A UUID. A container that is deleted and created again gets a new one. */
   readonly id: string;
   readonly createdUs: number;
   readonly modifiedUs: number;
-  /** The storage policy it was made with. */
+  /** The storage policy, set at creation. */
   readonly policy: string;
-  /** 1 where its rows never were spread; otherwise 0, and a shard map says where they are. */
+  /** 1 if the container was never sharded. Otherwise 0, and a shard map locates its rows. */
   readonly shards: number;
   /** User metadata: lower-case names without any header prefix. */
   readonly metadata: Fields;
-  /** What a dialect keeps for itself, for example `read-acl` and `write-acl`. */
+  /** Fields of the S3 and Swift APIs, such as `read-acl` and `write-acl`. */
   readonly system: Fields;
-  /** No write into it was ever acknowledged by handoff devices. Absent where one may have been. */
+  /** Set if handoff devices have never acknowledged a write to this container. */
   readonly strictOnly?: true;
-  /** Rises with each change of the versioning state, and leads the versions of its rows (`epochs/row-epoch.ts`). Absent for 0. */
+  /** Rises with each change of the versioning state (`epochs/row-epoch.ts`). Absent for 0. */
   readonly epoch?: number;
   /** When the present versioning state began (`versions/settle-head.ts`). */
   readonly versioningSinceUs?: number;
@@ -29,7 +29,7 @@ export interface Container {
 export interface ContainerUsage {
   readonly objects: number;
   readonly bytes: number;
-  /** Older versions and delete markers, and the bytes of those versions; absent where none were ever kept. */
+  /** Noncurrent versions and delete markers, and their bytes. Absent if never versioned. */
   readonly versions?: number;
   readonly versionBytes?: number;
 }
@@ -41,20 +41,23 @@ export interface CreateContainer {
   readonly metadata?: Fields;
   readonly system?: Fields;
   /**
-   * The container must get its name in the registry that all accounts share (an S3 bucket): fails
-   * `container-name-taken` when another account has it. Without it the name is registered if it is free.
+   * For S3 buckets: fails `container-name-taken` if another account owns the name. Otherwise the
+   * name is registered only if it is free.
    */
   readonly globalName?: boolean;
-  /** Fails `container-exists` when it is there already; otherwise the present one is returned with `created: false`. */
+  /** Fails `container-exists` instead of returning an existing container. */
   readonly exclusive?: boolean;
-  /** How objects will be written into it; `strict` unless given. */
+  /** The mode of later object writes. Defaults to `strict`. */
   readonly mode?: WriteMode;
 }
 
 export interface ContainerChange {
   readonly metadata?: Fields;
   readonly system?: Fields;
-  /** The request says how versions are kept. It fences other processes even where the row says so already: that may be the work of an attempt that has just failed. */
+  /**
+   * The request sets the versioning state. It raises the fence even if the state is unchanged,
+   * because an earlier attempt may have failed before the fence.
+   */
   readonly setsVersioning?: boolean;
 }
 
@@ -72,7 +75,7 @@ export interface ListObjects {
   readonly limit: number;
 }
 
-/** One line of an object listing: an object, or (`prefix`) names collapsed at the delimiter. */
+/** An object, or a `prefix` for the names that were collapsed at the delimiter. */
 export type ObjectListEntry = ObjectSummary | PrefixEntry;
 
 export interface PrefixEntry {
@@ -84,67 +87,65 @@ export interface PrefixEntry {
 export interface ObjectSummary {
   readonly prefix?: never;
   readonly name: string;
-  /** Of what a GET returns; for a static large object the sum of its segments. */
+  /** The size that a GET returns. For a static large object, the sum of its segments. */
   readonly size: number;
   /** Without quotes: 32 hex digits, `…-N` for multipart. */
   readonly etag: string;
   readonly contentType: string;
   readonly modifiedUs: number;
-  /** There where versions are kept, but for the version called `null`. */
+  /** Absent in unversioned containers and for the `null` version. */
   readonly versionId?: string;
-  /** There for a symlink: what `linkTarget` reads. */
+  /** The fields of a symlink, for `linkTarget`. */
   readonly link?: Fields;
-  /** There for a Swift static large object: the ETag that its GET shows. */
+  /** The ETag that a GET of a static large object returns. */
   readonly sloEtag?: string;
-  /** Absent for the standard one. */
+  /** Absent for the standard class. */
   readonly storageClass?: string;
-  /** As in the object itself: absent where it has none. */
   readonly checksums?: Fields;
-  /** A dialect's own field `owner`: absent where the object is the container's account's. */
+  /** Absent if the container's account owns the object. */
   readonly owner?: string;
 }
 
-/** One line of a listing of versions: names in order, the versions of a name from the newest on. */
+/** An entry of a version listing, which is sorted by name and then newest first. */
 export type VersionListEntry = VersionSummary | PrefixEntry;
 
 export interface VersionSummary extends ObjectSummary {
   readonly versionId: string;
   readonly isLatest: boolean;
-  /** A deletion: it has no bytes. */
   readonly isDeleteMarker: boolean;
-  /** Where a listing goes on after it: `versionMarker`, which a `versionId` of `null` cannot be. */
+  /** The `versionMarker` that continues after this entry. The ID `null` cannot serve as one. */
   readonly position: string;
 }
 
 export interface ListVersions {
   readonly prefix?: string;
   readonly delimiter?: string;
-  /** Exclusive start: names after this; with `versionMarker` also the name's versions after that one. */
+  /** Exclusive start. With `versionMarker`, the listing continues within this name. */
   readonly nameMarker?: string;
   /** A version id, or an entry's `position`. */
   readonly versionMarker?: string;
   readonly limit: number;
 }
 
-/** Whether a container keeps the versions of its objects. `off`: it never did. */
+/** `off` means that versioning was never enabled. */
 export type Versioning = 'off' | 'enabled' | 'suspended';
 
 export interface ContainerService {
   /**
-   * The container, from a short-lived cache; fails `container-missing`. Changes made by this process or another member are seen at
-   * once, others within `containerCacheMs`.
+   * Cached; fails `container-missing`. Changes by this process or another member appear at once,
+   * and others within `containerCacheMs`.
    */
   open(account: string, name: string): Promise<Container>;
-  /** The same at once, where it is remembered; undefined where it has to be asked for. */
+  /** Like `open`, but synchronous. Undefined on a cache miss. */
   remembered(account: string, name: string): Container | undefined;
-  /** The caller's own container of that name, or else whichever account's has it in the shared registry; `container-missing`. */
+  /** Looks in the caller's account, then in the global registry. Fails `container-missing`. */
   resolve(name: string, account: string | undefined): Promise<Container>;
   /** Exact count and bytes. */
   usage(container: Container): Promise<ContainerUsage>;
   create(
     request: CreateContainer,
   ): Promise<{ readonly container: Container; readonly created: boolean }>;
-  /** Changes metadata atomically; `change` sees what is there, may run again, and may throw to refuse. */
+  /** Changes the container atomically. `change` may run again, and throws to refuse. */
   update(
     account: string,
     name: string,
@@ -155,9 +156,9 @@ export interface ContainerService {
   delete(account: string, name: string): Promise<void>;
   list(container: Container, request: ListObjects): Promise<Page<ObjectListEntry>>;
   listVersions(container: Container, request: ListVersions): Promise<Page<VersionListEntry>>;
-  /** Removes a container from the cache, or everything: for when something else changed it. */
+  /** Removes one container from the cache, or all of them. */
   forget(account?: string, name?: string): void;
 }
 
-/** How a write may be acknowledged: S3 says `strict`, Swift `available`. */
+/** S3 writes in `strict` mode, and Swift in `available` mode. */
 export type { WriteMode };

@@ -4,7 +4,7 @@ import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 
-test('the row of a container that is not cached is read once, by whichever name it is asked for', async () => {
+test("an uncached container's row is read once, whether it is opened or resolved", async () => {
   const cluster = createMemoryCluster(seededRandom(3));
   const start = (seed: number) =>
     createObjectService({

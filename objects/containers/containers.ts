@@ -1,4 +1,4 @@
-/** Containers: a row under the account, a name in the shared registry, and the partition keys of its object rows. */
+/** Creates, finds and lists containers. Each is a row under its account. */
 import { randomUuid } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
@@ -98,13 +98,13 @@ async function createContainer(
 ): Promise<{ readonly container: Container; readonly created: boolean }> {
   checkName(request.name);
   context.coding.check(request.policy ?? defaultPolicy);
-  // The shared name first: a bucket whose name cannot be had must not come into being.
+  // The name is registered first, so that no bucket exists without its name.
   const owner = await names.claim(request.name, request.account);
   if (request.globalName === true && owner !== request.account) {
     const message = 'Another account owns this bucket name. Choose another name';
     throw objectFailure('container-name-taken', message, { facts: { container: request.name } });
   }
-  // Each try has an id of its own: what an earlier one made may have been deleted since.
+  // Each attempt has a new ID, because an earlier one's container may have been deleted.
   const ours = new Set<string>();
   const container = await untilKnown(() => insertContainer(context, request, ours));
   context.cache.forget(request.account, request.name);
@@ -112,7 +112,7 @@ async function createContainer(
   return { container, created: ours.has(container.id) };
 }
 
-/** Returns the container that is there afterwards. */
+/** Returns the new container, or the one that already exists. */
 async function insertContainer(
   context: ObjectContext,
   request: CreateContainer,

@@ -1,4 +1,4 @@
-/** How many objects and older versions a container has, and their bytes. */
+/** Counts a container's objects and noncurrent versions, and their bytes. */
 import type { PartitionTotals } from '#cluster';
 import type { ObjectContext } from '../context.ts';
 import { listAll } from '../rows/list-all.ts';
@@ -20,7 +20,7 @@ export async function countContainer(
   return { objects, bytes, versions, versionBytes };
 }
 
-/** Rows that are counted may belong to deletions that are not finished. Those are finished here, or their blobs would outlive the container. */
+/** Completes unfinished deletions first. Their blobs would otherwise outlive the container. */
 export async function isEmpty(
   context: ObjectContext,
   container: Container,

@@ -1,7 +1,8 @@
 /**
  * Deletes an empty container despite concurrent writers:
  *
- * 1. Mark the row. Marked containers are not cached, and a writer that finds the mark clears it (`present-container.ts`).
+ * 1. Mark the row. Marked containers are not cached, and a writer that finds the mark clears it
+ *    (`present-container.ts`).
  * 2. Raise the fence. Then count the rows, which include every acknowledged write.
  * 3. Delete the row if it is unchanged; otherwise start again.
  * 4. Only now abort its multipart uploads, which a failed deletion must leave intact.
@@ -90,7 +91,7 @@ async function checkEmpty(context: ObjectContext, container: Container): Promise
   }
 }
 
-/** False when it is there and may not go. */
+/** False if the row exists and may not be deleted. */
 async function removeRow(
   context: ObjectContext,
   { account, name, id }: Container,

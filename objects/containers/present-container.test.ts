@@ -1,4 +1,4 @@
-/** Versions that are turned on, and containers that are deleted, while others write. */
+/** Writes that race with enabling versioning or with deleting the container. */
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { defaultsOf, type Failure, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -32,7 +32,7 @@ function start(seed: number, soleCoordinator = false, tables = cluster.tables): 
 
 const long = (text: string) => Buffer.alloc(1_000, text);
 
-/** A body whose second half comes when it is told to. */
+/** A body whose second half arrives on demand. */
 function slowBody() {
   const rest = Promise.withResolvers<void>();
   async function* pieces() {
@@ -88,7 +88,7 @@ for (const [who, soleCoordinator] of [
       await service.objects.put({ container, name: 'k', body: long('before') });
     });
 
-    test('an upload that began before replaces neither a locked version nor what was there', async () => {
+    test('an upload that began before versioning replaces neither a locked version nor the older object', async () => {
       const slow = slowBody();
       const container = await service.containers.open('a', 'box');
       const put = service.objects.put({ container, name: 'k', body: slow.body });
@@ -107,7 +107,7 @@ for (const [who, soleCoordinator] of [
       expect(await textsOf(service)).toEqual(['slowsl', 'locked', 'before']);
     });
 
-    test('a deletion by what the container was leaves a marker', async () => {
+    test('a deletion through a stale unversioned container creates a delete marker', async () => {
       const container = await service.containers.open('a', 'box');
       await enable(service);
       expect(await service.objects.delete({ container, name: 'k' })).toMatchObject({
@@ -115,7 +115,7 @@ for (const [who, soleCoordinator] of [
       });
     });
 
-    test('a conditional write by what the container was makes a version', async () => {
+    test('a conditional write through a stale unversioned container creates a version', async () => {
       const container = await service.containers.open('a', 'box');
       await enable(service);
       const conditions = { ifMatch: ['*'] };
@@ -124,7 +124,7 @@ for (const [who, soleCoordinator] of [
     });
   });
 
-test('another process that knows the container from before keeps what it replaces', async () => {
+test('a process with a stale cached container keeps the version that it replaces', async () => {
   const [one, other] = [start(4), start(5)];
   await one.containers.create({ account: 'a', name: 'box' });
   const write = async (service: ObjectService, text: string) => {
@@ -139,7 +139,7 @@ test('another process that knows the container from before keeps what it replace
   const promised: string[] = [];
   for (let at = 0; promised.length < 8; at++) {
     const text = `t${at}`.padEnd(6, '.');
-    // What is acknowledged after versions are on is a version, whoever wrote it.
+    // Every write that is acknowledged after versioning was enabled is a version.
     const wasOn = isOn;
     await write(at % 2 === 0 ? one : other, text);
     if (wasOn) promised.unshift(text);
@@ -153,7 +153,7 @@ test.each([
   ['suspended', 'enabled'],
   ['enabled', 'suspended'],
 ] as const)(
-  'from %s to %s holds everywhere, also when the request is a repetition',
+  'changing versioning from %s to %s applies in all processes, also when the request is repeated',
   async (from, to) => {
     for (const isRepeated of [false, true]) {
       cluster = createMemoryCluster(seededRandom(3));
@@ -204,7 +204,7 @@ describe('a container that another process deletes', () => {
       (error: Failure) => error.code,
     );
 
-  /** The put begins so long after the deletion, and its row takes so long to arrive. */
+  /** The put begins `afterMs` after the deletion, and its row takes `rowMs` to arrive. */
   async function race(afterMs: number, rowMs: number): Promise<string[]> {
     const { tables } = cluster;
     const put: typeof tables.put = async (...args) => {
@@ -237,14 +237,14 @@ describe('a container that another process deletes', () => {
     [900, 1],
     // The fence sends the writer to the marked row, which it unmarks, so the deletion starts again.
     [1_200, 1],
-  ])('stays with an object that is put after %i ms and takes %i', async (afterMs, rowMs) => {
+  ])('survives if an object is put after %i ms and takes %i ms', async (afterMs, rowMs) => {
     expect(await race(afterMs, rowMs)).toEqual(['done', 'container-not-empty']);
   });
 
   test.each([
     [1_700, 1],
     [0, 5_000],
-  ])('acknowledges no object that is put after %i ms and takes %i', async (afterMs, rowMs) => {
+  ])('acknowledges no object that is put after %i ms and takes %i ms', async (afterMs, rowMs) => {
     expect(await race(afterMs, rowMs)).toEqual(['container-missing', 'done']);
   });
 });

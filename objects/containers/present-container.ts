@@ -1,9 +1,10 @@
 /**
- * A write uses the container's settings at commit time: a long upload may have started before versioning was enabled.
+ * Makes a write use the container's settings at commit time, because a long upload may have started
+ * before versioning was enabled.
  *
- * `isPresent` is asked whenever the write takes a row version. It is false once this process has learned of a higher fence, when the row is of a
- * later epoch, and `believedMs` after the container was requested. The write is then decided again. If it has finished, it rereads the container
- * before it is acknowledged.
+ * `isPresent` is checked whenever the write takes a row version. It is false after a higher fence,
+ * for a row of a later epoch, and `believedMs` after the container was read. The write is then
+ * decided again or, if it has finished, rereads the container before it is acknowledged.
  */
 
 import type { Version } from '#wire';
@@ -27,7 +28,7 @@ import {
 
 interface Target {
   readonly container: Container;
-  /** The write depends on nothing in the opened container, so it may go to one that has replaced it. */
+  /** The write may go to a container that has replaced the opened one under its name. */
   readonly followsName?: boolean;
   /** As in `readInContainer`. */
   readonly needsVersions?: boolean;
@@ -35,16 +36,16 @@ interface Target {
 
 export interface PresentContainer {
   readonly container: Container;
-  /** False when the container may have changed since: then the write is decided again. */
+  /** False if the container may have changed, in which case the write is decided again. */
   readonly isPresent: (version?: Version) => boolean;
-  /** Reads the container again. If it is unchanged it is present for another `believedMs`; otherwise the write is decided again. */
+  /** Rereads the container to extend its lease. Restarts the write if it has changed. */
   readonly renew: () => Promise<void>;
 }
 
-/** Ends an attempt to write; never seen outside. */
+/** Restarts a write. It never reaches callers. */
 class ContainerChanged extends Error {}
 
-/** For who meets what cannot be there by what is known of the container, or finds it changed. */
+/** Thrown by a write that finds its container stale. */
 export function containerChanged(): Error {
   return new ContainerChanged("The container's settings changed. Retry the request");
 }
@@ -68,7 +69,7 @@ export async function byPresentContainer<T>(
       continue;
     }
     if (context.sole.isActive || found.isPresent()) return written;
-    // It may have been visible in a container that was deleted since, so it is not repeated in another.
+    // The write may have been visible in the deleted container, so it is not repeated.
     if ((await find(context, target)).container.id === container.id) return written;
     break;
   }
@@ -95,7 +96,7 @@ async function find(
   return present(context, fetched.container, fetched.asked);
 }
 
-/** Says in its row whether the container is being deleted. */
+/** Sets or clears the deletion mark in the container's row. */
 export async function setMark(
   context: ObjectContext,
   expected: Container,

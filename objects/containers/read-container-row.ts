@@ -4,7 +4,7 @@ import { decodeContainer } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import type { Container } from './container-service.ts';
 
-/** Reads a container's row, past the cache. */
+/** Reads a container's row, bypassing the cache. */
 export async function readContainer(
   { tables }: ObjectContext,
   { account, name }: DutyPlace,

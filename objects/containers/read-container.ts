@@ -1,4 +1,4 @@
-/** Reads that notice when another API node has changed, deleted or recreated the container that the caller opened. */
+/** Reads that detect when another API node has changed, deleted or recreated their container. */
 import { isDeepStrictEqual } from 'node:util';
 import { isFailure, messageOf } from '#common';
 import type { ObjectContext } from '../context.ts';
@@ -22,13 +22,16 @@ export async function fetchContainer(
   const container = decodeContainer(account, row);
   const deleting = isDeleting(row);
   shardMaps.learn(container, readStart);
-  // The deletion mark of a crashed process must not hide a container with objects. Readers see the container, but it is not cached.
-  // The next write or deletion resolves the mark.
+  // A crashed deletion's mark must not hide the container, so it is returned but not cached. The
+  // next write or deletion resolves the mark.
   if (!deleting) cache.remember(container, readStart);
   return { container, asked: readStart, deleting };
 }
 
-/** From the cache. A busy container's lease is renewed ahead of its end, at which every request in flight would read the row. */
+/**
+ * Reads from the cache. A busy container's lease is renewed early, because at its expiry every
+ * request in flight would read the row.
+ */
 export function leasedContainer(
   context: ObjectContext,
   { account, name }: Container,
@@ -36,14 +39,17 @@ export function leasedContainer(
   const { cache, log } = context;
   const entry = cache.entryOf(account, name, believedMs);
   if (entry !== undefined && cache.isDueForRenewal(entry))
-    // The lease then ends, and requests meet the failure themselves.
+    // The lease then expires, and requests get the failure themselves.
     fetchContainer(context, entry.container).catch((error: unknown) =>
       log.info({ container: name, reason: messageOf(error) }, 'cannot refresh a cached container'),
     );
   return entry;
 }
 
-/** `read` runs again if its container turns out to have been stale. `needsVersions`: it may answer from "versioning is off" without asking a device. */
+/**
+ * Repeats `read` if its container was stale. Set `needsVersions` if `read` may rely on versioning
+ * being off without contacting a device.
+ */
 export function readInContainer<T>(
   context: ObjectContext,
   opened: Container,
@@ -88,7 +94,7 @@ export function isSameState(a: Container, b: Container): boolean {
   );
 }
 
-/** The container that has the opened one's name now. Fails if a request that opened that one cannot continue in it. */
+/** The container that now has the opened one's name. Fails if the request cannot use it. */
 export async function fetchSuccessor(
   context: ObjectContext,
   opened: Container,
@@ -97,7 +103,7 @@ export async function fetchSuccessor(
   if (fetched?.container.id === opened.id) return fetched;
   if (fetched === undefined || context.sole.isActive || !context.cache.mayHaveBeenStale(opened))
     throw deletedMeanwhile(opened);
-  // The request was authorized, and its defaults were chosen, by the settings of the deleted container.
+  // The deleted container's settings authorized the request and chose its defaults.
   const settingsOf = ({ policy, metadata, system }: Container) => [
     policy,
     { ...metadata },

@@ -1,4 +1,4 @@
-/** Whether this process is the only client of its devices. That can end while it runs, when a second machine joins, and never begins again. */
+/** Whether this process is the only client of its devices. A second machine ends that for good. */
 export class SoleCoordinator {
   private active: boolean;
   private readonly running = new Set<Promise<unknown>>();

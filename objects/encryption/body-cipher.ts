@@ -1,6 +1,6 @@
 /**
- * Bodies at rest under a key of their own: AES-256 in counter mode, so that any range can be read without what comes before it. The stored
- * bytes carry checksums of their own, and the key is never used twice with the same counter: every body, and every part, has its own start.
+ * Encrypts bodies with AES-256-CTR, so that any range decrypts independently. Devices checksum the
+ * stored bytes. Every body and every part has its own IV, so no counter is reused.
  */
 import type { Buffer } from 'node:buffer';
 import { type Cipheriv, createCipheriv, createHash, type Hash, hash } from 'node:crypto';
@@ -10,13 +10,12 @@ import type { BodySource } from '../object-service.ts';
 export interface BodyKey {
   /** 32 bytes. */
   readonly key: Buffer;
-  /** 16 bytes: where the counter starts. */
+  /** 16 bytes: the initial counter. */
   readonly iv: Buffer;
 }
 
 const blockBytes = 16;
 
-/** The counter `blocks` after its start. */
 function counterAt(iv: Buffer, blocks: number): Buffer {
   let value = BigInt(`0x${iv.toString('hex')}`) + BigInt(blocks);
   value &= (1n << 128n) - 1n;
@@ -45,7 +44,7 @@ export async function* cipherStream(
   for await (const chunk of body) yield enciphered(cipher, chunk);
 }
 
-/** Encrypts a body on its way in. Clients know it by the MD5 of what they sent, so that is the one it has. */
+/** Encrypts a body as it is read. Its ETag remains the MD5 of the plaintext. */
 export function encryptBody(key: BodyKey, body: Buffer | BodySource): BodySource {
   if ('byteLength' in body) {
     const md5 = hash('md5', body);

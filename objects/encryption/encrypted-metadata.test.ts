@@ -16,7 +16,7 @@ const given: { metadata: Fields; system: Fields } = {
   system: { sse: 'AES256' },
 };
 
-test('the golden text is written and opened as ever', () => {
+test('encrypted metadata matches its golden file', () => {
   const golden = fs.readFileSync(
     join(import.meta.dirname, 'golden/sealed-metadata-v1.txt'),
     'utf8',
@@ -29,7 +29,7 @@ test('the golden text is written and opened as ever', () => {
   expect(decryptMetadata(sealed, key)).toEqual(given);
 });
 
-test('what was changed, or is of a later version, or under another key, does not open', () => {
+test('decryption fails for tampered data, a later format version or another key', () => {
   const { system } = encryptMetadata(given, key, nonce);
   const raw = Buffer.from(system[encryptedMetadataField] ?? '', 'base64url');
   const opened =
@@ -59,7 +59,7 @@ function openOn(cluster: MemoryCluster, seed: number): ObjectService {
 }
 
 test.each([{}, { versioning: 'enabled' }])(
-  'objects show it, rows do not; changes by whoever has no key yet keep it sealed: %j',
+  'metadata is readable but stored encrypted, also after an update by a process without a cached key: %j',
   async (system) => {
     const cluster = createMemoryCluster(seededRandom(3));
     const open = (seed: number) => openOn(cluster, seed);
@@ -78,7 +78,7 @@ test.each([{}, { versioning: 'enabled' }])(
     expect(info.system[encryptedMetadataField]).toBeUndefined();
     expect((await service.objects.get(ref)).info.metadata).toEqual(metadata);
     await service.keys.rotate('default');
-    // Another process, which has opened no key.
+    // Another process, with no key in its cache.
     const other = open(5);
     const changed = await other.objects.update(ref, (present) => ({
       metadata: { ...present.metadata, more: 'a hidden line' },

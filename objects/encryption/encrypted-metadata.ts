@@ -1,6 +1,6 @@
 /**
- * Encryption of user metadata at rest, with a key derived from the body's key. Names and values are stored as one system field.
- * Every `ObjectInfo` outside this module has decrypted metadata.
+ * Encryption of user metadata at rest, with a key derived from the body's key. Names and values are
+ * stored as one system field. Every `ObjectInfo` outside this module has decrypted metadata.
  */
 
 import { Buffer } from 'node:buffer';
@@ -14,7 +14,6 @@ export const encryptedMetadataField = 'sse-metadata';
 
 const version = 1;
 
-/** The fields that encryption changes. */
 interface MetadataFields {
   readonly metadata: Fields;
   readonly system: Fields;
@@ -24,7 +23,6 @@ function metadataKey(key: Buffer): Buffer {
   return Buffer.from(hkdfSync('sha256', key, '', 'pileus object metadata', 32));
 }
 
-/** The fields as they are stored. */
 export function encryptMetadata<T extends MetadataFields>(
   fields: T,
   key: Buffer,
@@ -39,7 +37,6 @@ export function encryptMetadata<T extends MetadataFields>(
   };
 }
 
-/** The stored fields as they were given. */
 export function decryptMetadata<T extends MetadataFields>(fields: T, key: Buffer): T {
   const { [encryptedMetadataField]: text, ...system } = fields.system;
   if (text === undefined) return fields;

@@ -40,7 +40,7 @@ afterAll(() => service.close());
 const sizes = [1, 15, 16, 17, 99, 1000, 200_003];
 
 test.each(sizes)(
-  '%i bytes come back, whole and in ranges, and are not what is stored',
+  '%i bytes are stored encrypted and read back, whole and in ranges',
   async (size) => {
     const bytes = patterned(size, size);
     const encryption = await service.encryption.forWrite({ kind: 'AES256' });
@@ -78,7 +78,7 @@ test('a wrong MD5 is refused', async () => {
   await expect(put).rejects.toMatchObject({ code: 'md5-mismatch' });
 });
 
-test('a client key opens what it closed, and nothing else does', async () => {
+test("only the customer's key decrypts an SSE-C object", async () => {
   const customerKey = createHash('sha256').update('mine').digest();
   const encryption = await service.encryption.forWrite({ kind: 'SSE-C', customerKey });
   const ref = { container, name: 'mine' };
@@ -99,7 +99,7 @@ test('a client key opens what it closed, and nothing else does', async () => {
   ).rejects.toMatchObject({ code: 'encryption-key-unwanted' });
 });
 
-test('after a rotation old objects open and new ones use the new key; another secret opens none', async () => {
+test('after a key rotation old objects stay readable and new ones use the new key; another secret reads none', async () => {
   const put = async (name: string) => {
     const encryption = await service.encryption.forWrite({ kind: 'aws:kms', keyName: 'k' });
     return await service.objects.put({ container, name, body: Buffer.from(name), encryption });
@@ -119,7 +119,7 @@ test('after a rotation old objects open and new ones use the new key; another se
   }
 });
 
-test('an upload in parts, each under a counter of its own; changed fields leave it readable', async () => {
+test('each part of an upload has its own IV, and the object stays readable after a metadata update', async () => {
   const encryption = await service.encryption.forWrite({ kind: 'AES256' });
   const ref = { container, name: 'parts' };
   const upload = await service.uploads.create(ref, { system: encryption.fields });

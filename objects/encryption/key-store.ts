@@ -1,6 +1,7 @@
 /**
- * Named, versioned master keys. Each version is a row, wrapped with the cluster secret, which is in no table.
- * New objects use the newest version, and record it so that they stay readable after a rotation.
+ * Named, versioned master keys. Each version is a row, wrapped with the cluster secret, which is in
+ * no table. New objects use the newest version, and record it so that they stay readable after a
+ * rotation.
  */
 import { Buffer } from 'node:buffer';
 import { hkdfSync } from 'node:crypto';
@@ -39,7 +40,7 @@ export class KeyStore {
   private readonly options: KeyStoreOptions;
   private readonly root: Buffer;
   private readonly known = new Map<string, OpenKey>();
-  /** The newest version of each name, believed for as long as other processes may take to hear of a rotation. */
+  /** Caches each key's newest version, which bounds how late a rotation is noticed. */
   private readonly newest = new Map<string, { readonly key: OpenKey; readonly untilMs: number }>();
 
   constructor(options: KeyStoreOptions) {
@@ -47,7 +48,7 @@ export class KeyStore {
     this.root = Buffer.from(hkdfSync('sha256', options.secret, '', 'pileus object keys', 32));
   }
 
-  /** All versions of all names are few: they are listed whole. */
+  /** Not paged, because there are few keys and versions. */
   async list(name: string): Promise<readonly MasterKey[]> {
     const page = await this.options.tables.list({ table, partition: name, limit: 10_000 });
     return page.entries.flatMap(({ row }) =>
@@ -63,7 +64,7 @@ export class KeyStore {
     );
   }
 
-  /** Makes a new version of a key, the first one too. */
+  /** Creates the next version of a key, or its first. */
   async rotate(name: string): Promise<MasterKey> {
     checkName(name);
     const versions = await this.list(name);
@@ -73,7 +74,7 @@ export class KeyStore {
     return isCreated;
   }
 
-  /** A data key for one body, in plaintext and wrapped with the newest version of the master key. */
+  /** A data key for one body, in plaintext and wrapped with the newest master key. */
   async makeKey(
     name: string,
     supplied?: Buffer,
@@ -90,7 +91,7 @@ export class KeyStore {
     return unseal(master.key, wrapped.slice(cut + 1));
   }
 
-  /** The same for a master key that was opened before, without waiting for anything. */
+  /** Unwraps synchronously. Undefined unless the master key is cached. */
   openAtHand(name: string, wrapped: string): Buffer | undefined {
     const cut = wrapped.indexOf('.');
     const master = this.known.get(`${Number(wrapped.slice(0, cut))} ${name}`);
@@ -120,7 +121,7 @@ export class KeyStore {
     return this.remember(this.decode(name, row));
   }
 
-  /** The version, made if it is not there: two who make it at once get the same one. */
+  /** Creates the version if it is missing. Concurrent callers get the same key. */
   private async ensure(name: string, version: number): Promise<OpenKey> {
     const fresh = this.options.random.bytes(32);
     const wrapped = wrap(this.root, fresh, this.options.random);

@@ -1,4 +1,4 @@
-/** How an object's bytes are encrypted, as its own fields say, and the keys for it. */
+/** The encryption fields of an object, and the keys that they refer to. */
 import { Buffer } from 'node:buffer';
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import type { Random } from '#common';
@@ -14,12 +14,12 @@ import {
 } from './encrypted-metadata.ts';
 import { defaultKeyName, type KeyStore } from './key-store.ts';
 
-/** Fields of `system`: `AES256` and `aws:kms` under a key of the store, `SSE-C` under one that the client keeps. */
+/** A system field: `AES256` or `aws:kms` for a master key, `SSE-C` for a customer's key. */
 export const encryptionField = 'sse';
 export const keyNameField = 'sse-key-name';
 const wrappedKeyField = 'sse-key';
 const ivField = 'sse-iv';
-/** Of an object in parts: the counter starts of its parts, one after the other. */
+/** The concatenated IVs of a multipart object's parts. */
 export const partIvsField = 'sse-ivs';
 export const customerMd5Field = 'sse-c-md5';
 const customerProofField = 'sse-c-proof';
@@ -29,7 +29,6 @@ export const encryptionFields: readonly string[] = [
   ...[partIvsField, customerMd5Field, customerProofField],
 ];
 
-/** What is asked for a body that is written. */
 export type EncryptionRequest =
   | {
       readonly kind: 'AES256' | 'aws:kms';
@@ -39,7 +38,7 @@ export type EncryptionRequest =
     }
   | { readonly kind: 'SSE-C'; readonly customerKey: Buffer };
 
-/** What a write is given: how to encrypt, and what to keep with it. */
+/** The key for a write, and the fields to store with the object. */
 export interface WriteKey extends BodyKey {
   readonly fields: Fields;
   readonly sealsMetadata?: boolean;
@@ -81,13 +80,13 @@ export class ObjectEncryption {
     return { key, iv, fields, sealsMetadata: request.metadata === true };
   }
 
-  /** For a part of an upload whose fields `forWrite` made: the upload's key, a counter of its own. */
+  /** The key for a part: the upload's key from `forWrite`, with a new IV. */
   async forPart(upload: Fields, customerKey: Buffer | undefined): Promise<BodyKey | undefined> {
     const key = await this.keyOf(upload, customerKey);
     return key === undefined ? undefined : { key, iv: this.random.bytes(ivBytes) };
   }
 
-  /** The fields with the body's key in plaintext. They are for `wrap`, here or in another region, and are never stored. */
+  /** The fields with the data key in plaintext, for `wrap` in any region. Never stored. */
   async unwrap(system: Fields): Promise<Fields> {
     const key =
       system[wrappedKeyField] === undefined ? undefined : await this.keyOf(system, undefined);
@@ -101,19 +100,19 @@ export class ObjectEncryption {
     return { ...system, [keyNameField]: name, [wrappedKeyField]: sealed };
   }
 
-  /** An object's stored fields, with its metadata encrypted. */
+  /** Returns the fields with the metadata encrypted. */
   seal<T extends Pick<ObjectInfo, 'metadata' | 'system'>>(fields: T, key: Buffer): T {
     return encryptMetadata(fields, key, this.random.bytes(metadataNonceBytes));
   }
 
-  /** An object as it was given, its metadata opened. */
+  /** Returns the object with its metadata decrypted. */
   async open(info: ObjectInfo): Promise<ObjectInfo> {
     if (info.system[encryptedMetadataField] === undefined) return info;
     const key = await this.keyOf(info.system, undefined);
     return key === undefined ? info : decryptMetadata(info, key);
   }
 
-  /** Synchronously finds the key of an object's metadata; undefined if the metadata is not encrypted. */
+  /** Finds the metadata key synchronously. Undefined if the metadata is not encrypted. */
   metadataKeyAtHand({ system }: ObjectInfo): Buffer | 'not-at-hand' | undefined {
     if (system[encryptedMetadataField] === undefined) return undefined;
     const name = system[keyNameField] ?? defaultKeyName;
@@ -152,7 +151,7 @@ export class ObjectEncryption {
   }
 }
 
-/** Tells the right key from a wrong one without keeping it. */
+/** Verifies a customer's key without storing it. */
 function proofOf(key: Buffer, iv: string): string {
   return createHmac('sha256', key).update(`pileus customer key ${iv}`).digest('base64');
 }
@@ -165,7 +164,7 @@ export function withoutEncryption(system: Fields): Fields {
   );
 }
 
-/** A run of bytes under one counter. */
+/** A range of bytes that is encrypted with one IV. */
 interface Run {
   readonly iv: Buffer;
   readonly offset: number;
@@ -185,7 +184,7 @@ function runsOf(info: ObjectInfo): readonly Run[] {
   });
 }
 
-/** Reads plain bytes of an encrypted body, given how to read the stored ones. */
+/** Decrypts a range of a body, given a reader of the stored bytes. */
 export async function* readDecrypted(
   info: ObjectInfo,
   key: Buffer,

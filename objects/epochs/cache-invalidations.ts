@@ -1,11 +1,14 @@
-/** Tells the other workers and API nodes to drop a changed account or container from their caches, before the change is acknowledged. */
+/**
+ * Invalidates an account or container in other workers and API nodes before its change is
+ * acknowledged.
+ */
 
 import type { Clock, ThreadCalls } from '#common';
 import { unlessLate } from '#common';
 
 export interface Invalidation {
   readonly account: string;
-  /** Absent when the account itself has changed. `fenceEpoch` saves the receiver a refused request. */
+  /** Absent if the account itself changed. `fenceEpoch` saves the receiver a refused request. */
   readonly container?: { readonly name: string; readonly id: string; readonly fenceEpoch: number };
 }
 
@@ -42,7 +45,7 @@ export class CacheInvalidations {
     else await this.threads.callAll('invalidate', [invalidation]);
   }
 
-  /** True if all have it. A silent node is waited for only until its cache entry has expired anyway. */
+  /** True if all nodes received it. Waits at most until their cache entries expire. */
   async announce(invalidation: Invalidation): Promise<boolean> {
     if (this.threads === undefined) return await this.notifyNodes(invalidation);
     // Only the main thread is linked to the other nodes.

@@ -1,4 +1,7 @@
-/** Two API nodes over the real cluster client: one changes a container, the other has it cached and makes row versions that are a day ahead. */
+/**
+ * Two API nodes on the real cluster client. One changes a container; the other has it cached, and
+ * its clock is a day ahead.
+ */
 import { Buffer } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
 import { defaultsOf, Failure, silentLogger } from '#common';
@@ -78,11 +81,11 @@ async function open(options: Partial<ObjectServiceOptions> = {}, devices = 3) {
   };
 }
 
-/** Backoff between retries, and no more. */
+/** Allows for the backoff between retries. */
 const atOnceMs = 200;
 
 describe('versioning', () => {
-  test('is enabled and suspended without waiting, and a stale writer follows', async () => {
+  test('is enabled and suspended without waiting, and a stale writer uses the new state', async () => {
     const { stale, put, set, versions } = await open();
     await put(stale, 'before');
     expect(await set('enabled')).toBe(0);
@@ -100,7 +103,7 @@ describe('versioning', () => {
     expect(await read(stale, { versionId })).toBe('first');
   });
 
-  test('what a failed write left on one device loses against a version, whatever its time', async () => {
+  test('a failed write on one device loses against a version, whatever its timestamp', async () => {
     const { one, stale, put, set, only, versions } = await open();
     only(0);
     await expect(put(stale, 'failed')).rejects.toMatchObject({ code: 'no-quorum' });
@@ -123,7 +126,7 @@ describe('versioning', () => {
     expect(await versions()).toEqual(['version', 'before']);
   });
 
-  test('waits for leases if neither all primaries nor all API nodes can be told', async () => {
+  test('waits for leases to expire if neither all primaries nor all API nodes are reachable', async () => {
     const { set, only } = await open();
     only(1, 2);
     expect(await set('enabled')).toBe(1_600);
@@ -142,7 +145,7 @@ describe('versioning', () => {
 });
 
 describe('a deleted container', () => {
-  test('goes at once with one device down and the others full, and takes no more objects', async () => {
+  test('is deleted at once with one device down and the others full, and accepts no more objects', async () => {
     const { world, stale, put, remove, only } = await open();
     only(1, 2);
     for (const { memory } of world.devices) memory.setState('full');
@@ -152,7 +155,7 @@ describe('a deleted container', () => {
     await expect(put(stale, 'late')).rejects.toMatchObject({ code: 'container-missing' });
   });
 
-  test('takes no object through devices that missed the fence', async () => {
+  test('accepts no object through devices that missed the fence', async () => {
     const { world, stale, put, ref, remove, only } = await open({}, 5);
     await put(stale, 'first', { mode: 'available' });
     await stale.objects.delete(await ref(stale));
@@ -190,7 +193,7 @@ describe('a deleted container', () => {
     },
   );
 
-  test('does not lend its permissions to a successor with other settings', async () => {
+  test('does not pass its permissions to a recreated container with other settings', async () => {
     const { one, stale, put, read, remove } = await open();
     await remove();
     await one.containers.create({ ...box, system: { 'read-acl': 'someone' } });
@@ -212,7 +215,7 @@ describe('a deleted container', () => {
 
 describe('resharding', () => {
   test.each(['reader', 'writer'])(
-    'takes no time with a device down, and a stale %s follows',
+    'does not wait with a device down, and a stale %s uses the new shards',
     async (who) => {
       const { one, stale, put, read, reshard, only } = await open();
       await put(stale, 'before');
@@ -225,7 +228,7 @@ describe('resharding', () => {
     },
   );
 
-  test('goes on at once after a step whose outcome was unknown', async () => {
+  test('continues at once after a step with an unknown outcome', async () => {
     const { world, start, one, ref } = await open();
     const { tables } = world.cluster();
     const update = tables.update.bind(tables);
@@ -240,7 +243,7 @@ describe('resharding', () => {
     expect(await one.shards.moving()).toEqual([]);
   });
 
-  test('what turns up in an old shard loses against the new one, whatever its time', async () => {
+  test('a late write to an old shard loses against the new shard, whatever its timestamp', async () => {
     const { world, one, stale, put, read, reshard, only } = await open();
     only(0);
     await expect(put(stale, 'failed')).rejects.toMatchObject({ code: 'no-quorum' });
@@ -254,7 +257,7 @@ describe('resharding', () => {
   });
 });
 
-test('a put is one round trip under a fence that has risen', async () => {
+test('a put takes one round trip after the fence was raised', async () => {
   const { world, stale, put, reshard } = await open();
   await reshard();
   await put(stale, 'learns');

@@ -1,12 +1,15 @@
 /**
- * Fences that stop processes from using a cached container row or shard map (docs/decisions/0067-container-epochs.md). Containers share 256
- * fences by the first byte of their ID, so a device never stores more. Each fence has a counter row.
+ * Fences that stop processes from using a cached container row or shard map
+ * (docs/decisions/0067-container-epochs.md). Containers share 256 fences by the first byte of their
+ * ID, so a device never stores more. Each fence has a counter row.
  *
  * 1. A process changes a container's row or shard map.
  * 2. It increments the counter, and raises the fence to that epoch on the container's devices.
- * 3. Requests with a lower epoch are refused. Their process reads the counter, and discards what it had cached under that fence.
+ * 3. Requests with a lower epoch are refused. Their process reads the counter, and discards what it
+ *    had cached under that fence.
  *
- * Invariant: a cached row is used only with an epoch that was known before the row was requested. So the epoch of step 2 implies the change of step 1.
+ * Invariant: a cached row is used only with an epoch that was known before the row was requested.
+ * So the epoch of step 2 implies the change of step 1.
  */
 import { Buffer } from 'node:buffer';
 import type { RaisedFence, RowRef, RowValue, StoredRow, Tables } from '#cluster';

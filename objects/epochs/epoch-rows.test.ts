@@ -12,13 +12,13 @@ function golden(name: string) {
   return { sort: 'box', version: { timeUs: 1, coordinator: 1 }, meta, bytes: 0, bodyLength: 0 };
 }
 
-test('the counter of a fence', () => {
+test("a fence's counter row matches its golden file", () => {
   const row = golden('container-fence-v1.bin');
   expect(decodeCounter(row)).toBe(7);
   expect(encodeCounter(7).meta).toEqual(row.meta);
 });
 
-test("a container's epoch and its shard generation make the epoch of its rows", () => {
+test("a row's epoch combines the container's epoch and the shard generation", () => {
   const [row, mapRow] = [
     golden('container-v1-epoch.bin'),
     golden('container-shards-v1-fenced.bin'),

@@ -1,6 +1,7 @@
 /**
- * The epoch of an object row's version: its container's epoch in the upper 20 bits, and its shard generation in the lower 12
- * (docs/formats/object-row.md). Each stops rising at its maximum, where rows are ordered by time again.
+ * The epoch of an object row's version: its container's epoch in the upper 20 bits, and its shard
+ * generation in the lower 12 (docs/formats/object-row.md). Each stops rising at its maximum, where
+ * rows are ordered by time again.
  */
 import { epochOf, type Version } from '#wire';
 import type { Container } from '../containers/container-service.ts';

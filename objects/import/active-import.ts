@@ -36,7 +36,7 @@ export class ActiveImport {
     return this.host.open({ source, bucket, isImported, signal: this.signal });
   }
 
-  /** Invariant: deletions are recorded only while the import is active, so this is checked after their records are read. */
+  /** Deletions are recorded only during the import, so check this after reading their records. */
   async isActive(): Promise<boolean> {
     const now = await readContainer(this.context, this.container);
     return now?.system[importingField] === this.config.id;

@@ -1,8 +1,10 @@
 /**
- * Records of what clients deleted during an import. Unlike tombstones they do not expire, and exist for objects that were never copied.
+ * Records of what clients deleted during an import. Unlike tombstones they do not expire, and they
+ * exist for objects that were never copied.
  *
- * A deletion writes its record and then rewrites the key's head. A copy reads the head, then the record, and writes only if the head is unchanged.
- * So a copy either sees the record, or is stored before the deletion looks for it.
+ * A deletion writes its record and then rewrites the key's head. A copy reads the head, then the
+ * record, and writes only if the head is unchanged. So a copy either sees the record, or is stored
+ * before the deletion reads the head.
  */
 import { afterPrefix } from '#common';
 import type { Container } from '../containers/container-service.ts';
@@ -18,7 +20,7 @@ interface Scope {
   readonly container: Container;
 }
 
-/** Instead of a version ID: the key may have a local delete marker, so listings must look at it. */
+/** Replaces the version ID in a record: the key may have a local delete marker. */
 export const maybeMarker = '';
 
 const pageMax = 1_000;

@@ -21,7 +21,7 @@ export function readLocal(
   return NameVersions.read(context, { container, name }, false);
 }
 
-/** Undefined if the local rows have the answer. */
+/** Undefined if the local rows can serve the request. */
 export async function findUncopied(
   active: ActiveImport,
   local: NameVersions,
@@ -57,7 +57,7 @@ export async function copyNow(
   try {
     await active.context.locks.within(lock, () => reconcileKey(active, key, options));
   } catch (cause) {
-    // It is not the client's request that is invalid.
+    // The source's data is invalid, not the client's request.
     throw isFailure(cause, 'invalid') ? sourceFailure(messageOf(cause), { cause }) : cause;
   }
 }

@@ -15,7 +15,7 @@ const Config = Type.Object({
   hasVersions: Type.Boolean(),
   /** 0 for no limit. */
   bytesPerSecond: Type.Number(),
-  /** It keeps comparing, and does not complete. */
+  /** Keeps comparing with the source instead of completing. */
   follows: Type.Boolean(),
 });
 export type ImportConfig = Static<typeof Config>;

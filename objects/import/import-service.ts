@@ -1,4 +1,4 @@
-/** Importing a container from a foreign store: what a source provides, and what the operator can do. */
+/** The types of container imports: foreign sources, options and status. */
 import { Failure, type FailureOptions, isFailure } from '#common';
 import type {
   Container,
@@ -12,18 +12,18 @@ import type { Fields } from '../fields.ts';
 import type { ObjectInfo, ObjectRef } from '../object-service.ts';
 import type { ImportConfig, ImportProgress } from './import-rows.ts';
 
-/** System fields of a container: its last import, which stays, and that import's ID while it is active. */
+/** System fields of a container: its last import, and that import's ID while it is active. */
 export const importField = 'import';
 export const importingField = 'importing';
 export const importDuty = 'import';
 
 export const isImporting = ({ system }: Container): boolean => system[importingField] !== undefined;
-/** Its versions may have foreign IDs. */
+/** True also after the import has ended, when versions may still have foreign IDs. */
 export const hasImport = ({ system }: Container): boolean => system[importField] !== undefined;
 
 export const sourceFailureCode = 'import-source-failed';
 
-/** Whatever a source does wrong is `unreachable`, so that clients get 503 and never 404 or 403. */
+/** Every source error is `unreachable`, so that clients get 503 and never 404 or 403. */
 export const sourceFailure = (message: string, options?: FailureOptions): Failure =>
   new Failure('unreachable', sourceFailureCode, message, { ...options, worded: true });
 
@@ -56,7 +56,10 @@ export interface SourceObject {
   readonly isEncrypted: boolean;
   /** The ETag is the MD5 of the body, or of its parts' MD5s. */
   readonly hasMd5Etag: boolean;
-  /** Undefined if the source does not tell. Unless `isExact`, parts that add up are taken to be equal. */
+  /**
+   * Undefined if the source does not report them. Unless `isExact`, equal parts are assumed where
+   * they add up.
+   */
   partSizes?(isExact: boolean): Promise<readonly number[] | undefined>;
   /** Fails with the fact `hasChanged` if the object has been replaced or deleted. */
   read(offset: number, length: number): AsyncIterable<Buffer>;
@@ -73,7 +76,7 @@ export interface ImportSource {
   readonly companions: readonly string[];
   /** Undefined if the bucket does not exist. */
   inspect(): Promise<SourceBucket | undefined>;
-  /** Sorted pages, which may include entries outside the range. Fails if the bucket does not exist. */
+  /** Sorted pages, which may exceed the range. Fails if the bucket does not exist. */
   list(range: SourceRange): AsyncIterable<readonly SourceEntry[]>;
   find(name: string, versionId?: string): Promise<SourceObject | undefined>;
 }
@@ -86,7 +89,7 @@ export interface OpenSource {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What the server provides. */
+/** What an import needs from outside this module. `server/` provides it. */
 export interface ImportHost {
   open(request: OpenSource): ImportSource;
   defaultEncryption(container: Container): EncryptionRequest | undefined;
@@ -98,7 +101,7 @@ export type ImportOptions = Partial<Pick<ImportConfig, 'bytesPerSecond' | 'follo
 export interface StartImport extends DutyPlace, ImportOptions {
   readonly source: string;
   readonly bucket: string;
-  /** The container has been imported before. */
+  /** Allows an import into a container that was imported before. */
   readonly again?: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Writes in a container that is being imported. One that depends on an object copies it first, and is then decided locally as usual. */
+/** Writes during an import. A write that depends on an object copies it first. */
 import { checkConditions, checkDeletion, notJustified } from '../conditions.ts';
 import { readInContainer } from '../containers/read-container.ts';
 import type { DeleteOptions, DeleteOutcome, WriteConditions } from '../object-service.ts';
@@ -11,7 +11,7 @@ import { findAtSource, historyOf } from './source-keys.ts';
 
 interface Needed {
   readonly versionId?: string | undefined;
-  /** If the source's object fails them, it is not downloaded. */
+  /** The source's object is not downloaded if it fails these conditions. */
   readonly conditions?: WriteConditions | undefined;
 }
 
@@ -41,7 +41,7 @@ export async function deleteImported(
   deleteLocal: () => Promise<DeleteOutcome>,
 ): Promise<DeleteOutcome> {
   const { versionId, conditions, leaves } = options;
-  // A rule would judge by a history that is not complete yet.
+  // A lifecycle rule must not be evaluated against an incomplete history.
   if (options.onlyIf !== undefined) throw notJustified();
   const container = await readInContainer(
     active.context,
@@ -70,7 +70,10 @@ export async function deleteImported(
   return versionId === undefined ? outcome : { ...outcome, existed: true, deleteMarker: true };
 }
 
-/** The source's object listing omits a key that is deleted there. So the version that may become current here is copied first. */
+/**
+ * The source's object listing omits a key that is deleted there, so the version that may become
+ * current here is copied first.
+ */
 async function copyUncovered(active: ActiveImport, name: string, versionId: string): Promise<void> {
   const history = (await active.ifActive(() => historyOf(active, name))) ?? [];
   const at = history.findIndex((version) => version.versionId === versionId);

@@ -1,4 +1,4 @@
-/** Object listings of a container that is being imported: the source's entries that no client has deleted, under the local ones. */
+/** Object listings during an import: local entries, merged over the source's undeleted ones. */
 import { compareUtf8 } from '#common';
 import type { ListObjects, ObjectListEntry } from '../containers/container-service.ts';
 import type { Page } from '../fields.ts';
@@ -18,7 +18,7 @@ export async function mergeObjects(
   listLocal: () => Promise<Page<ObjectListEntry>>,
 ): Promise<Page<ObjectListEntry>> {
   const remote = (await active.ifActive(() => listRemote(active, request))) ?? [];
-  // Read last: a name that was left out above because it is here by now must be found.
+  // Read last, so that it includes names that were skipped above as already copied.
   const local = await listLocal();
   const byKey = new Map([...remote, ...local.entries].map((entry) => [keyOf(entry), entry]));
   const sign = request.reverse ? -1 : 1;
@@ -89,7 +89,7 @@ function toListEntry(entry: SourceEntry): ObjectListEntry {
   return summary;
 }
 
-/** An exclusive start for an inclusive one. */
+/** Converts an inclusive start to an exclusive marker. */
 function justBefore(name: string): string {
   const characters = [...name];
   const last = characters.pop()?.codePointAt(0) ?? 0;

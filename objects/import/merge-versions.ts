@@ -1,4 +1,4 @@
-/** Version listings of a container that is being imported. A version has the same position before and after it is copied. */
+/** Version listings during an import. Copying a version does not change its position. */
 import { compareUtf8 } from '#common';
 import type {
   ListVersions,
@@ -44,7 +44,7 @@ const sortKey = (entry: VersionListEntry, by: 'versionId' | 'position'): string 
   entry.prefix === undefined ? `${entry.name}\0${entry[by]}` : entry.prefix;
 
 interface Remote {
-  /** With a position as its version marker. */
+  /** Its version marker is a position, not an ID. */
   readonly request: ListVersions;
   readonly entries: VersionListEntry[];
 }

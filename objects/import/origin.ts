@@ -1,4 +1,4 @@
-/** The mark of a copy that no client has changed. An import replaces or removes only such copies. */
+/** Marks copies that no client has changed. An import replaces or removes only those. */
 import { hash } from 'node:crypto';
 import type { Fields } from '../fields.ts';
 import type { ObjectInfo } from '../object-service.ts';

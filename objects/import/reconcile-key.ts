@@ -1,7 +1,8 @@
 /**
  * Makes one key's imported versions equal to the source's.
  *
- * Invariant: versions are copied newest first, so a key's newest local object is its current one, and reading it needs no source.
+ * Invariant: versions are copied newest first, so a key's newest local object is its current one,
+ * and reading it needs no source.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isFailure } from '#common';
@@ -84,7 +85,7 @@ async function reconcileOnce(
     localVersions(active, name),
     deletedVersions(active, name),
   ]);
-  // The listing may be older than the copies, so nothing is replaced or removed on its word.
+  // The listing may be older than the copies, so it is reread before any is replaced or removed.
   const history =
     outdated(active, local, listed).length > 0 ? await historyOf(active, name) : listed;
   let [differences, superseded] = [0, 0];
@@ -103,7 +104,7 @@ async function reconcileOnce(
   return { differences, superseded };
 }
 
-/** This import's copies that the history does not have. */
+/** The copies of this import that are missing from the source's history. */
 function outdated(
   { config }: ActiveImport,
   local: ReadonlyMap<string, Entry>,

@@ -1,4 +1,4 @@
-/** A source's listing as keys with their histories. */
+/** Groups a source's listing into keys with their version histories. */
 import { compareUtf8 } from '#common';
 import type { PrefixEntry } from '../containers/container-service.ts';
 import { orderOf } from '../rows/version-block.ts';
@@ -108,7 +108,7 @@ function addVersion(versions: SourceVersion[], version: SourceVersion): void {
     );
 }
 
-/** Orders follow the source's sequence even where times are equal, and are older than those of all local writes. */
+/** Orders follow the source's sequence even for equal times, and precede all local writes. */
 function toHistory(listed: readonly SourceVersion[]): History {
   const versions = listed.toSorted((a, b) => Number(b.isLatest) - Number(a.isLatest));
   const [first] = versions;
@@ -128,7 +128,7 @@ function toHistory(listed: readonly SourceVersion[]): History {
   return ordered.reverse();
 }
 
-/** Undefined if it has gone since it was listed. */
+/** Undefined if the version was deleted after it was listed. */
 export async function findAtSource(
   { source, config }: ActiveImport,
   { name, versionId, modifiedUs }: SourceVersion,

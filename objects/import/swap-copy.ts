@@ -1,4 +1,4 @@
-/** Adds, replaces or removes one imported version by compare-and-set, unless a client has written or deleted it. */
+/** Adds, replaces or removes an imported version, unless a client has written or deleted it. */
 import { isDeepStrictEqual } from 'node:util';
 import { sameVersion } from '#wire';
 import {
@@ -22,7 +22,7 @@ import { originOf } from './origin.ts';
 export interface Swap {
   readonly name: string;
   readonly versionId: string;
-  /** The copy that was here before the source was asked. */
+  /** The local copy from before the source was read. */
   readonly old: Entry | undefined;
   readonly next: Entry | undefined;
 }

@@ -1,4 +1,4 @@
-/** Routes requests for containers that are being imported. The first one loads the rest of this folder. */
+/** Routes requests to containers that are being imported, and loads this folder lazily. */
 import type { Container } from '../containers/container-service.ts';
 import type { LendBlobs, ObjectRef, ObjectService } from '../object-service.ts';
 import { isImporting } from './import-service.ts';

@@ -1,4 +1,4 @@
-/** What a container's row says about its copies in other regions (docs/formats/replication.md). */
+/** The fields of a container that list its copies in regions (docs/formats/replication.md). */
 import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
 import type { Container } from '../containers/container-service.ts';
@@ -24,7 +24,10 @@ const Shared = Type.Object({
   /** Rises with each change of this record or of the container's settings. */
   revision: Type.Integer(),
   copies: Type.Array(Copy),
-  /** Copies that must send all they have to the home: those that leave, and all after the home has moved. */
+  /**
+   * Copies that must still send everything to the home: those that leave, or all after the home has
+   * moved.
+   */
   awaited: Type.Array(Type.String()),
   /** The bucket takes no writes: it is being deleted or, at revision 0, created. */
   isClosing: Type.Boolean(),
@@ -33,9 +36,9 @@ export type Shared = Static<typeof Shared>;
 
 const Local = Type.Object({
   self: Type.String(),
-  /** No deletion record that was purged here is later. */
+  /** The latest time of any deletion record that was purged in this region. */
   floorUs: Type.Number(),
-  /** This copy is leaving, and the home has all that it has. */
+  /** This copy is leaving, and the home has received all its data. */
   isDrained: Type.Boolean(),
 });
 export type Local = Static<typeof Local>;
@@ -106,6 +109,6 @@ type Revised = Pick<Shared, 'term' | 'revision'>;
 export const compareRevisions = (a: Revised, b: Revised): number =>
   a.term - b.term || a.revision - b.revision;
 
-/** Something that will work once the regions have caught up. Background work retries it without a report. */
+/** A failure that ends when the regions catch up. Background work retries it silently. */
 export const notYet = (message: string): Failure =>
   new Failure('busy', 'region-pending', message, { worded: true, facts: { isDeferred: true } });

@@ -1,4 +1,7 @@
-/** Where the object service hands asynchronous buckets to the code that is loaded when the cloud joins a region. */
+/**
+ * The hooks for asynchronous buckets. `replicator/regions/buckets/` sets them once the cloud has
+ * joined a region.
+ */
 
 import { Failure } from '#common';
 import type {

@@ -1,4 +1,7 @@
-/** Sends the changed objects of containers elsewhere. Container sync, S3 replication and asynchronous buckets are its consumers. */
+/**
+ * The interface to the change feed's follower, which `replicator/feed/` implements. Its consumers
+ * are container sync, S3 replication and asynchronous buckets.
+ */
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import type { DutyPlace } from '../duties.ts';
@@ -9,19 +12,20 @@ export interface ScanPage {
   readonly next: string | undefined;
 }
 
-/** One place to which one container is sent. */
+/** One target to which one container is replicated. */
 export interface Destination {
   /** Unique within the consumer and the container. A new key starts with a scan. */
   readonly key: string;
   readonly inFlightMax: number;
   /**
-   * Brings the destination up to date with the name's present state; must be idempotent. A name that fails is retried without holding up others.
-   * A failure with the fact `retryAfterMs` pauses the whole destination instead, and one with `isDeferred` is not reported.
+   * Brings the destination up to date with one name; must be idempotent. A failed name is retried
+   * without delaying others. A failure with the fact `retryAfterMs` pauses the whole destination,
+   * and one with `isDeferred` is not reported.
    */
   send?(name: string, signal: AbortSignal): Promise<void>;
-  /** The same for the container's own row. */
+  /** Like `send`, for the container's own row. */
   sendSettings?(signal: AbortSignal): Promise<void>;
-  /** Names that the destination may lack, from a position that is empty at first. */
+  /** Lists names that may be missing at the destination. The first position is empty. */
   scan(after: string): Promise<ScanPage>;
   /** Scans are repeated at this interval, as a check on the feed. */
   readonly auditMs?: number;
@@ -48,21 +52,21 @@ export interface JobProgress extends DutyPlace {
 }
 
 export interface Progress {
-  /** Holds for every job that is not in `behind`. */
+  /** Applies to every job that is not in `behind`. */
   readonly throughUs: number;
   readonly behind: readonly JobProgress[];
-  /** It says nothing of other consumers than these. */
+  /** The progress covers only these consumers. */
   readonly consumers: readonly string[];
-  /** Those that have destinations. Only the follower's own process lists them. */
+  /** The containers with destinations. Only the follower's own process lists them. */
   readonly containers?: readonly Container[];
 }
 
 export interface Replication {
-  /** Returns a function that removes the consumer. The process with the most consumers runs them for the cluster. */
+  /** The result unregisters it. The process with the most consumers becomes the follower. */
   register(consumer: Consumer): () => Promise<void>;
   /** Must precede a change that gives the container a destination. */
   follow(container: DutyPlace): Promise<void>;
-  /** From any process; up to a second old. */
+  /** Works in any process, and may be a second old. */
   progress(): Promise<Progress>;
   /** Undefined unless this process is the follower. It reads no row. */
   localProgress(): Promise<Progress | undefined>;

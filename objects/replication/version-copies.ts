@@ -1,4 +1,4 @@
-/** What replication by rules needs of versions: to list those of one name, to note their status, and to copy them under their own IDs. */
+/** Version operations for S3 replication: list, record a status, and copy under the same ID. */
 
 import { borrowedField } from '../blobs/blob-shares.ts';
 import type { Container } from '../containers/container-service.ts';
@@ -15,7 +15,7 @@ import { readVersions, type VersionedRef, versionMissing } from '../versions/fin
 import { placeVersion, reviseVersion } from '../versions/place-version.ts';
 
 export interface ListedVersion {
-  /** As stored: encrypted metadata is not opened. */
+  /** As stored: encrypted metadata is not decrypted. */
   readonly info: ObjectInfo;
   readonly isDeleteMarker: boolean;
   /** The ID of a copy: the version's own, unless that is `null`. */
@@ -24,13 +24,13 @@ export interface ListedVersion {
 
 export interface CopyVersion {
   readonly source: VersionedRef;
-  /** Must keep versions. */
+  /** Must be versioned. */
   readonly target: Container;
-  /** The system fields of the copy; `present` is there if it was copied before. */
+  /** Computes the copy's system fields. `present` is an earlier copy, if any. */
   readonly system: (present: ObjectInfo | undefined) => Fields;
 }
 
-/** Of the system fields in which a version records that it has been replicated. */
+/** The prefix of the system fields that record a version's replication status. */
 export const receiptPrefix = 'replicated-';
 
 /** When a version was created; 0 for the `null` version. */
@@ -61,7 +61,7 @@ export class VersionCopies {
     });
   }
 
-  /** Keeps the version's ID, time, ETag and encryption. May be repeated, and then only changes system fields. */
+  /** Keeps the ID, time, ETag and encryption. A repetition only changes system fields. */
   async copy({ source, target, system }: CopyVersion): Promise<void> {
     const { context } = this;
     const original = await (await readVersions(context, source, true)).find(source.versionId);

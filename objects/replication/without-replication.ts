@@ -1,4 +1,4 @@
-/** Replication in a process that sends nothing. It still lists containers for those that do. */
+/** Replication in a process without a follower. It only updates the work index. */
 import { createDuties } from '../duties.ts';
 import { type OpenReplication, replicationDuty } from './replication-service.ts';
 

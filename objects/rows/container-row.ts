@@ -4,7 +4,7 @@ import type { RowValue, StoredRow } from '#cluster';
 import type { Container } from '../containers/container-service.ts';
 import { encodeJsonRow, JsonRow } from './json-row.ts';
 
-/** Among the system fields, which earlier releases preserve when they rewrite the row. */
+/** Stored among the system fields, which earlier releases preserve when they rewrite the row. */
 const epochField = 'row-epoch';
 
 export function decodeContainer(account: string, row: StoredRow): Container {
@@ -28,7 +28,7 @@ export function decodeContainer(account: string, row: StoredRow): Container {
   };
 }
 
-/** Somebody who deletes the container has marked it. */
+/** Whether a deletion in progress has marked the row. */
 export function isDeleting(row: StoredRow): boolean {
   return new JsonRow('c', row.meta).number('deleting') === 1;
 }

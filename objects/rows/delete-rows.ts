@@ -1,4 +1,4 @@
-/** Deletes rows of a partition key in one pass, many at once so that they share the devices' syncs. */
+/** Deletes the rows of a partition key concurrently, so that they share disk syncs. */
 import type { RowRef, StoredRow, Tables } from '#cluster';
 import { inParallel } from '#common';
 

@@ -1,4 +1,4 @@
-/** Rows that are read one at a time (containers, accounts, uploads, …): a magic, a version, and JSON. */
+/** The format of containers, accounts, uploads and other small rows: magic, version and JSON. */
 import { Buffer } from 'node:buffer';
 import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
@@ -30,7 +30,7 @@ export function encodeJsonRow(letter: RowLetter, value: unknown, version = 1): B
   return meta;
 }
 
-/** Typed reads of a decoded row's values: anything else than expected is a `row-malformed` failure. */
+/** Typed access to a row's values. A wrong type fails with `row-malformed`. */
 export class JsonRow {
   readonly values: Readonly<Record<string, unknown>>;
   private readonly letter: RowLetter;

@@ -1,6 +1,6 @@
 /**
- * The meta of an object row (docs/formats/object-row.md): a fixed part with all that a listing shows, so that a page of
- * 10,000 rows decodes without parsing anything, and a JSON tail that most objects do not have.
+ * The metadata of an object row (docs/formats/object-row.md). A fixed part holds what listings
+ * show, so that a page of 10,000 rows decodes without parsing. A JSON tail is optional.
  */
 import { Buffer } from 'node:buffer';
 import type { StoredRow } from '#cluster';
@@ -23,28 +23,30 @@ import {
   writeVersionBlock,
 } from './version-block.ts';
 
-/** One blob of a body, in order. */
 export interface BodyBlob {
   readonly id: string;
   readonly length: number;
 }
 
-/** An object row with everything in it. */
+/** A fully decoded object row. */
 export interface ObjectRow {
   readonly info: ObjectInfo;
   readonly blobs: readonly BodyBlob[];
-  /** The upload that made it, so that a repeated completion is recognised. */
+  /** The upload that created the object, so that a repeated completion is recognized. */
   readonly uploadId?: string;
-  /** Which version of its name it is; absent where versions were never kept. */
+  /** Absent if the container was never versioned. */
   readonly version?: RowVersion;
-  /** Of a head: what the change that wrote it does to other versions of the name. */
+  /** In a head: the effect of its last change on other versions of the name. */
   readonly pending?: Pending | undefined;
 }
 
 export interface Pending {
   /** Orders of the versions that are deleted. */
   readonly deleted: readonly string[];
-  /** The encoded new fields of a noncurrent version. It has blobs only if they change, and never parts. */
+  /**
+   * The encoded new fields of a noncurrent version: without parts, and with blobs only if they
+   * change.
+   */
   readonly replaced?: Buffer | undefined;
   /** If present, `replaced` is a whole new noncurrent version, and this is its inline body. */
   readonly insertedBody?: Buffer | undefined;
@@ -67,7 +69,7 @@ const fixedBytesV1 = 44;
 const fixedBytesV2 = fixedBytesV1 + versionBlockBytes;
 const sloBytes = 22;
 const blobBytes = 20;
-/** From version 3 on, ids have four bytes more: of a blob in fragments how it is coded, else zero. */
+/** Since version 3, a blob ID has four more bytes: its erasure code, or zero. */
 const codedBlobBytes = 24;
 const idDigits = 32;
 const codedIdDigits = 38;
@@ -116,7 +118,7 @@ function tailOf(row: ObjectRow): string {
   return JSON.stringify(tail);
 }
 
-/** Names under which a static large object's own figures are stored in `system`. */
+/** The system fields with a static large object's total size and ETag. */
 export const sloSizeField = 'slo-size';
 export const sloEtagField = 'slo-etag';
 
@@ -220,7 +222,7 @@ function fixedOf(meta: Buffer): number {
   return meta[atVersion] === 1 ? fixedBytesV1 : fixedBytesV2;
 }
 
-/** The sort key of an older version carries its order behind a NUL. */
+/** The sort key of a noncurrent version is its name, a NUL and its order. */
 function nameOf(sort: string): string {
   const cut = sort.indexOf('\0');
   return cut < 0 ? sort : sort.slice(0, cut);
@@ -232,7 +234,7 @@ function etagOf(meta: Buffer): string {
   return count === 0 ? etag : `${etag}-${count}`;
 }
 
-// A page repeats few content types: the last one is compared before a new string is made.
+// Content types repeat within a page, so the last string is reused if it matches.
 let lastTypeBytes = Buffer.alloc(0);
 let lastType = '';
 function contentTypeOf(meta: Buffer): string {
@@ -245,13 +247,13 @@ function contentTypeOf(meta: Buffer): string {
   return lastType;
 }
 
-/** For a few bytes, which a call into Node would take longer to begin with. */
+/** For a few bytes, a loop is faster than a native call. */
 function holdsAt(meta: Buffer, at: number, bytes: Buffer): boolean {
   for (let next = 0; next < bytes.length; next++) if (meta[at + next] !== bytes[next]) return false;
   return true;
 }
 
-/** What a listing shows of a row; only a symlink's target, and an owner that is not the container's, are stored in the tail. */
+/** Decodes what a listing shows. Only symlink targets and foreign owners need the tail. */
 export function decodeSummary(row: StoredRow): ObjectSummary {
   const meta = check(row);
   const summary = {
@@ -276,7 +278,7 @@ export function decodeSummary(row: StoredRow): ObjectSummary {
 }
 
 const checksumsKey = Buffer.from('"c":{');
-/** The whole tail of most objects that came by S3 is one of these, the sum, and `"}}`. */
+/** The tail of most S3 objects is one of these prefixes, a checksum, and `"}}`. */
 const onlyChecksums = ['crc64nvme', 'crc32', 'crc32c', 'sha256', 'sha1'].map((algorithm) => ({
   algorithm,
   start: Buffer.from(`{"c":{"${algorithm}":"`),
@@ -284,7 +286,7 @@ const onlyChecksums = ['crc64nvme', 'crc32', 'crc32c', 'sha256', 'sha1'].map((al
 const onlyChecksumEnd = Buffer.from('"}}');
 const plainSum = /^[A-Za-z0-9+/=-]*$/;
 
-/** The tail is parsed only where checksums are named in it, and more than one of them. */
+/** The tail is parsed as JSON only if it may hold more than one checksum. */
 function checksumsOf(row: StoredRow, meta: Buffer): { readonly checksums?: Fields } {
   const at = tailStart(meta);
   if (at >= meta.length) return {};

@@ -1,2 +1,2 @@
-/** Whose an object is, where it is not the container's account's: a dialect's own field, which listings show. */
+/** The system field with an object's owner, if that is not the container's account. */
 export const ownerField = 'owner';

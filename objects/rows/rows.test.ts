@@ -150,10 +150,10 @@ describe('object rows', () => {
     ...Object.entries(heads).map(([name, row]) => ({ name, row, version: 4 })),
   ];
   for (const { name, row, version } of all) {
-    test(`the golden file of a ${name} object is written and read as ever`, () => {
+    test(`a ${name} object matches its golden file`, () => {
       const bytes = fs.readFileSync(join(golden, `object-row-v${version}-${name}.bin`));
       expect(decodeObjectRow(stored(name, bytes))).toEqual(row);
-      // Versions 2 and 3 noted there which row a copy was made of; nothing reads it.
+      // Versions 2 and 3 stored the source row of a copy in these bytes, which are unused.
       if (name === 'version') bytes.fill(0, 61, 73);
       expect(encodeObjectRow(row).equals(bytes)).toBe(true);
     });
@@ -164,7 +164,7 @@ describe('object rows', () => {
     expect(blobsOf(row)).toEqual([...(heads.head?.blobs ?? []), ...coded.blobs]);
   });
 
-  test('an older version is behind a NUL, and its storage class shows in listings', () => {
+  test('a noncurrent version lists under its name, with its storage class', () => {
     const bytes = encodeObjectRow(versions.version ?? plain);
     const row = stored(`version\0${order}`, bytes);
     expect(decodeObjectRow(row)).toEqual(versions.version);
@@ -183,7 +183,7 @@ describe('object rows', () => {
     expect(decodeObjectRow(stored(`version\0${order}`, encodeObjectRow(both)))).toEqual(both);
   });
 
-  test('a listing shows what the manifest stands for', () => {
+  test('a listing shows the total size and ETag of a static large object', () => {
     const meta = encodeObjectRow(samples.slo ?? plain);
     expect(decodeSummary(stored('slo', meta))).toEqual({
       name: 'slo',
@@ -195,7 +195,7 @@ describe('object rows', () => {
     });
   });
 
-  test('damage is a failure, never a crash or a guess', () => {
+  test('a damaged row fails cleanly instead of crashing or decoding wrongly', () => {
     const whole = encodeObjectRow(samples.multipart ?? plain);
     fc.assert(
       fc.property(fc.nat(whole.length - 1), fc.nat(255), fc.boolean(), (at, value, cut) => {
@@ -211,7 +211,7 @@ describe('object rows', () => {
     );
   });
 
-  test('any metadata comes back', () => {
+  test('arbitrary metadata survives encoding and decoding', () => {
     const fields = fc.dictionary(fc.string(), fc.string());
     fc.assert(
       fc.property(fields, fields, fc.string(), (metadata, headers, contentType) => {

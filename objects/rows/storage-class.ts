@@ -1,4 +1,4 @@
-/** Storage classes as a byte of the row, so that listings can show them. Part of the format: only ever append. */
+/** Storage classes as one byte of the row. The list is part of the format: only append. */
 import type { Fields } from '../fields.ts';
 
 export const storageClassField = 'storage-class';

@@ -18,7 +18,7 @@ export function containerRef(account: string, name: string): RowRef {
   return { table: containerTable, partition: account, sort: name };
 }
 
-/** The registry of names shared by all accounts. */
+/** A row of the global registry of bucket names. */
 export function nameRef(name: string): RowRef {
   return { table: 'bucket-name', partition: name, sort: '' };
 }
@@ -28,12 +28,12 @@ export function objectRef(container: Container, name: string): RowRef {
   return { table: objectTable, partition: container.id, sort: name, epoch: rowEpochOf(container) };
 }
 
-/** An older version, or a delete marker; all of a name stand together, the newest first. */
+/** A noncurrent version or delete marker. Those of one name sort together, newest first. */
 export function versionRef({ id }: Container, name: string, order: string): RowRef {
   return { table: versionTable, partition: id, sort: `${name}\0${order}` };
 }
 
-/** Object names hold no NUL, so all uploads of a name stand together, in order of their start. */
+/** Names contain no NUL, so the uploads of one name sort together, by start time. */
 export function uploadSort(name: string, uploadId: string): string {
   return `${name}\0${uploadId}`;
 }
@@ -50,5 +50,5 @@ export function partRef(uploadId: string, number: number): RowRef {
   return { table: partTable, partition: uploadId, sort: String(number).padStart(5, '0') };
 }
 
-/** A process that claimed an upload's row and was not heard of for this long is not waited for. */
+/** After this time, another process may take over a claimed upload. */
 export const claimLifeUs = 30_000_000;

@@ -1,26 +1,28 @@
-/** The part of an object row that says which version of its name it is (docs/formats/object-row.md). */
+/** The version fields of an object row (docs/formats/object-row.md). */
 
 /**
- * `object`: a version with bytes. `marker`: a delete marker. `absence`: the name has no current version, and no marker says so (Swift).
- * `none`: no version at all; the head of a name whose last version was deleted, or a legacy record of a deleted version.
+ * - `object`: a version with a body.
+ * - `marker`: a delete marker.
+ * - `absence`: the name has no current version and no delete marker (Swift).
+ * - `none`: the head of a name without versions, or a legacy record of a deleted version.
  */
 export type VersionKind = 'object' | 'marker' | 'none' | 'absence';
 
 export interface RowVersion {
-  /** 32 hex digits, smaller for newer: the sort key among the versions of a name, and the version's id. */
+  /** 32 hex digits, smaller for newer versions. It is both the sort key and the version ID. */
   readonly order: string;
   /** Written while versioning was off or suspended: its id is `null`. */
   readonly isNull: boolean;
   readonly kind: VersionKind;
-  /** The ID that it had in the store that it was imported from. Clients know it by that. */
+  /** The ID in the store that the version was imported from, which clients keep using. */
   readonly foreignId?: string | undefined;
-  /** The order of the noncurrent version that is called `null`, which may have been deleted since. */
+  /** The order of the noncurrent `null` version, which may have been deleted since. */
   readonly nullAt?: string | undefined;
-  /** Of a current version: it was made current again, so noncurrent ones may be newer. */
+  /** The version was made current again, so noncurrent ones may be newer. */
   readonly restored?: true;
-  /** Of an object: the table of versions has a row for it. */
+  /** The version table also has a row for this object. */
   readonly hasCopy?: true;
-  /** Written in row version 3 or earlier, when the table of versions also held undecided rows. */
+  /** Written in row version 3 or earlier, when the version table also held undecided rows. */
   readonly legacy?: true;
 }
 
@@ -29,14 +31,14 @@ export const versionBlockBytes = 1 + 16 + 12 + 16;
 const present = 0x80;
 const nullFlag = 0x01;
 const restoredFlag = 0x08;
-/** Not of the version: the object's owner is not its container's account, and is stored in the tail. */
+/** Unrelated to versioning: the tail stores an owner other than the container's account. */
 const ownerFlag = 0x10;
 const copyFlag = 0x20;
 const foreignIdFlag = 0x40;
 const kinds: readonly VersionKind[] = ['object', 'marker', 'none', 'absence'];
 const noOrder = '0'.repeat(32);
 
-/** The id that clients know a version by. */
+/** The version ID that clients see. */
 export function publicVersionId({ order, isNull, foreignId }: RowVersion): string {
   return isNull ? 'null' : (foreignId ?? order);
 }

@@ -9,13 +9,13 @@ export async function writeAgain(tables: Tables, ref: RowRef): Promise<StoredRow
     ref,
     (present) => {
       stored = present;
-      return present === undefined ? 'delete-again' : valueOf(present);
+      return present === undefined ? 'delete-again' : sameValue(present);
     },
     { body: true, frees: true, wasRead: true },
   );
   return stored;
 }
 
-function valueOf({ meta, bytes, body = Buffer.alloc(0) }: StoredRow): RowValue {
+function sameValue({ meta, bytes, body = Buffer.alloc(0) }: StoredRow): RowValue {
   return { meta, bytes, body };
 }

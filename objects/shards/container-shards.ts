@@ -14,24 +14,24 @@ export interface ShardState {
   readonly account: string;
   readonly container: string;
   readonly shards: number;
-  /** What it is on its way to. */
+  /** Present while the container is being resharded. */
   readonly moving?: {
     readonly shards: number;
-    /** `prepare`: until no process uses the earlier map; then rows `move`. */
+    /** `prepare` lasts until no process uses the earlier map. Then the rows move. */
     readonly step: 'prepare' | 'move';
     readonly rowsMoved: number;
-    /** As far as this process knows. */
+    /** Known only for moves that this process runs. */
     readonly pausedBecause?: string;
   };
 }
 
 export interface ContainerShards {
   show(container: Container): Promise<ShardState>;
-  /** Begins; `work` does it, here or in another process. */
+  /** Requests resharding, which `work` carries out in any process. */
   spread(container: Container, shards: number): Promise<ShardState>;
   /** Containers whose rows are being moved. */
   moving(): Promise<readonly ShardState[]>;
-  /** As this process saw and did it, without asking anybody. */
+  /** Local counters; reads no rows. */
   progress(): { readonly containersMoving: number; readonly rowsMoved: number };
   /** Whether a worker of this process has read or written objects since the last call. */
   hadRequests(): Promise<boolean>;
@@ -115,7 +115,7 @@ function movingOf({ move, wanted }: ShardMap): ShardState['moving'] {
   return { shards: move.to.count, step, rowsMoved: move.rowsMoved };
 }
 
-/** From now on the container's own row sends everybody to the shard map. */
+/** Marks the container's row as sharded, so that all processes consult the shard map. */
 async function markSpread(tables: Tables, { id, account, name }: ShardRow): Promise<boolean> {
   let isThere = false;
   await tables.update(containerRef(account, name), (present) => {

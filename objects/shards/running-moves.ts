@@ -1,4 +1,4 @@
-/** The containers that are being resharded: gives each its turn, pauses those whose devices are full, and knows how far they are. */
+/** Schedules the containers that are being resharded, and pauses those on full devices. */
 import type { Tables } from '#cluster';
 import { type Clock, Failure, isFailure, type Logger, type RoundProgress } from '#common';
 import { objectTable, versionTable } from '../rows/tables.ts';
@@ -14,14 +14,14 @@ interface Parts {
 
 interface Move {
   rowsMoved: number;
-  /** Those moved and those left, as counted at this process's first turn. */
+  /** Moved and remaining rows, as counted when this process first worked on the move. */
   rowsTotal?: number;
   pause?: { readonly untilMs: number; readonly error: Failure } | undefined;
 }
 
 export const fullDevices = 'the devices are full';
 const pauseMs = 15_000;
-/** More shard maps than this are listed at `listedMapMs` each, and only the moving ones read at each step. */
+/** With more shard maps, the full listing is rationed, and a step reads only moving ones. */
 const listedEachStepMax = 200;
 const listedMapMs = 5;
 
@@ -38,7 +38,7 @@ export class RunningMoves {
     return this.moves.size;
   }
 
-  /** Why a move waits, if one does. */
+  /** The reason why a move is paused, if any. */
   get pause(): Failure | undefined {
     return [...this.moves.values()].find(({ pause }) => pause !== undefined)?.pause?.error;
   }
@@ -62,7 +62,7 @@ export class RunningMoves {
     };
   }
 
-  /** Reads their shard maps. Moves that other processes have requested are found in `all`. */
+  /** Reads the maps of moving containers. `all` finds moves that other processes requested. */
   async read(all: () => AsyncIterable<ShardRow>): Promise<readonly ShardRow[]> {
     const { clock } = this.parts;
     const isListing = clock.monotonicMs() >= this.nextListingMs;
@@ -81,7 +81,7 @@ export class RunningMoves {
     return rows;
   }
 
-  /** True while there is something to do at once. */
+  /** True if more work is ready. */
   async turn(row: ShardRow, signal: AbortSignal): Promise<boolean> {
     const { clock, log, mover } = this.parts;
     const move = this.moves.get(row.id);

@@ -1,4 +1,4 @@
-/** A container grows, is spread by itself, shrinks, and is drawn together; or goes away before. */
+/** Containers are split as they grow and merged as they shrink. */
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService } from '../create-service.ts';
@@ -13,7 +13,7 @@ function open() {
       ...cluster,
       clock,
       log: silentLogger,
-      // Every write has its container counted.
+      // Every write triggers a count of its container.
       random: { ...seededRandom(1), below: () => 0 },
       settings: { ...defaultsOf(objectSettings), shardRowsMax: 10 },
     });
@@ -30,7 +30,7 @@ function open() {
 
 const place = { account: 'AUTH_k', name: 'photos' };
 
-test('a container has as many shards as it needs, by itself', async () => {
+test('a container is split and merged automatically as its size changes', async () => {
   const { service, cluster, pass } = open();
   await service.containers.create(place);
   const container = await service.containers.open(place.account, place.name);
@@ -48,13 +48,13 @@ test('a container has as many shards as it needs, by itself', async () => {
   expect(listed.entries.map((entry) => entry.name)).toEqual([...names].sort());
 
   for (const name of names.slice(1)) await service.objects.delete({ container, name });
-  // Those that are spread are looked at every ten minutes.
+  // Sharded containers are checked every ten minutes.
   await pass(700);
   expect(await service.shards.show(container)).toMatchObject({ shards: 1 });
   expect((await service.containers.usage(container)).objects).toBe(1);
 });
 
-test('the map of a container that was deleted goes, also in the midst of a move', async () => {
+test('the shard map of a deleted container is removed, also during a move', async () => {
   const { service, cluster, pass } = open();
   const { container } = await service.containers.create(place);
   await service.shards.spread(container, 4);
@@ -65,7 +65,7 @@ test('the map of a container that was deleted goes, also in the midst of a move'
   expect(cluster.rows.get('container-shards/all')?.size).toBe(0);
 });
 
-test('who wants another number of shards may think better of it until rows move', async () => {
+test('a requested shard count can be changed until rows start to move', async () => {
   const { service } = open();
   const { container } = await service.containers.create(place);
   expect((await service.shards.spread(container, 4)).moving).toMatchObject({ shards: 4 });
@@ -76,7 +76,7 @@ test('who wants another number of shards may think better of it until rows move'
   await expect(service.shards.spread(container, 257)).rejects.toThrow('between 1 and 256');
 });
 
-test('resharding pauses while the devices are full, says so, and resumes', async () => {
+test('resharding pauses while the devices are full, reports it, and resumes', async () => {
   const { service, cluster, pass } = open();
   const { shards } = service;
   const { container } = await service.containers.create(place);
@@ -101,7 +101,7 @@ test('resharding pauses while the devices are full, says so, and resumes', async
   expect([shards.work.lastError, shards.work.progress?.()]).toEqual([undefined, undefined]);
 });
 
-test('many shard maps are not listed at each step, and their round survives a restart', async () => {
+test('many shard maps are not listed at each step, and the cursor survives a restart', async () => {
   const { service, cluster, pass, start, clock, signal } = open();
   for (let at = 0; at < 250; at++) {
     const { container } = await service.containers.create({ ...place, name: `c${at}` });

@@ -1,4 +1,7 @@
-/** Decides when to reshard, by size and by load. Busy containers are counted on a sample of writes, and sharded ones periodically. Any process may run the move. */
+/**
+ * Decides when to reshard, by size and by load. Busy containers are counted on a sample of writes,
+ * and sharded ones periodically. Any process may run the move.
+ */
 import type { StoredRow, Tables } from '#cluster';
 import {
   type Clock,
@@ -35,20 +38,20 @@ export interface KeeperParts {
   readonly random: Random;
   readonly log: Logger;
   readonly mover: ShardMover;
-  /** So many rows a shard; 0 for never by itself. */
+  /** The most rows per shard. 0 disables automatic resharding. */
   readonly rowsMax: number;
-  /** Requests a second in this worker above which a container is spread over the slices; 0 for never. */
+  /** Requests per second in this worker above which a container is sharded. 0 disables that. */
   readonly requestsMax: number;
   readonly slices: number;
 }
 
-/** One write in so many has the rows of its container counted: so no writes need to be remembered. */
+/** One write in this many triggers a count, so no per-container state is needed. */
 const writesBetweenCounts = 4_096;
 const dueMax = 1_000;
 const roundMs = 600_000;
 const visitsPerStepMax = 100;
 const cursorNote = 'shard upkeep';
-/** Shards begin a quarter full, so that the next time is far off. */
+/** New shards are at most a quarter full, so that the next split is far off. */
 const growthFactor = 4;
 
 export class ShardKeeper {
@@ -59,9 +62,9 @@ export class ShardKeeper {
   /** Containers to be counted. */
   private readonly due = new Set<string>();
   private nextRoundMs: number;
-  /** The last container that the round has visited: empty between rounds, undefined until it is read. */
+  /** The last container visited: empty between rounds, undefined until it is loaded. */
   private cursor: string | undefined;
-  /** Only while there are several slices. */
+  /** Undefined with a single slice. */
   private load: ShardLoad | undefined;
 
   constructor(parts: KeeperParts) {
@@ -84,7 +87,7 @@ export class ShardKeeper {
     return row === undefined ? { id, account, name, map: wholeMap } : decodeShardRow(row);
   }
 
-  /** From now on the container is on its way to this layout. A plan that was made for the map `planned` lapses if that has changed. */
+  /** Requests a layout. The request is dropped if the map has changed since `planned`. */
   async want(container: Place, layout: ShardLayout, planned?: ShardMap): Promise<ShardRow> {
     const { count, slices } = layout;
     if (!Number.isInteger(count) || count < 1 || count > shardsMax) {
@@ -110,12 +113,12 @@ export class ShardKeeper {
       row = { ...container, map: isReached ? still : next };
       return encodeShardRow(row);
     });
-    // In a worker that takes no steps, nothing would ever remove it.
+    // A worker that runs no moves would never remove the entry.
     if (row.map.wanted !== undefined && this.cursor !== undefined) this.moves.add(container.id);
     return row;
   }
 
-  /** One bounded step of background work. `placeOf` finds a container that was written to. */
+  /** One bounded step of background work. `containerOf` resolves a container's ID. */
   async step(
     signal: AbortSignal,
     containerOf: (id: string) => Place | undefined,
@@ -135,7 +138,7 @@ export class ShardKeeper {
     return isBusy || isVisiting ? 'busy' : 'idle';
   }
 
-  /** Goes on with the round over all sharded containers, if one is due. True while it lasts. */
+  /** Continues the periodic round over all sharded containers. True while it lasts. */
   private async visitSome(signal: AbortSignal): Promise<boolean> {
     const { clock, mover, tables } = this.parts;
     const workIndex = createDuties(this.parts);
@@ -158,7 +161,7 @@ export class ShardKeeper {
     return more;
   }
 
-  /** Requests the resharding that this worker's own traffic calls for. Reads nothing while it is idle. */
+  /** Requests resharding based on this worker's load. Reads nothing while idle. */
   async watch(containerOf: (id: string) => Place | undefined): Promise<void> {
     await this.countGrown(containerOf);
     const { clock, slices, rowsMax, requestsMax: perSecondMax } = this.parts;
@@ -180,7 +183,7 @@ export class ShardKeeper {
       await this.start(container, layout, map);
   }
 
-  /** One container whose devices are away does not keep the others waiting. */
+  /** A container with unreachable devices must not delay the others. */
   private async attempt({ name }: Place, work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -225,7 +228,7 @@ export class ShardKeeper {
     const versions = await sumOf(tables, versionTable, container.id, { map });
     const targetCount = fittingCount(Math.max(objects.rows, versions.rows), map.now.count, rowsMax);
     if (targetCount === map.now.count) return;
-    // It keeps a shard in every slice, or the next busy second would undo the merge.
+    // A shard stays in every slice, or the next burst would undo the merge.
     const count = evenCount(targetCount, slicesUsed(map.now));
     if (count !== map.now.count) await this.start(container, layoutOf(count, map.now.slices), map);
   }
@@ -247,7 +250,7 @@ export class ShardKeeper {
 const isSame = (a: ShardLayout, b: ShardLayout): boolean =>
   a.count === b.count && a.slices === b.slices;
 
-/** Pure. Grows when shards are full, shrinks when a quarter of them would still be half empty; in between all stays. */
+/** Grows when shards are full, and shrinks when a quarter of them would be half empty. */
 export function fittingCount(rows: number, count: number, rowsMax: number): number {
   const best = Math.min(
     shardsMax,

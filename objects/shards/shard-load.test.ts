@@ -9,7 +9,7 @@ import { planSpread } from './shard-load.ts';
 const { signal } = new AbortController();
 const roundSeconds = 4;
 
-/** Requests go to a worker that only watches; the main thread moves the rows. */
+/** Requests go to a worker that only measures load. The main thread moves the rows. */
 async function machine(slices: number, settings = {}) {
   const cluster = createMemoryCluster(seededRandom(1));
   const clock = new VirtualClock(1_700_000_000_000_000);
@@ -61,7 +61,7 @@ async function machine(slices: number, settings = {}) {
   return { state, clock, run, restart };
 }
 
-test('a busy container gets a shard for each worker, keeps them when idle, and follows more workers', async () => {
+test('a busy container gets a shard per worker, keeps them when idle, and grows with the workers', async () => {
   const { state, clock, run, restart } = await machine(3);
   expect(await run(4, 40)).toBe(1);
   expect(await run(3, 80)).toBe(3);
@@ -78,13 +78,13 @@ test.each([
   [1, {}],
   [4, { shardRequestsPerSecondMax: 0 }],
   [4, { shardRowsMax: 0 }],
-])('with %i workers and %o a busy container stays whole', async (slices, settings) => {
+])('with %i workers and %o a busy container is not sharded', async (slices, settings) => {
   const { state, run } = await machine(slices, settings);
   expect(await run(3, 120)).toBe(1);
   expect([...state.used]).toEqual([0]);
 });
 
-test('containers that are busy only together leave slice 0 whole, until the rest is below the limit', () => {
+test('containers that are busy only together move out of slice 0 unsplit, until its load is below the limit', () => {
   const loads = [10, 40, 20, 30].map((perSecond) => ({
     id: `${perSecond}`,
     perSecond,

@@ -1,4 +1,4 @@
-/** Measures one worker's requests to each container, and decides which containers to spread over the workers' slices. */
+/** Measures a worker's requests per container, and plans sharding across the workers' slices. */
 import { type ShardLayout, shardsMax } from './shard-map.ts';
 
 export interface ContainerLoad {
@@ -15,7 +15,7 @@ interface Tally {
 
 const containersMax = 10_000;
 const windowMs = 1_000;
-/** A container below this rate is forgotten, and never moved. */
+/** A container below this rate is no longer tracked, and never moved. */
 const perSecondMin = 0.5;
 const changesMax = 4;
 
@@ -36,7 +36,7 @@ export class ShardLoad {
       this.tallies.set(id, { requests: 1, perSecond: 0, layout });
   }
 
-  /** Moving averages of the containers that were used since the last sample; none until a window has passed. */
+  /** Moving averages of recently used containers. Empty until a window has passed. */
   sample(nowMs: number): ContainerLoad[] {
     const elapsedMs = nowMs - this.sinceMs;
     if (elapsedMs < windowMs) return [];
@@ -55,8 +55,8 @@ export class ShardLoad {
 }
 
 /**
- * A container above the limit gets a shard in every slice. If the others exceed it only together, the busiest leave slice 0 whole,
- * which keeps their listings cheap.
+ * A container above the limit gets a shard in every slice. If the others exceed it only together,
+ * the busiest move out of slice 0 unsplit, which keeps their listings cheap.
  */
 export function planSpread(
   loads: readonly ContainerLoad[],

@@ -40,7 +40,7 @@ function rowOf(row: ShardRow) {
 }
 
 describe('a shard map', () => {
-  test('is written and read as ever', () => {
+  test('matches its golden file', () => {
     expect(encodeShardRow(moving).meta).toEqual(fs.readFileSync(golden));
     expect(decodeShardRow(rowOf(moving))).toEqual(moving);
     const still = { ...moving, map: wholeMap };
@@ -62,35 +62,35 @@ describe('a shard map', () => {
     ]);
   });
 
-  test('gives a name the shard that it has had from the first day', () => {
+  test('hashes names to the same shards as earlier releases', () => {
     const at = (name: string, generation: number) =>
       partitionOf('id', { generation, count: 16 }, name);
     expect(['', 'a', 'photos/é.jpg'].map((name) => at(name, 0))).toEqual(['id/5', 'id/12', 'id/0']);
     expect(at('a', 3)).toBe('id/3.12');
   });
 
-  test('knows of each row whether it has moved', () => {
+  test('locates each row before and after it has moved', () => {
     const place = (table: string, sort: string) =>
       placeRow({ table, partition: 'id', sort }, moving.map);
     expect(place('object', 'm').passage).toBe(undefined);
     expect(place('object', 'm').partition).toMatch(/^id\/2\./);
     expect(place('object', 'n').partition).toMatch(/^id\/1\./);
     expect(place('object', 'n').passage?.to).toMatch(/^id\/2\./);
-    // Older versions follow their object, by its name alone.
+    // Noncurrent versions are placed by their object's name.
     expect(place('object-version', 'n\0f00')).toMatchObject({
       partition: place('object', 'n').partition,
       passage: place('object', 'n').passage,
     });
   });
 
-  test('lists what has moved at its new place only', () => {
+  test('lists moved rows only in their new shard', () => {
     const { leaving, partitions } = spreadOf('id', moving.map, 'object');
     expect([partitions.length, leaving?.partitions.length, leaving?.after]).toEqual([16, 4, 'm']);
     expect(spreadOf('id', moving.map, 'object-version', 'n').leaving?.partitions.length).toBe(1);
   });
 });
 
-test('shards are made when they are full, and given up when few are needed', () => {
+test('shards are split when full, and merged when few are needed', () => {
   const counts = (count: number) =>
     [0, 1_000, 250_000, 1_000_001, 4_000_001, 10_000_000, 16_000_001].map((rows) =>
       fittingCount(rows, count, 1_000_000),

@@ -1,7 +1,9 @@
 /**
- * A container's shard count and resharding progress (docs/decisions/0011-container-shards.md, docs/formats/object-row.md).
+ * A container's shard count and resharding progress (docs/decisions/0011-container-shards.md,
+ * docs/formats/object-row.md).
  *
- * Invariant: generations never share a partition key, so leftovers in an old shard cannot pass for rows.
+ * Invariant: generations never share a partition key, so leftovers in an old shard cannot pass for
+ * rows.
  */
 import { Buffer } from 'node:buffer';
 import type { PassageStep, RowRef, RowValue, Spread, StoredRow } from '#cluster';
@@ -13,7 +15,7 @@ import { objectTable, uploadTable, versionTable } from '../rows/tables.ts';
 
 export interface ShardLayout {
   readonly count: number;
-  /** The shards are dealt to so many device slices. Without it, all are in slice 0. */
+  /** The number of device slices that hold the shards. Without it, all are in slice 0. */
   readonly slices?: number;
 }
 
@@ -26,7 +28,7 @@ export interface ShardMove {
   readonly step: PassageStep;
   readonly startedUs: number;
   readonly rowsMoved: number;
-  /** Of each table, up to where all rows have moved; undefined for all of them. */
+  /** For each table, the last key that has moved. Undefined once all have. */
   readonly after: { readonly objects: string | undefined; readonly versions: string | undefined };
 }
 
@@ -35,14 +37,14 @@ export interface ShardMap {
   readonly epoch: number;
   readonly now: ShardSet;
   readonly move?: ShardMove;
-  /** The number of shards that it is to have. */
+  /** The requested shard count. */
   readonly wanted?: number;
   readonly wantedSlices?: number;
-  /** Where its rows were before, newest last: what a device was given long ago may still turn up there. */
+  /** Earlier shard sets, newest last. A delayed write may still appear in one. */
   readonly left: readonly ShardSet[];
   /** From this epoch on, the users of earlier maps were fenced before each step. */
   readonly fencedSince?: number;
-  /** Row versions carry their generation, so whatever turns up in an old shard loses against writes to the new one. */
+  /** Row versions carry their generation, so a late write to an old shard always loses. */
   readonly rowEpochs?: true;
 }
 
@@ -53,7 +55,7 @@ export interface ShardRow {
   readonly map: ShardMap;
 }
 
-/** Of a container whose rows were never spread. */
+/** The map of a container that was never sharded. */
 export const wholeMap: ShardMap = { epoch: 0, now: { generation: 0, count: 1 }, left: [] };
 export const shardsMax = 256;
 export const leftMax = 16;
@@ -158,7 +160,7 @@ export function firstPartition(id: string): string {
   return partitionAt(id, wholeMap.now, 0);
 }
 
-/** The container whose rows are stored there. */
+/** The ID of the container that a partition key belongs to. */
 export function containerAt(partition: string): string {
   return partition.slice(0, partition.lastIndexOf('/'));
 }
@@ -195,7 +197,7 @@ function hasMoved(move: ShardMove, table: string, sort: string): boolean {
   return after === undefined || (after !== '' && compareUtf8(sort, after) <= 0);
 }
 
-/** Where a row is, or from where to where it goes; it was asked for by its container's id. */
+/** Maps a row that is addressed by container ID to its shard, or to both during a move. */
 export function placeRow(ref: RowRef, map: ShardMap, fence?: Fence): RowRef {
   const { now, move } = map;
   if (ref.table === uploadTable) return { ...ref, fence };
@@ -213,7 +215,7 @@ function locateIn(ref: RowRef, map: ShardMap, set: ShardSet, fence: Fence | unde
   return { table, partition, sort, fence, epoch };
 }
 
-/** What to list for all rows of a table; or for those of one name. */
+/** The partitions to list for a whole table, or for one name. */
 export function spreadOf(
   id: string,
   { now, move }: ShardMap,

@@ -1,4 +1,7 @@
-/** The cache of shard maps. Each is valid until its fence rises, and for `lifeMs` at most: a mover that cannot fence waits longer than that between steps. */
+/**
+ * The cache of shard maps. An entry is valid until its fence rises, and for at most `lifeMs`. A
+ * mover that cannot fence waits longer than that between steps.
+ */
 import type { Tables } from '#cluster';
 import type { Clock } from '#common';
 import type { Fence } from '#wire';
@@ -7,16 +10,16 @@ import type { Container } from '../containers/container-service.ts';
 import type { ContainerFences } from '../epochs/container-fences.ts';
 import { decodeShardRow, type ShardMap, shardMapRef, wholeMap } from './shard-map.ts';
 
-/** The same in every process there is or will be: part of the protocol, not a setting. */
+/** Part of the protocol, not a setting: all processes must use the same value. */
 export const mapLifeMs = 3_000;
 
 export interface KnownMap {
   readonly map: ShardMap;
   readonly untilMs: number;
-  /** What requests that follow this map carry, and the tick at which it was current. */
+  /** The fence that requests under this map carry, and the tick at which it was current. */
   readonly fence: Fence;
   readonly fenceTick: number;
-  /** Whose it is, where that is known. */
+  /** The container's account and name, if known. */
   readonly place: Place | undefined;
 }
 
@@ -46,7 +49,7 @@ export class ShardMaps {
     this.fences = options.fences;
   }
 
-  /** The container's own row, asked for at `atMs`, says whether it was ever spread: mostly that saves reading a map. */
+  /** Caches the trivial map if the container's row shows that it was never sharded. */
   learn(container: Container, { atMs, fenceTick }: Asked): void {
     const { id, shards } = container;
     if (shards !== 1 || this.fences.hasRisen(id, fenceTick)) return;
@@ -62,7 +65,7 @@ export class ShardMaps {
     });
   }
 
-  /** Of a container that was used lately. */
+  /** Undefined unless the container was used recently. */
   placeOf(id: string): Place | undefined {
     return this.known.get(id)?.place;
   }

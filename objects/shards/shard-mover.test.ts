@@ -4,7 +4,7 @@ import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 
-test('a deletion made while rows move is carried along, however far ahead the clock of who moves them is', async () => {
+test("a deletion during a move reaches the new shard, however far ahead the mover's clock is", async () => {
   const dayUs = 86_400_000_000;
   const cluster = createMemoryCluster(seededRandom(1));
   const clock = new VirtualClock(1_700_000_000_000_000 + dayUs);

@@ -1,8 +1,10 @@
 /**
- * Online resharding: wanted → heed → seal → carry (rows move) → done. Each step is a compare-and-set on the shard map, so it resumes after a crash.
- * Before each step the users of earlier maps are fenced.
- * The process that took the last step moves the rows; if it stalls, another takes over.
- * Two concurrent movers are wasteful but correct.
+ * Online resharding. A requested move passes through the stored steps `heed`, `seal` and `carry`;
+ * rows move in the last. Each step is a compare-and-set of the shard map, so a move resumes after a
+ * crash, and users of earlier maps are fenced before it.
+ *
+ * The process that took the last step moves the rows, and another takes over if it stalls. Two
+ * concurrent movers are wasteful but correct.
  */
 import assert from 'node:assert/strict';
 import type { Tables } from '#cluster';
@@ -32,31 +34,31 @@ export interface MoverParts {
   readonly fences: ContainerFences;
   readonly sole: SoleCoordinator;
   readonly mapLifeMs: number;
-  /** Says in the container's own row that there is a shard map; false when there is no such container any more. */
+  /** Marks the container's row as sharded. False if the container no longer exists. */
   readonly mark: (row: ShardRow) => Promise<boolean>;
 }
 
 /** A move without progress for this many lifetimes of a map is taken over. */
 const patience = 2.1;
 const pageRows = 1_000;
-/** Moved at a time; then others have their turn. */
+/** How long one container's rows are moved before the next container's turn. */
 const turnMs = 200;
-/** A deletion may have been under way for so long when its container's move began. */
+/** How long a deletion may have been in flight when the move began. */
 const underWayUs = 3_600_000_000;
 
-/** What this process knows of a container on its way. */
+/** This process's last observation of a move. */
 interface Seen {
   readonly epoch: number;
-  /** How far its rows were, since when, and whether this process moved them. */
+  /** The move's position, when it was first seen, and whether this process advanced it. */
   readonly progress: string;
   readonly progressMs: number;
   readonly isOurs: boolean;
-  /** This process's last change of the map had an unknown outcome, so the next map may be its own. */
+  /** The last change of the map had an unknown outcome, so the next map may be our own. */
   readonly isUnanswered?: true;
 }
 
 export class ShardMover {
-  /** By this process since it started. */
+  /** Counted since this process started. */
   rowsMoved = 0;
   private readonly parts: MoverParts;
   private before = new Map<string, Seen>();
@@ -66,19 +68,19 @@ export class ShardMover {
     this.parts = parts;
   }
 
-  /** All containers on their way get a turn in each round; the others are forgotten. */
+  /** Drops the observations of containers that had no turn in the last round. */
   beginRound(): void {
     this.before = this.now;
     this.now = new Map();
   }
 
-  /** The container has no turn in this round, and is not forgotten. */
+  /** Keeps the observation of a container that has no turn in this round. */
   skip(id: string): void {
     const seen = this.before.get(id);
     if (seen !== undefined) this.now.set(id, seen);
   }
 
-  /** Takes the next step if it is due, or moves some rows. True while there is something to do at once. */
+  /** Takes the next step or moves some rows. True if more work is ready. */
   async turn(row: ShardRow, signal: AbortSignal): Promise<boolean> {
     const seen = await this.observe(row);
     if (seen === undefined) return false;
@@ -91,7 +93,7 @@ export class ShardMover {
     return true;
   }
 
-  /** Stops the users of maps before this one. */
+  /** Fences the users of earlier maps. */
   private async fence({ id }: ShardRow): Promise<void> {
     await this.parts.fences.raise(id);
   }
@@ -104,14 +106,14 @@ export class ShardMover {
       : { ...fenced, rowEpochs: true };
   }
 
-  /** False when there is no such container any more; then its map goes after it. */
+  /** If the container no longer exists, deletes its map and returns false. */
   async isNeeded(row: ShardRow): Promise<boolean> {
     if (await this.parts.mark(row)) return true;
     await this.parts.tables.delete(shardMapRef(row.id));
     return false;
   }
 
-  /** Moves rows that have since appeared in old shards, for example from handoffs, unless a newer version exists. */
+  /** Moves late rows out of old shards, such as from handoffs, unless a newer version exists. */
   async sweep({ id, map }: ShardRow, signal: AbortSignal): Promise<void> {
     for (const left of map.left)
       if (!(await this.isEmpty(id, left)))
@@ -149,7 +151,7 @@ export class ShardMover {
       return true;
     }
     await this.fence(row);
-    // A write that was under way for very long may have come to light behind us.
+    // A long-delayed write may have appeared behind the cursor.
     const isEmpty = await this.isEmpty(row.id, row.map.now);
     await this.change(row, (map) =>
       isEmpty ? arrived(this.noteFence(map), now) : restartCarry(map, now),
@@ -180,7 +182,7 @@ export class ShardMover {
     return true;
   }
 
-  /** Another process may have been quicker; then that is how it is. */
+  /** Does nothing if another process has already advanced the map. */
   private async change(
     row: ShardRow,
     change: (map: ShardMap, versionUs: number) => ShardMap,
@@ -237,8 +239,9 @@ function progressOf(move: ShardMove | undefined): string {
 const fromTheFirst = { objects: '', versions: '' };
 
 /**
- * Computes the next map from the one that all processes know, which was written at this version time. Readers of that map issue only later versions,
- * whatever their clocks say, so versions alone tell a deletion before the move from one after it.
+ * Computes the next map. `versionUs` is the version time of the current one. Its readers issue only
+ * later versions, whatever their clocks show, so versions alone distinguish a deletion before the
+ * move from one after it.
  */
 export function nextStep(map: ShardMap, versionUs: number): ShardMap {
   const { move, wanted, wantedSlices, ...rest } = map;

@@ -1,9 +1,11 @@
 /**
- * Routes the object service's row requests to shards, under their container's fence. A fenced request is repeated with the current map; a write that
- * some device had accepted is resumed, so that it takes effect once.
+ * Routes the object service's row requests to shards, under their container's fence. A fenced
+ * request is repeated with the current map; a write that some device had accepted is resumed, so
+ * that it takes effect once.
  *
- * Where the mover waited instead of fencing, an operation that outlasts its map checks the map again. If that has advanced by more than one step,
- * a read is repeated and a write reports an unknown outcome.
+ * Where the mover waited instead of fencing, an operation that outlasts its map checks the map
+ * again. If that has advanced by more than one step, a read is repeated and a write reports an
+ * unknown outcome.
  */
 import type {
   Carried,
@@ -34,7 +36,7 @@ import type { KnownMap, ShardMaps } from './shard-maps.ts';
 
 export interface SpreadOptions {
   readonly onWrite?: (id: string) => void;
-  /** A write has ended, whatever its outcome. */
+  /** Called when a write has ended, whatever its outcome. */
   readonly onWritten?: (id: string) => void;
   readonly onRequest?: (id: string, map: ShardMap) => void;
   readonly sole?: SoleCoordinator;
@@ -147,7 +149,7 @@ export class SpreadTables implements Tables {
     });
   }
 
-  /** Asks the fence's counter in place of the primaries that did not answer. */
+  /** Reads the fence's counter in place of the primaries that did not respond. */
   private async checkFence(id: string, fence: Fence, outcome: WriteOutcome): Promise<WriteOutcome> {
     const { fences } = this.maps;
     try {
@@ -203,7 +205,7 @@ function wasValid(used: ShardMap, { epoch, fencedSince = epoch }: ShardMap): boo
   return fencedSince <= used.epoch + 1;
 }
 
-/** Nothing was done, because of what was found: a condition that fails, a row that is missing. */
+/** The operation changed nothing, for example because a condition failed. */
 function isRefusal(error: unknown): boolean {
   if (!isFailure(error) || error.code === 'update-contended') return false;
   return error.kind === 'conflict' || error.kind === 'missing' || error.kind === 'denied';
@@ -213,7 +215,7 @@ function isWhole({ now, move }: ShardMap): boolean {
   return move === undefined && now.generation === 0 && now.count === 1;
 }
 
-/** Where rows come from is counted first: one that moves meanwhile counts twice, never not at all. */
+/** Old shards are counted first, so a moving row counts twice rather than not at all. */
 export async function sumOf(
   tables: Tables,
   table: string,

@@ -1,4 +1,4 @@
-/** A twin of the cluster in plain memory, one copy of everything: for tests of what stands on rows and blobs. */
+/** An in-memory cluster client with a single replica, for tests of the layers above it. */
 
 import { Buffer } from 'node:buffer';
 import type {
@@ -113,7 +113,7 @@ function createTables(
     partitionOf(table, to).set(sort, row);
     return true;
   };
-  /** With one copy of everything a row on its way simply goes at the first touch. */
+  /** With a single replica, a row that is being resharded moves at its first access. */
   const arrived = (ref: RowRef): RowRef => {
     checkFence(ref.fence);
     if (ref.passage === undefined) return ref;
@@ -213,7 +213,7 @@ function createTables(
   };
 }
 
-/** What a listing of these rows is, written for clearness rather than speed. */
+/** A reference implementation of listings, written for clarity rather than speed. */
 function listPartition(rows: Partition, request: ListRequest): ListPage {
   const { prefix = '', delimiter, marker, from, endMarker, reverse = false } = request;
   const sign = reverse ? -1 : 1;

@@ -1,4 +1,4 @@
-/** The change feed of the cluster in memory. It keeps no cursors, so each reader begins with a gap. */
+/** An in-memory change feed. It keeps no cursors, so each reader begins with a gap. */
 import type { OpenFeed, RowRef } from '#cluster';
 import { isFeedTable } from '#wire';
 

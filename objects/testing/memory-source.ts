@@ -27,7 +27,7 @@ export class MemorySource implements ImportSource {
     this.versioning = versioning;
   }
 
-  /** Without a text, a delete marker. */
+  /** Without `text`, adds a delete marker. */
   put(name: string, text?: string): Held {
     const body = Buffer.from(text ?? '');
     const isVersioned = this.versioning !== 'off';

@@ -1,4 +1,4 @@
-/** The uploads of a container that has just been deleted: no request can name them any more. */
+/** Aborts the multipart uploads of a container that has just been deleted. */
 import { isFailure, messageOf } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
@@ -9,7 +9,7 @@ import { decodeUpload } from './upload-rows.ts';
 /** Bounds the time that the deletion takes. */
 const uploadsMax = 10_000;
 
-/** Never fails, since the container is gone. `orphan-uploads.ts` finds what is left. */
+/** Never fails, since the container is already deleted. `orphan-uploads.ts` finds leftovers. */
 export async function abortUploadsOf(context: ObjectContext, container: Container): Promise<void> {
   const { tables, locks, log, settings } = context;
   const report = (error: unknown) => {

@@ -1,15 +1,17 @@
 /**
- * How an upload ends: as an object, or called off.
+ * Completes or aborts a multipart upload.
  *
- * 1. It is marked as `completing` by compare-and-set, with who does it. A part that another replaces from now on keeps its blobs.
- * 2. The parts are read and chosen, and the object's row is written, which refers to their blobs; not once another process may have taken over.
- * 3. The upload's row goes unless somebody has claimed it since, then those of the parts.
+ * 1. Claim the upload as `completing` by compare-and-set. Parts that are replaced from now on keep
+ *    their blobs.
+ * 2. Choose the parts and write the object's row, unless the claim may have expired.
+ * 3. Delete the upload's row unless it was claimed again, and then the part rows.
  *
- * Refused, it is open again. When nobody can know what became of the row, it stays `completing`: its completion may be repeated, which finds
- * the object or writes it, and it may be called off, which outvotes what a single replica may have and leaves the blobs to reclaim.
+ * A refusal reopens the upload. After an unknown outcome it stays `completing`. A repeated
+ * completion then finds or writes the object. An abort supersedes any write on a single replica,
+ * and leaves the blobs to garbage collection.
  *
- * While the upload's row is there its blobs stay, whatever becomes of the object. Once it is gone, only a completion that is already under way can still write:
- * the garbage waits for that one, and outvotes what it left on a single replica (`blob-garbage.ts`).
+ * The blobs stay while the upload's row exists, even if the object is deleted. After that only a
+ * completion in progress can still write, and `blob-garbage.ts` waits for it.
  */
 import { Buffer } from 'node:buffer';
 import { messageOf } from '#common';
@@ -42,7 +44,7 @@ import type { CompleteUpload, Upload, UploadRef } from './upload-service.ts';
 
 const clockSkewUsMax = 3_600_000_000;
 
-/** An upload's ID begins with its start time. No version is as new as an ID that does not. */
+/** An upload's ID begins with its start time. A malformed ID is newer than any version. */
 function startTimeUs(uploadId: string): number {
   return /^[0-9a-f]{14}/.test(uploadId) ? Number.parseInt(uploadId.slice(0, 14), 16) : Infinity;
 }
@@ -69,7 +71,7 @@ export async function completeUpload(
     const isRepeat = before === 'completing';
     outcome = await writeRow(context, { ...request, allow, isRepeat }, row, Buffer.alloc(0));
   } catch (error) {
-    // What an earlier attempt left uncertain, this one does not settle.
+    // This attempt cannot resolve the unknown outcome of an earlier one.
     if (before === 'open' && (!isSent || isRefusal(error))) await reopen(context, request, mine);
     throw error;
   }
@@ -79,7 +81,7 @@ export async function completeUpload(
   return outcome;
 }
 
-/** The outcome of an earlier completion of the same upload, when its object is still there, as a version perhaps. */
+/** The result of an earlier completion of this upload, if its object or version still exists. */
 async function findCompleted(
   context: ObjectContext,
   ref: UploadRef,
@@ -87,7 +89,7 @@ async function findCompleted(
   const stored = await context.tables.get(uploadRef(ref.container, ref.name, ref.uploadId));
   const upload = stored && decodeUpload(stored);
   if (upload?.state === 'open') return undefined;
-  // Only the answer depends on an upload that has ended, so its search may trust the clocks.
+  // For an ended upload only the response is at stake, so the search may trust the clocks.
   const sinceUs = upload === undefined ? startTimeUs(ref.uploadId) - clockSkewUsMax : 0;
   const row = await findObject(context, ref, sinceUs);
   if (row === undefined) return undefined;
@@ -142,7 +144,7 @@ function objectOf(
   };
 }
 
-/** Who claimed an upload writes the object within this time or not at all; the rest of `claimLifeUs` allows for clocks that differ. */
+/** A claim must be used within this time. The rest of `claimLifeUs` allows for clock skew. */
 const claimUsedMs = 25_000;
 
 function whileClaimed(context: ObjectContext, { name }: UploadRef): () => void {
@@ -158,8 +160,9 @@ const sameClaim = (a: Claim | undefined, b: Claim | undefined) =>
   a?.by === b?.by && a?.atUs === b?.atUs;
 
 /**
- * Marks the upload as being completed by this process, whose own attempts come one after another. Another process's claim stands for a while;
- * so the same parts are not written twice, as two versions of one name. Returns what the upload was before.
+ * Claims the upload for this process, whose own attempts are serialized. Another process's claim is
+ * respected until it expires, so that one upload never becomes two versions. Returns the previous
+ * state.
  */
 async function claim(context: ObjectContext, ref: UploadRef, mine: Claim): Promise<UploadRow> {
   let before = await getUpload(context, ref);
@@ -172,7 +175,7 @@ async function claim(context: ObjectContext, ref: UploadRef, mine: Claim): Promi
   return before;
 }
 
-/** Another process completes it, as far as anybody knows. */
+/** Whether another process holds an unexpired claim. */
 function isClaimed(context: ObjectContext, { state, claim }: UploadRow, self: string): boolean {
   if (state !== 'completing' || claim === undefined || claim.by === self) return false;
   return claim.atUs + claimLifeUs > context.clock.nowUs();
@@ -205,7 +208,7 @@ export async function abortUpload(context: ObjectContext, ref: UploadRef): Promi
   await dropParts(context, ref, parts, isOpen ? parts : []);
 }
 
-/** Deletes the row of an upload whose object was written. False when it is gone, or a later attempt has it and may still write. */
+/** Deletes a completed upload's row. False if it is missing or claimed by a later attempt. */
 async function end(
   context: ObjectContext,
   ref: UploadRef,
@@ -218,7 +221,7 @@ async function end(
   return changed;
 }
 
-/** Deletes the part rows, and the blobs of those in `unused`. What fails here is left to reclaim. */
+/** Deletes the part rows and the `unused` blobs. Failures are left to garbage collection. */
 async function dropParts(
   context: ObjectContext,
   ref: UploadRef,

@@ -1,4 +1,4 @@
-/** Uploads end with their container, and with no other. */
+/** Deleting a container ends its own uploads and no others. */
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -40,12 +40,12 @@ async function upload({ uploads }: ObjectService, container: Container) {
   return ref;
 }
 
-/** Of uploads and of their parts. */
+/** Counts upload rows and part rows. */
 const rowCount = () =>
   [...cluster.rows].reduce((sum, [key, { size }]) => sum + (/^upload/.test(key) ? size : 0), 0);
 
 describe.each([true, false])('deleting a container (sole coordinator: %s)', (isSole) => {
-  test('aborts its uploads, unless it is refused', async () => {
+  test('aborts its uploads, unless the deletion is refused', async () => {
     const service = start(1, isSole);
     const container = await create(service, 'box');
     for (let count = 0; count < 40; count++) await upload(service, container);
@@ -88,8 +88,8 @@ test('an upload that begins while another process deletes the container is refus
   expect(rowCount()).toBe(0);
 });
 
-describe('rows that were left behind', () => {
-  /** The owners that rows name and no row is. */
+describe('orphaned upload and part rows', () => {
+  /** The owners that rows refer to but that do not exist. */
   function missingOwners(orphans: OrphanUploads): string[] {
     const [found, named] = [new Set<string>(), new Set<string>()];
     const notes = {
@@ -103,7 +103,7 @@ describe('rows that were left behind', () => {
     return [...named].filter((key) => !found.has(key));
   }
 
-  test('are deleted; those of a new container of the same name stay', async () => {
+  test('are deleted, but those of a new container with the same name stay', async () => {
     const service = start(1);
     await upload(service, await create(service, 'box'));
     await cluster.tables.delete(containerRef('a', 'box'));

@@ -1,12 +1,13 @@
 /**
- * Deletes the rows of uploads whose container is gone, and of parts whose upload is gone. A process that dies leaves such rows, as did
- * earlier versions with every deleted container, and they keep their blobs from being collected.
+ * Deletes upload rows without a container, and part rows without an upload. Crashes and earlier
+ * releases leave such rows, and they keep their blobs from being collected.
  *
- * These rows name their owner by an ID that cannot be looked up, so garbage collection, which reads every row, finds the missing owners.
- * It frees the blobs after its grace period, unless an object refers to them.
+ * The rows name their owner by an ID that cannot be looked up, so garbage collection, which reads
+ * every row, finds the missing owners. It frees the blobs after its grace period.
  *
- * Invariant: an owner's row is written before any row that names it, never moves, and its ID is never used again. An owner that a
- * whole pass does not find, after an earlier pass found a row that names it, is therefore gone for good.
+ * Invariant: an owner's row is written before any row that names it, never moves, and its ID is
+ * never reused. So an owner is deleted for good if one pass finds a row that names it, and a later
+ * pass does not find the owner.
  */
 import type { OwnerNotes, ReferringRow, RowSweep, Tables } from '#cluster';
 import { JsonRow } from '../rows/json-row.ts';

@@ -1,4 +1,4 @@
-/** Which parts a completed upload consists of, and the ETag they make. Pure. */
+/** Chooses the parts of a completed upload and computes its ETag. Pure. */
 import { createHash } from 'node:crypto';
 import { objectFailure } from '../failures.ts';
 import type { ObjectPart } from '../object-service.ts';
@@ -47,7 +47,7 @@ export function chooseParts(
   });
 }
 
-/** MD5 of the parts' MD5s, and how many they are. */
+/** The MD5 of the parts' MD5s, followed by their number. */
 export function combinedEtag(parts: readonly ObjectPart[]): string {
   const md5 = createHash('md5');
   for (const part of parts) md5.update(part.etag, 'hex');

@@ -1,4 +1,4 @@
-/** The rows of uploads and of their parts (docs/formats/object-row.md), and how they are found. */
+/** The rows of multipart uploads and their parts (docs/formats/object-row.md). */
 import { Buffer } from 'node:buffer';
 import type { RowValue, StoredRow } from '#cluster';
 import type { ObjectContext } from '../context.ts';
@@ -13,7 +13,7 @@ export const partNumberMax = 10_000;
 
 export type UploadState = 'open' | 'completing';
 
-/** Who completes an upload, and since when: two who did it at once would write it twice. */
+/** The process that is completing an upload. Two at once would write the object twice. */
 export interface Claim {
   readonly by: string;
   readonly atUs: number;
@@ -25,11 +25,10 @@ export interface UploadRow {
   readonly claim?: Claim;
 }
 
-/** A part with where its bytes are. */
 export interface PartRow {
   readonly part: UploadedPart;
   readonly blobs: readonly BodyBlob[];
-  /** Base64, of a part that is encrypted: where its counter starts. */
+  /** The IV of an encrypted part, in base64. */
   readonly iv?: string;
 }
 
@@ -96,7 +95,6 @@ export function decodePart(row: StoredRow): PartRow {
   };
 }
 
-/** What a part's row refers to. */
 export function partBlobs(meta: Buffer): readonly BodyBlob[] {
   return new JsonRow('p', meta).pairs('blobs').map(([id, length]) => ({ id, length }));
 }

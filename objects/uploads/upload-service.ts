@@ -1,4 +1,4 @@
-/** Uploads: an object put together from up to 10,000 parts that arrive in any order (S3 multipart). */
+/** The interface for multipart uploads, with up to 10,000 parts that arrive in any order. */
 
 import type { Container } from '../containers/container-service.ts';
 import type { Fields, Page } from '../fields.ts';
@@ -18,7 +18,7 @@ export interface Upload {
   readonly name: string;
   readonly uploadId: string;
   readonly startedUs: number;
-  /** What the finished object will have. */
+  /** The fields of the completed object. */
   readonly fields: Required<Pick<ObjectFields, 'contentType' | 'metadata' | 'headers' | 'system'>>;
 }
 
@@ -29,7 +29,7 @@ export interface UploadedPart {
   readonly etag: string;
   readonly modifiedUs: number;
   readonly checksums: Fields;
-  /** Of a part just put: the upload's fields that tell how it is encrypted. */
+  /** The upload's encryption fields. Only the result of a part's put has them. */
   readonly encryption?: Fields;
 }
 
@@ -39,9 +39,9 @@ export interface PutPart extends UploadRef {
   readonly body: Buffer | AsyncIterable<Buffer>;
   readonly length?: number;
   readonly expectedMd5?: string;
-  /** Of an upload that is encrypted with a key which its client keeps. */
+  /** The key of an SSE-C upload. */
   readonly customerKey?: Buffer;
-  /** Sees the upload's own fields before any of the body is taken: throws to refuse. */
+  /** Receives the upload's fields before the body is read, and throws to refuse. */
   readonly onUpload?: (system: Fields) => void;
   /** As for `PutObject`; only `checksums` of what it returns is kept. */
   readonly onBodyEnd?: (facts: BodyFacts) => { readonly checksums?: Fields } | undefined;
@@ -51,7 +51,9 @@ export interface CompleteUpload extends UploadRef {
   /** In ascending order; an `etag` (hex, without quotes) must match the part's. */
   readonly parts: readonly { readonly number: number; readonly etag: string }[];
   readonly conditions?: WriteConditions;
-  /** Sees the parts that were chosen before anything becomes visible: throws to refuse, and may add whole-object checksums. */
+  /**
+   * Receives the chosen parts before the object is visible. Throws to refuse, or adds checksums.
+   */
   readonly onParts?: (
     parts: readonly UploadedPart[],
   ) => { readonly checksums?: Fields } | undefined;
@@ -60,7 +62,7 @@ export interface CompleteUpload extends UploadRef {
 export interface ListUploads {
   readonly prefix?: string;
   readonly delimiter?: string;
-  /** Exclusive: uploads of names after this; with `uploadIdMarker` also later uploads of the same name. */
+  /** Exclusive start. With `uploadIdMarker`, the listing continues within this name. */
   readonly nameMarker?: string;
   readonly uploadIdMarker?: string;
   readonly limit: number;
@@ -80,9 +82,9 @@ export interface UploadService {
     request: { readonly marker?: number; readonly limit: number },
   ): Promise<Page<UploadedPart>>;
   /**
-   * By reference: no bytes move. Failures: `part-missing` (not there or another ETag), `part-order`, `part-too-small`
-   * (any but the last below `partBytesMin`), `condition-failed`, `upload-missing`. Repeating a completed one gives the
-   * same answer as long as its object is there.
+   * Copies no data. Fails `part-missing` (also for a wrong ETag), `part-order`, `part-too-small`,
+   * `condition-failed` or `upload-missing`. A repetition returns the same result while the object
+   * exists.
    */
   complete(request: CompleteUpload): Promise<PutOutcome>;
   abort(ref: UploadRef): Promise<void>;

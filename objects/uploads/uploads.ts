@@ -1,11 +1,10 @@
 /**
- * Uploads: an object put together from parts.
+ * Multipart uploads. `create` writes an `open` upload row. Each part stores its blobs and then its
+ * own row. `complete-upload.ts` completes or aborts the upload.
  *
- * `create` writes an upload row `open`; each part stores its blobs and then its own row under the upload's id. `complete-upload.ts` makes an object
- * of them, or calls the upload off.
- *
- * Invariant: blobs of a part are deleted only when no object row can refer to them: the upload was aborted while `open`, or
- * its object was written from other parts. A crash in between leaves rows that reclaim reads the same way.
+ * Invariant: a part's blobs are deleted only when no object row can refer to them: the upload was
+ * aborted while `open`, or its object was written from other parts. Garbage collection applies the
+ * same rule after a crash.
  */
 
 import type { RowRef } from '#cluster';
@@ -82,7 +81,7 @@ export function createUploads(context: ObjectContext): UploadService {
   };
 }
 
-/** An upload that is missing in a cached container may be in one that another API node has created in its place. */
+/** An upload that is missing in a cached container may be in one that was created in its place. */
 async function inSuccessor<Ref extends UploadRef, T>(
   context: ObjectContext,
   ref: Ref,
@@ -107,7 +106,7 @@ async function createUpload(
 ): Promise<Upload> {
   checkName(ref.name);
   const startedUs = context.clock.nowUs();
-  // Time first, so that uploads of one name are listed in the order of their start; then what nobody can guess.
+  // The time comes first, so that a name's uploads list in order. The rest is unguessable.
   const uploadId = startedUs.toString(16).padStart(14, '0') + randomHex(context.random, 9);
   const upload: Upload = {
     name: ref.name,
@@ -151,7 +150,7 @@ async function putPart(context: ObjectContext, request: PutPart): Promise<Upload
   request.onUpload?.(upload.fields.system);
   const key = await context.encryption.forPart(upload.fields.system, request.customerKey);
   const discard = (blobs: readonly BodyBlob[]) => context.garbage.add(undefined, blobs);
-  // Parts never go into rows: completing them refers to blobs, and nothing else.
+  // Parts are never inline, because a completion can only refer to blobs.
   const settings = { ...context.settings, inlineBytesMax: -1 };
   const code = context.coding.codeFor(request.container.policy, upload.fields.system);
   const body = key === undefined ? request.body : encryptBody(key, request.body);
@@ -184,14 +183,15 @@ async function writePart(context: ObjectContext, ref: PutPart, row: PartRow): Pr
   });
   const upload = await context.tables.get(uploadRef(ref.container, ref.name, ref.uploadId));
   if (upload === undefined) {
-    // Who ended the upload may have missed this row. Reclaim finds out whether an object has the blobs; without a container none has.
+    // The process that ended the upload may have missed this row. Garbage collection decides about
+    // the blobs, unless the container is deleted and no object can have them.
     await context.tables.delete(at);
     const { account, name } = ref.container;
     if ((await context.tables.get(containerRef(account, name))) === undefined)
       context.garbage.add(at, row.blobs);
     throw uploadMissing(ref);
   }
-  // The upload may be completing with the part that this one replaces; then that one's blobs belong to the object.
+  // A completion in progress may use the replaced part, whose blobs must then stay.
   if (outcome.previous !== undefined && decodeUpload(upload).state === 'open')
     context.garbage.add(
       [objectRef(ref.container, ref.name), at],

@@ -1,12 +1,15 @@
 /**
- * Every change of a name in a versioned container, of a noncurrent version too (docs/decisions/0026-version-heads.md):
+ * Changes a name in a versioned container (docs/decisions/0026-version-heads.md):
  *
- * 1. Read the head, and from the table of versions what the decision needs.
- * 2. Write to the table what the head says and the next head will not: its `pending`, and its entry if that becomes noncurrent.
- * 3. Compare-and-set the head. This is the only moment at which anything happens. If it loses, begin again; nothing has to be undone.
- * 4. Finish: write the new `pending`. A head without an object is then written to the table as well, and becomes a tombstone.
+ * 1. Read the head, and the rows of the version table that the decision needs.
+ * 2. Write to the table what only this head records: its `pending`, and its entry if that becomes
+ *    noncurrent.
+ * 3. Compare-and-set the head. This is the commit point. After a conflict, start again; nothing has
+ *    to be undone.
+ * 4. Write the new `pending`. A head without an object then moves to the table.
  *
- * Invariant: the table holds only what a head decided, and a head is replaced only when the table holds all that it says.
+ * Invariant: the table holds only what a head decided, and a head is replaced only when the table
+ * holds all that it records.
  */
 
 import assert from 'node:assert/strict';
@@ -48,21 +51,23 @@ export interface Change {
   readonly replaced?: Buffer;
   /** A new noncurrent version, instead of `replaced`. Readers see it after step 4. */
   readonly inserted?: Entry;
-  /** It comes from another region, with its stamps. */
+  /** The change comes from another region and already has its stamps. */
   readonly isMerge?: true;
-  /** It is part of a deletion, so full devices accept it. */
+  /** Lets full devices accept the change, because it is part of a deletion. */
   readonly frees?: boolean;
-  /** Of a change that adds a version: the container whose versioning state it follows, and a last check that throws to refuse. */
+  /**
+   * For a new version: the container whose versioning state applies, and a last check that throws.
+   */
   readonly under?: PresentContainer & { readonly allow?: () => void };
 }
 
-/** What the caller is told, and the change that makes it true, if any. */
+/** The result for the caller, and the change to commit, if any. */
 export interface Decision<T> {
   readonly answer: T;
   readonly change?: Change;
 }
 
-/** Throws to refuse. Returns undefined when it found that the name has changed meanwhile. */
+/** Throws to refuse. Returns undefined if the name has changed meanwhile. */
 type Decide<T> = (
   versions: NameVersions,
   top: VersionRow | undefined,
@@ -77,7 +82,7 @@ export async function changeVersions<T>(
 ): Promise<T> {
   return await context.locks.within(`${ref.container.id}/${ref.name}`, async () => {
     let isSettled = false;
-    // An answer that changes nothing is a read, and must have been true at one moment.
+    // A decision without a change is a read, and must have been true at one instant.
     const holds = async (versions: NameVersions): Promise<boolean> => {
       if (isSettled || !isUnsettled(versions))
         return !versions.hasReadTable || (await versions.isUnchanged());
@@ -104,7 +109,7 @@ export async function changeVersions<T>(
   });
 }
 
-/** Finishes what a failed request or an earlier release left of a name. */
+/** Completes the changes of a name that a failed request or an earlier release left. */
 export async function finishChanges(context: ObjectContext, ref: ObjectRef): Promise<void> {
   await changeVersions(context, ref, async (versions, top) => {
     await deleteLeftovers(versions);
@@ -126,7 +131,7 @@ async function commit(
   const needsStamps = regionsOf(ref.container) !== undefined && unstamped.isMerge !== true;
   const change = needsStamps ? await stampChange(versions, unstamped) : unstamped;
   const { replaced, frees = false, under } = change;
-  // Invariant: a head records all that its change does, and `pending` has room for one row.
+  // Invariant: a head records its whole change, and `pending` holds only one row.
   assert(!(replaced && change.inserted), 'a change writes at most one noncurrent version');
   const inserted = change.inserted && noncurrentValue(change.inserted);
   const nullAt = nullOrderOf(change.inserted) ?? nullOrderOf(top);
@@ -153,7 +158,7 @@ async function commit(
     writePending(versions),
     isKept && versions.head !== undefined && archive(versions, leaving, frees),
   ]);
-  // Another process may have written the top entry under a newer versioning state than this one knows.
+  // Another process may have written the top entry under a newer versioning state.
   const mayBeBehind = top !== undefined && top.version.isNull !== version.isNull;
   if (under !== undefined && (mayBeBehind || !under.isPresent())) await under.renew();
   const { changed, version: written } = await swapHead(versions, value, change).catch(
@@ -217,7 +222,7 @@ function swapHead(
   );
 }
 
-/** The blobs of a version go once no row of the name refers to them. */
+/** Queues a version's blobs, which are deleted once no row of the name refers to them. */
 export function discard(context: ObjectContext, ref: ObjectRef, removed: Entry): void {
   const rows = [
     objectRef(ref.container, ref.name),

@@ -1,4 +1,4 @@
-/** Changes that take a version away: for good, or (Swift) only from being the current one. */
+/** Deletes a version permanently or, for Swift, only makes it noncurrent. */
 import { checkDeletion } from '../conditions.ts';
 import type { ObjectContext } from '../context.ts';
 import type { DeleteOptions, DeleteOutcome, ObjectRef } from '../object-service.ts';
@@ -16,7 +16,7 @@ export function deleteVersion(
   const { versionId, conditions, leaves, bypassGovernance } = options;
   return changeVersions<DeleteOutcome>(context, ref, async (versions, top) => {
     const found = versionId === undefined ? undefined : await versions.find(versionId);
-    // To Swift `null` means whatever is current, unless a noncurrent version is called so.
+    // In Swift, `null` means the current version unless a noncurrent `null` version exists.
     const meansCurrent =
       versionId === 'null'
         ? found === undefined || found === versions.head
@@ -41,7 +41,7 @@ export function deleteVersion(
   });
 }
 
-/** Leaves the name without a current version. The `null` version is deleted by that; any other becomes noncurrent. */
+/** Leaves the name without a current version. A current `null` version is deleted. */
 async function hideCurrent(
   versions: NameVersions,
   top: VersionRow | undefined,
@@ -62,7 +62,10 @@ async function hideCurrent(
   );
 }
 
-/** The newest remaining version; where it must not become current (`isCovered`), an absence above it. Undefined when the name has changed. */
+/**
+ * The newest remaining version, or an absence above it if `isCovered`. Undefined if the name has
+ * changed.
+ */
 async function topWithout(
   versions: NameVersions,
   { gone, isCovered }: { readonly gone: Entry | undefined; readonly isCovered: boolean },

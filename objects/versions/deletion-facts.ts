@@ -1,4 +1,4 @@
-/** Checks a deletion that a rule asks for against the state that the compare-and-set confirms. */
+/** Checks a lifecycle deletion against the state that the compare-and-set confirms. */
 import { notJustified } from '../conditions.ts';
 import type { DeleteOptions } from '../object-service.ts';
 import type { NameVersions } from './name-versions.ts';

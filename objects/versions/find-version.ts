@@ -18,7 +18,7 @@ type ChosenRef = ObjectRef & { readonly versionId?: string | undefined };
 
 const attemptsMax = 20;
 
-/** For readers. */
+/** Reads a name's head for a request that changes nothing. */
 export async function readVersions(
   context: ObjectContext,
   ref: ObjectRef,
@@ -32,7 +32,9 @@ export async function readVersions(
   return await NameVersions.read(context, ref, body);
 }
 
-/** The current version without an id. Fails `object-missing`, `version-missing` or `delete-marker`. */
+/**
+ * Defaults to the current version. Fails `object-missing`, `version-missing` or `delete-marker`.
+ */
 export async function findVersion(
   context: ObjectContext,
   ref: ChosenRef,

@@ -1,6 +1,7 @@
 /**
- * Names that were last changed in object row version 3 or earlier. Their table of versions may hold rows that no head decided. Listings skip
- * those rows, and the first change of the name deletes them; keys, orders and version ids stay as they are.
+ * Cleans up names that were last changed in object row version 3 or earlier. Their version table
+ * may hold rows that no head decided. Listings skip those rows, and the name's first change deletes
+ * them. Keys, orders and version IDs are unchanged.
  */
 import { listAll } from '../rows/list-all.ts';
 import { versionRef } from '../rows/tables.ts';
@@ -15,7 +16,7 @@ export function isLeftover(
   hasNull: boolean,
 ): boolean {
   if (row.order === head?.order) return false;
-  // A write from before versioning took effect late, and replaced a head that had been copied already.
+  // A write from before versioning took effect late, and replaced an already copied head.
   if (row.isNull && head?.legacy === true && head.isNull) return true;
   if (row.legacy !== true) return false;
   if (row.kind === 'none' || (row.isNull && hasNull)) return true;

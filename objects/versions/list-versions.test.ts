@@ -31,7 +31,7 @@ async function open() {
   return { containers, objects, container, read };
 }
 
-test('pages of delete markers read the tombstones of their own heads only', async () => {
+test('a page of delete markers reads only the tombstones of its own heads', async () => {
   const { containers, objects, container, read } = await open();
   for (const name of keys) await objects.delete({ container, name }, {});
   await objects.put({ container, name: 'z', body: Buffer.alloc(1) });

@@ -1,6 +1,7 @@
 /**
- * A page of a listing of versions: heads laid over the table of versions, in windows. A window is a page of heads; the table is read after it, and
- * only as far as it reaches. So a version that exists throughout is listed once, wherever it moves meanwhile.
+ * Lists versions by merging heads with the version table, in windows. A window is a page of heads,
+ * followed by a read of the table up to the same key. A version that exists throughout is therefore
+ * listed once, even if it moves.
  */
 
 import type { ListEntry, ListPage, ListRequest, StoredRow } from '#cluster';
@@ -23,8 +24,8 @@ import { nullOrderOf, toVersionRow, underHead, type VersionRow } from './version
 
 const windowMax = 1_000;
 /**
- * A key behind a delete marker has a tombstone for its head. A window ends after some of those, or
- * every page of markers would read all the tombstones up to the next head.
+ * The head of a key behind a delete marker is a tombstone. Without this limit, every page of
+ * markers would read all tombstones up to the next head.
  */
 const skippedHeadsMax = 65_536;
 
@@ -35,10 +36,10 @@ interface Listing {
 }
 
 interface Start {
-  /** Inclusive, among heads and among the table's sort keys. */
+  /** Inclusive starts, among the heads and in the version table. */
   readonly heads?: string;
   readonly table?: string;
-  /** Where the listing begins inside a name: the order after which, and whether its `null` version came before. */
+  /** For a start within a name: the last order listed, and whether `null` was listed. */
   readonly inside?: { readonly name: string; readonly after: string; readonly hasNull: boolean };
 }
 
@@ -77,7 +78,7 @@ async function startOf({ context, container, request }: Listing): Promise<Start 
     const nullOrder = nullOrderOf(await versions.top());
     const mayBeForeign = versionMarker !== 'null' && hasImport(container);
     const markerRow = mayBeForeign ? await versions.find(versionMarker) : undefined;
-    // A deleted version's foreign ID has no position. Repeating the name's other versions is safer than skipping them.
+    // A deleted version's foreign ID has no position. Repeating versions is safer than skipping.
     if (mayBeForeign && markerRow === undefined && !isOrder(versionMarker))
       return { heads: name, table: name };
     const after =
@@ -91,7 +92,7 @@ async function startOf({ context, container, request }: Listing): Promise<Start 
   return from === undefined ? undefined : { heads: from, table: from };
 }
 
-/** Heads, rows of the table and collapsed prefixes, in the order of their keys: a head comes before the other rows of its name. */
+/** Merges heads, table rows and collapsed prefixes by key. A name's head comes first. */
 async function* rowsOf(
   { context, container, request }: Listing,
   start: Start,
@@ -170,7 +171,7 @@ class NameLines {
   private readonly markUnfinished: () => void;
   private readonly after: string;
   private head: VersionRow | undefined;
-  /** The head, until its place among the table's rows is reached. */
+  /** The head, until its position among the table's rows is reached. */
   private waiting: VersionRow | undefined;
   private hasNull: boolean;
   private isFirst: boolean;
@@ -208,7 +209,7 @@ class NameLines {
     }
     const { order, isNull } = row.version;
     if (head !== undefined && order >= head.order) this.end();
-    // Rows above the head were added after it was read; a second `null` version replaced the first meanwhile.
+    // Rows above the head, and a second `null` version, were added after the head was read.
     const isLater =
       head !== undefined &&
       order < head.order &&

@@ -1,9 +1,10 @@
 /**
- * The versions of one name, as its head shows them. The head is the name's row in the table of objects: its top entry, and what the last change
- * does to other versions (`pending`). A name whose top entry is no object has a head only until that change is finished.
+ * The versions of one name. Its *head* is its row in the object table, and holds the top entry and
+ * the last change's effect on other versions (`pending`). A name whose top entry is not an object
+ * has a head only until that change is finished.
  *
- * Invariant: the head is read before the table of versions and laid over it. In the other order a version that moves from the head to the table
- * between the two reads would be missed.
+ * Invariant: the head is read before the version table and overlaid on it. In the other order, a
+ * version that moves from the head to the table between the reads would be missed.
  */
 
 import type { FoundRow } from '#cluster';
@@ -69,7 +70,7 @@ export class NameVersions {
     return this.newestRow;
   }
 
-  /** With its body, if the head was read with its own. */
+  /** Includes the inline body, for the head only if it was read with one. */
   async at(order: string): Promise<VersionRow | undefined> {
     if (this.head?.version.order === order) return await this.top();
     this.hasReadTable = true;
@@ -83,7 +84,7 @@ export class NameVersions {
     return row.stored.bodyLength > 0 ? await this.at(row.version.order) : row;
   }
 
-  /** An object or a delete marker, by the id that clients know. */
+  /** Finds an object or a delete marker by its public version ID. */
   async find(versionId: string): Promise<VersionRow | undefined> {
     const order = versionId === 'null' ? nullOrderOf(await this.top()) : versionId;
     const row = order !== undefined && isOrder(order) ? await this.at(order) : undefined;
@@ -101,7 +102,9 @@ export class NameVersions {
     return undefined;
   }
 
-  /** All entries, newest first; or those newer than an order, nearest first. Rows of the table come without their bodies. */
+  /**
+   * All entries newest first, or those newer than an order, nearest first. Table rows have no body.
+   */
   async *all(newerThan?: string): AsyncIterable<VersionRow> {
     const { context, ref, head } = this;
     const isBefore = (a: string, b: string) => (newerThan === undefined ? a < b : a > b);
@@ -123,14 +126,14 @@ export class NameVersions {
     if (waiting !== undefined) yield waiting;
   }
 
-  /** The head's key in the table, if no row is newer. Deleting from the top leaves tombstones above it. */
+  /** The head's key in the table if no row is newer, so that tombstones above it are skipped. */
   private get newestKey(): string | undefined {
     const version = this.head?.version;
     if (version?.kind !== 'object' || version.restored || version.legacy) return undefined;
     return versionRef(this.ref.container, this.ref.name, version.order).sort;
   }
 
-  /** The order of an entry that is made now: newer than all others, whatever the clock says. */
+  /** The order for a new entry: newer than all others, whatever the clock shows. */
   async nextOrder(): Promise<string> {
     const { clock, random } = this.context;
     const newest = await this.newest();
@@ -139,7 +142,7 @@ export class NameVersions {
   }
 }
 
-/** The name's rows in the table of versions. */
+/** The name's rows in the version table. */
 export function tableOf({ container, name }: ObjectRef) {
   return { table: versionTable, partition: container.id, prefix: `${name}\0` };
 }

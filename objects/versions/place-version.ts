@@ -1,4 +1,4 @@
-/** Changes that give a name a version whose order was decided elsewhere. It may belong anywhere among the others. */
+/** Inserts a version at an order that was decided elsewhere, such as in another region. */
 import type { Change } from './change-versions.ts';
 import type { NameVersions } from './name-versions.ts';
 import { asReplacement, type Entry, type VersionRow } from './version-rows.ts';
@@ -29,7 +29,7 @@ export async function placeVersion(
   return { ...change, top: next, ...(add && { inserted: add }) };
 }
 
-/** Gives a version other fields. */
+/** Replaces the fields of a version. */
 export function reviseVersion(top: Entry | undefined, entry: Entry, info: Entry['info']): Change {
   const next = { ...entry, info };
   const isTop = entry.version.order === top?.version.order;

@@ -1,4 +1,4 @@
-/** Changes that put a version on top of the others: a new object, a delete marker, or a noncurrent version again. */
+/** Adds a new top entry: an object, a delete marker, or a restored version. */
 import type { WriteOptions } from '#cluster';
 import { checkConditions, checkDeletion } from '../conditions.ts';
 import type { PresentContainer } from '../containers/present-container.ts';
@@ -74,7 +74,7 @@ export function putMarker(context: ObjectContext, request: Adding): Promise<Dele
   });
 }
 
-/** While versioning is suspended the new version is called `null`, and replaces the one that had this id. */
+/** While versioning is suspended, the new version replaces the `null` version. */
 async function addVersion(
   versions: NameVersions,
   top: Entry | undefined,

@@ -1,4 +1,4 @@
-/** Versions over the real cluster client: what a change costs, and what becomes of rows that only some devices have. */
+/** Versions on the real cluster client: round trips, and rows that only some devices have. */
 import { Buffer } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
 import type { Tables } from '#cluster';
@@ -73,7 +73,7 @@ async function open(versioning?: 'enabled' | 'suspended', devices = 3) {
 }
 
 describe('round trips', () => {
-  test('of each request', async () => {
+  test('are as expected for each kind of request', async () => {
     const { put, remove, read, trips, world } = await open('enabled');
     const counted: Record<string, number> = {};
     let versionId = '';
@@ -154,7 +154,7 @@ describe('a failed write that one device holds', () => {
   });
 });
 
-describe('a deletion whose process dies after the head was written', () => {
+describe('a deletion whose process crashes after the head was written', () => {
   async function dying(options: DeleteOptions | ((versionId: string) => DeleteOptions)) {
     const scene = await open('enabled');
     const versionId = await scene.put('text', { name: 'folder/k' });
@@ -179,7 +179,7 @@ describe('a deletion whose process dies after the head was written', () => {
     return scene;
   }
 
-  test('has happened for listings, which have it finished', async () => {
+  test('is visible in listings, which trigger its completion', async () => {
     const { containers, ref, world } = await dying({});
     const { container } = ref();
     expect((await containers.list(container, { limit: 9, delimiter: '/' })).entries).toEqual([]);

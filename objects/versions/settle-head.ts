@@ -1,7 +1,7 @@
 /**
- * A write that failed may be held by one device and take effect later. After a change of the versioning state it must not: it would replace a
- * version that a reader has seen and that the new state keeps. So for an hour after the change, which is ample for repair, the first read of a
- * name writes its head again. The failed write is then either in the head or outvoted for good.
+ * A failed write on one device can take effect later. After a change of the versioning state, it
+ * would replace a version that a reader has seen. So for an hour after the change, which is ample
+ * for repair, the first read of a name rewrites its head. That adopts or supersedes the write.
  */
 import { isFailure } from '#common';
 import { believedMs } from '../containers/container-cache.ts';
@@ -26,7 +26,7 @@ export async function settleHead({ context, ref }: NameVersions): Promise<void> 
   try {
     await untilKnown(() => writeAgain(context.tables, objectRef(ref.container, ref.name)));
   } catch (error) {
-    // Devices without any space left still answer reads.
+    // Completely full devices must still serve reads.
     if (!isFailure(error) || error.code !== 'device-full') throw error;
   }
 }

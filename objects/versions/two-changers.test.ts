@@ -1,6 +1,6 @@
 /**
- * One process stands still or fails at any of its calls for rows, and another changes the same name meanwhile. What is there afterwards is what the two give
- * one after the other, in either order; of a first that failed perhaps nothing.
+ * One process stalls or fails at each of its row calls while another changes the same name. The
+ * result must equal some serial order of the two, where a failed change may have no effect.
  */
 // @slow
 import { Buffer } from 'node:buffer';
@@ -67,11 +67,14 @@ class World {
     const changed = this.service.containers.update('AUTH_v', 'box', ({ system }) => ({
       system: withVersioning(system, mode),
     }));
-    // It waits until every process knows.
+    // The change waits until every process has seen it.
     await Promise.all([changed, this.clock.advance(10_000)]);
   }
 
-  /** By another process; `between` runs before one of its calls, and it may die so many calls later. False when it makes fewer. */
+  /**
+   * Runs `between` before one call of another process, which may crash some calls later. False if
+   * it makes fewer calls.
+   */
   async interrupt(
     change: Change,
     call: number,
@@ -104,13 +107,13 @@ class World {
     return left < -(diesAfter ?? 0);
   }
 
-  /** As a request does that began when the container was `container`. */
+  /** Acts as a request that began with the stale `container`. */
   async touch(container: Container): Promise<void> {
     await this.clock.advance(1);
     await this.service.objects.update({ container, name }, (present) => present);
   }
 
-  /** A write from before versioning takes effect, unless a head has outvoted it. */
+  /** A write from before versioning takes effect, unless a head has superseded it. */
   async writeLate(container: Container): Promise<void> {
     await this.cluster.tables.update(objectRef(container, name), (stored) => {
       const row = stored && decodeObjectRow(stored);
@@ -129,7 +132,7 @@ class World {
     await this.clock.advance(minutes * 60_000);
   }
 
-  /** What a reader gets, and the listing; then the listing once more, with another version on top. */
+  /** The result of a read and a listing, and the listing after one more version is added. */
   async seen(): Promise<readonly [now: string, then: string]> {
     const now = `${await this.read()}: ${await this.listed()}`;
     await this.change('put', 'last');
@@ -205,7 +208,7 @@ const histories: readonly (readonly Change[])[] = [
   ['put', 'enabled', 'put', 'suspended'],
 ];
 
-test.each(histories.map((history) => ({ history })))('after $history', async ({ history }) => {
+test.each(histories.map((history) => ({ history })))('two concurrent changes are serializable after $history', async ({ history }) => {
   const made = history.flatMap((change, at) => (['put', 'delete'].includes(`${change}`) ? at : []));
   const changes: readonly Change[] = ['put', 'delete', ...made];
   // Setting the mode that it has changes nothing.
@@ -217,7 +220,7 @@ test.each(histories.map((history) => ({ history })))('after $history', async ({ 
   expect(wrong).toEqual([]);
 });
 
-test('the marker of a deletion that failed is there or not for good, after another deletion failed', async () => {
+test("a failed deletion's marker is permanently present or absent after a second deletion fails", async () => {
   const fail = () => Promise.reject(broken);
   const wrong: string[] = [];
   for (let one = 0, two = 0; ; ) {
@@ -237,7 +240,7 @@ test.each<{ history: readonly Change[]; next: Change }>([
   { history: ['enabled', 'put', 'put'], next: 'put' },
   { history: ['enabled', 'put', 'put'], next: 2 },
   { history: ['enabled', 'put', 'suspended', 'put'], next: 'put' },
-])('a deletion that failed stays undone when $next fails too, after $history', async (given) => {
+])('a failed deletion stays without effect when $next fails too, after $history', async (given) => {
   const fail = () => Promise.reject(broken);
   const wrong: string[] = [];
   for (let one = 0, two = 0; ; ) {
@@ -252,7 +255,7 @@ test.each<{ history: readonly Change[]; next: Change }>([
   expect(wrong).toEqual([]);
 });
 
-test('a marker stays when a version comes and goes while it is written', async () => {
+test('a delete marker survives a version that is added and deleted while it is written', async () => {
   for (let call = 0; ; call++) {
     const world = await World.after(['enabled', 'put', 'delete']);
     if (!(await world.interrupt('delete', call, () => world.comeAndGo()))) break;
@@ -261,7 +264,7 @@ test('a marker stays when a version comes and goes while it is written', async (
 });
 
 test.each(['touch', 'writeLate'] as const)(
-  'a deleted `null` version stays deleted after %s crossed the first versioned PUT',
+  'a deleted `null` version stays deleted after %s raced with the first versioned PUT',
   async (cross) => {
     for (let call = 0; ; call++) {
       const world = await World.after(['put']);
@@ -297,7 +300,7 @@ test.each<{ history: readonly Change[] }>([
   { history: ['enabled', 'put', 'delete'] },
   { history: ['enabled', 'put', 'delete', 'delete'] },
   { history: ['enabled', 'put', 'delete', 'put'] },
-])('the newest version is current when a crossed deletion dies, after $history', async (given) => {
+])('the newest version is current when a racing deletion crashes, after $history', async (given) => {
   const versions = [...given.history.keys()].slice(1);
   const wrong: string[] = [];
   for (const first of ['delete', ...versions] as const)

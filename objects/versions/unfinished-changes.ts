@@ -1,9 +1,9 @@
-/** Completes, in the background, version changes that a failed request or a crashed process left unfinished. */
+/** Completes, in the background, version changes that a failure or crash left unfinished. */
 import { type Clock, type Logger, messageOf } from '#common';
 import { DelayQueue } from '../blobs/delay-queue.ts';
 import type { ObjectRef } from '../object-service.ts';
 
-/** Most of these changes are still under way in another process, which needs no competition. */
+/** Most such changes are still in progress in another process, and should not be contended. */
 const delayMs = 5_000;
 const triesMax = 12;
 const waitingMax = 100_000;

@@ -10,7 +10,7 @@ export const lockUntilField = 'lock-until';
 export const legalHoldField = 'legal-hold';
 export const lockFields: readonly string[] = [lockModeField, lockUntilField, legalHoldField];
 
-/** Of a container's `system`: its versions can be locked, so it never stops keeping them. */
+/** A container's system field that enables object lock. Versioning then stays enabled. */
 export const containerLockField = 's3-object-lock';
 
 export function keepsLocks(system: Fields): boolean {

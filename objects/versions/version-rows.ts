@@ -1,4 +1,4 @@
-/** One version of a name as a row: its head, or a row of the table of versions (docs/formats/object-row.md). */
+/** One version as a head or as a row of the version table (docs/formats/object-row.md). */
 
 import { Buffer } from 'node:buffer';
 import type { RowValue, StoredRow } from '#cluster';
@@ -20,7 +20,7 @@ export interface VersionRow extends Entry {
 
 const noBytes = Buffer.alloc(0);
 
-/** A row from before versioning was enabled is the `null` version; its order follows from its time. */
+/** A row from before versioning is the `null` version, and its time gives its order. */
 export function toVersionRow(stored: StoredRow): VersionRow {
   const row = decodeObjectRow(stored);
   const written: RowVersion = row.version ?? {
@@ -35,7 +35,7 @@ export function toVersionRow(stored: StoredRow): VersionRow {
   return { ...row, info, version, stored, body: stored.body };
 }
 
-/** A row of the table as the head shows it; undefined when it is no version. */
+/** Applies the head's pending change to a table row. Undefined if the row is not a version. */
 export function underHead(head: Entry | undefined, stored: StoredRow): VersionRow | undefined {
   const row = toVersionRow(stored);
   const { order, kind } = row.version;
@@ -51,7 +51,7 @@ export function underHead(head: Entry | undefined, stored: StoredRow): VersionRo
   };
 }
 
-/** New fields of a noncurrent version as a head carries them: without what the table's row keeps. */
+/** Encodes a noncurrent version's new fields for `pending`, without what its row retains. */
 export function asReplacement(before: Entry, next: Entry): Buffer {
   const { parts: _, ...info } = next.info;
   const blobs = next.blobs[0]?.id === before.blobs[0]?.id ? [] : next.blobs;
@@ -62,7 +62,7 @@ export function rowValue(entry: Entry): RowValue {
   return { meta: encodeObjectRow(entry), bytes: entry.info.size, body: entry.body ?? noBytes };
 }
 
-/** The row for the table of versions. A time of expiry applies to the current version only. */
+/** The row for the version table. An expiry time applies only to the current version. */
 export function noncurrentValue(entry: Entry): RowValue {
   const { deleteAtS: _, ...info } = entry.info;
   const { order, isNull, kind, nullAt, foreignId } = entry.version;

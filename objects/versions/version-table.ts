@@ -1,8 +1,9 @@
 /**
- * Writes what a head has decided to the table of versions. Any process may do so, any number of times and however late.
+ * Writes a head's decisions to the version table. Any process may do so, repeatedly and late.
  *
- * A row is written under the head's stamp, in one round trip, and so loses against the writes of every later head. Where the row has a newer
- * version for another reason (repair, a shard move, forgotten tombstones), it is written by compare-and-set instead.
+ * A row is written under the head's row version, in one round trip, and so loses against the writes
+ * of every later head. If the row has a newer version for another reason (repair, a shard move,
+ * purged tombstones), it is written by compare-and-set instead.
  */
 import type { RowValue } from '#cluster';
 import { epochOf, sameVersion, type Version } from '#wire';
@@ -11,7 +12,7 @@ import { versionRef } from '../rows/tables.ts';
 import type { NameVersions } from './name-versions.ts';
 import { type Entry, noncurrentValue, toVersionRow } from './version-rows.ts';
 
-/** Tombstones keep late writes out for an hour at least (`shard-mover.ts`), so nothing is written by a head that was read longer ago than this. */
+/** Tombstones block late writes for at least an hour, so an older head must not write. */
 const headLifeMs = 1_800_000;
 const attemptsMax = 20;
 
@@ -50,8 +51,8 @@ export async function archive(versions: NameVersions, entry: Entry, frees: boole
 }
 
 /**
- * A version that became current again keeps its row in the table, where a listing that read an earlier head looks for it. That row must not
- * count its bytes a second time, nor keep blobs that the version has left.
+ * A restored version keeps its row in the table, where a listing with an earlier head expects it.
+ * That row must not count its bytes twice, nor keep blobs that the version has dropped.
  */
 export async function refreshCopy({ context, ref, head, stamp }: NameVersions): Promise<void> {
   if (head?.version.hasCopy !== true || stamp === undefined) return;

@@ -1,9 +1,9 @@
-/** Whether a container keeps versions, as both dialects set it. */
+/** The versioning state of a container, for both S3 and Swift. */
 import type { Container, Versioning } from '../containers/container-service.ts';
 import type { Fields } from '../fields.ts';
 
 export const versioningField = 'versioning';
-/** A system field of a delete marker that a lifecycle rule made. */
+/** The system field of a delete marker that a lifecycle rule created. */
 export const byRuleField = 'by-rule';
 
 /**
@@ -21,7 +21,7 @@ export function isStarting({ system }: Pick<Container, 'system'>): boolean {
   return system[versioningField] === starting;
 }
 
-/** A container's system fields with versioning turned on or suspended; `off` is only ever the beginning. */
+/** Enables or suspends versioning. A container never returns to `off`. */
 export function withVersioning(system: Fields, state: 'enabled' | 'suspended'): Fields {
   return { ...system, [versioningField]: state };
 }

@@ -89,8 +89,8 @@ async function lines(pageMax?: number): Promise<string[]> {
   );
 }
 
-describe('kept versions', () => {
-  test('each put is a version of its own, and the one from before is called null', async () => {
+describe('a versioned container', () => {
+  test('each put creates a version, and the object from before versioning has the ID null', async () => {
     await put('o', 'before');
     await set('enabled');
     const first = await put('o', 'first, too long for a row');
@@ -105,7 +105,7 @@ describe('kept versions', () => {
     expect(await service.containers.usage(container)).toMatchObject({ objects: 1, versions: 2 });
   });
 
-  test('the version from before goes by its name, and the newest stays', async () => {
+  test('deleting the null version by its ID keeps the newest version', async () => {
     await put('o', 'before');
     await set('enabled');
     const newest = await put('o', 'newest');
@@ -116,7 +116,7 @@ describe('kept versions', () => {
     expect(await read('o')).toBe('newest');
   });
 
-  test('the version from before, made current once more, goes for good', async () => {
+  test('a restored null version can be deleted permanently', async () => {
     await put('o', 'before');
     await set('enabled');
     const other = await put('o', 'other');
@@ -127,7 +127,7 @@ describe('kept versions', () => {
     expect(await lines()).toEqual([`o:${other}`]);
   });
 
-  test('a delete makes a marker, and deleting the marker undoes it', async () => {
+  test('a delete creates a delete marker, and deleting the marker undoes it', async () => {
     await set('enabled');
     const first = await put('o', 'first');
     const gone = await remove('o');
@@ -145,7 +145,7 @@ describe('kept versions', () => {
     expect(await lines()).toEqual([`o:${first}*`]);
   });
 
-  test('deleting the current version brings the one before it back, with its blobs', async () => {
+  test('deleting the current version makes the previous one current, with its blobs', async () => {
     await set('enabled');
     const first = await put('o', 'first, which is long');
     const second = await put('o', 'second, which is long');
@@ -178,7 +178,7 @@ describe('kept versions', () => {
     expect(await read('o')).toBe('later');
   });
 
-  test('a container with versions is not empty; without them it is', async () => {
+  test('a container is empty only when it has no versions', async () => {
     await set('enabled');
     const first = await put('o', 'first');
     const { versionId } = await remove('o');
@@ -190,7 +190,7 @@ describe('kept versions', () => {
     await away();
   });
 
-  test('a locked version stays, whoever asks', async () => {
+  test('a locked version cannot be deleted', async () => {
     await set('enabled');
     const until = String(Math.floor(Date.now() / 1000) + 100);
     const lock = async (system: Record<string, string>) => {
@@ -221,7 +221,7 @@ describe('kept versions', () => {
     expect(await lines()).toEqual([`o:${kept}*`]);
   });
 
-  test('fields of an older version change, and stay with it', async () => {
+  test('the fields of a noncurrent version can be updated', async () => {
     await set('enabled');
     const first = await put('o', 'first');
     await put('o', 'second');
@@ -238,7 +238,7 @@ describe('kept versions', () => {
     expect((await service.objects.head(ref)).metadata).toEqual({});
   });
 
-  test('prefixes are collapsed once, also those of names that are only versions', async () => {
+  test('prefixes are collapsed once, also for names with only noncurrent versions', async () => {
     await set('enabled');
     await put('a/1', 'x');
     await put('a/2', 'x');
@@ -266,7 +266,7 @@ describe('kept versions', () => {
   });
 });
 
-test('many at once: every acknowledged version is there, newest first, and no other', async () => {
+test('after concurrent puts, exactly the acknowledged versions are listed, newest first', async () => {
   await set('enabled');
   const ids = await Promise.all(Array.from({ length: 40 }, (_, at) => put('o', `text ${at}`)));
   const listed = await versions(7);
@@ -294,7 +294,7 @@ test('many at once: every acknowledged version is there, newest first, and no ot
   await stranger.close();
 });
 
-test('an upload completed many times at once is one version, and its bytes stay as long as it does', async () => {
+test('concurrent completions of an upload create one version, which keeps its data', async () => {
   await set('enabled');
   const stranger = createObjectService({
     tables: cluster.tables,
@@ -326,7 +326,7 @@ test('an upload completed many times at once is one version, and its bytes stay 
   await stranger.close();
 });
 
-describe('without a marker, and nothing in its place', () => {
+describe('a Swift deletion that leaves no marker and no current version', () => {
   const leaves = 'nothing' as const;
   const hide = (versionId?: string) =>
     service.objects.delete(
@@ -334,7 +334,7 @@ describe('without a marker, and nothing in its place', () => {
       versionId === undefined ? { leaves } : { leaves, versionId },
     );
 
-  test('what was current stays among the older ones, and can be current again', async () => {
+  test('keeps the current version as noncurrent, and it can be restored', async () => {
     await set('enabled');
     const first = await put('o', 'first, which is long');
     const second = await put('o', 'second');
@@ -353,7 +353,7 @@ describe('without a marker, and nothing in its place', () => {
     await expect(restore).rejects.toMatchObject({ code: 'version-missing' });
   });
 
-  test('the last version takes everything with it', async () => {
+  test('leaves nothing when it deletes the last version', async () => {
     await set('enabled');
     const first = await put('o', 'first');
     await hide();
@@ -362,7 +362,7 @@ describe('without a marker, and nothing in its place', () => {
     await service.containers.delete('AUTH_v', 'box');
   });
 
-  test('a version outlives the time at which it stops being current', async () => {
+  test('an expired version remains as a noncurrent version', async () => {
     await set('enabled');
     const deleteAtS = Math.floor(Date.now() / 1000) - 1;
     const ref = { container, name: 'o' };
@@ -377,11 +377,11 @@ describe('without a marker, and nothing in its place', () => {
   });
 });
 
-/** What versions are for S3 and for Swift, as plainly as it can be said. */
+/** A reference model of versioning in S3 and Swift. */
 class Model {
   versions: { id: string; text: string | undefined }[] = [];
   current: string | undefined;
-  /** Nothing is current, though the newest is no marker. */
+  /** No version is current, although the newest is not a delete marker. */
   covered = false;
 
   put(id: string, text: string | undefined): void {
@@ -437,7 +437,7 @@ class Model {
   }
 }
 
-test('any sequence of writes gives what the plain model gives', async () => {
+test('any sequence of writes matches the reference model', async () => {
   const step = fc.oneof(
     fc.record({ op: fc.constant('put' as const) }),
     fc.record({ op: fc.constant('delete' as const) }),

@@ -1,4 +1,4 @@
-/** The names that wait for one destination. It has one row for each name, so it cannot outgrow the container and its deletions. */
+/** The stored names that wait for one destination. One row per name bounds its size. */
 import type { PartitionTotals, StoredRow } from '#cluster';
 import type { Container, ObjectContext } from '#objects';
 import { listAll, objectRef } from '#objects/for-replicator';
@@ -8,13 +8,13 @@ import { backlogOf, backlogRow } from './feed-rows.ts';
 const never = Number.POSITIVE_INFINITY;
 
 export class Backlog {
-  /** No row has waited since before this time; infinite when there is none. */
+  /** A lower bound on the waiting time of all rows. Infinite if there are none. */
   sinceUs: number;
   totals: PartitionTotals = { rows: 0, bytes: 0 };
   private readonly context: ObjectContext;
   private readonly container: Container;
   private readonly rows: { readonly table: string; readonly partition: string };
-  /** The same, of the rows that were added during the present pass. */
+  /** Like `sinceUs`, for the rows that were added during the current pass. */
   private addedSinceUs = never;
 
   constructor(
@@ -43,7 +43,7 @@ export class Backlog {
     this.addedSinceUs = Math.min(this.addedSinceUs, sinceUs);
   }
 
-  /** For a name that was sent after `row` was read. The row stays if the name has been added again, but no longer counts from its old time. */
+  /** Removes a sent name. If it was added again meanwhile, only its time is advanced. */
   async remove(row: StoredRow, sentThroughUs: number): Promise<void> {
     const change = (present: StoredRow | undefined) =>
       present === undefined || sameVersion(present.version, row.version)
@@ -59,7 +59,7 @@ export class Backlog {
     this.totals = await this.context.tables.totals(this.rows.table, this.rows.partition);
   }
 
-  /** A pass that reaches the end determines `sinceUs`. Rows that it has yielded count until the next pass no longer finds them. */
+  /** A complete pass recomputes `sinceUs`. Yielded rows count until the next pass. */
   async *pass(): AsyncIterable<StoredRow> {
     this.addedSinceUs = never;
     let oldestUs = never;

@@ -7,7 +7,7 @@ import { type Checkpoint, checkpointRef, checkpointRow } from './feed-rows.ts';
 import { checkpointPolls, Follower, type FollowerOptions } from './follower.ts';
 
 const leasePolls = 40;
-/** A process that lacks one of the last holder's consumers would drop its jobs, so it lets others go first. */
+/** A process without all of the last holder's consumers would drop jobs, so it waits longer. */
 const lackingLeasePolls = 300;
 const progressLifeMs = 500;
 const empty: Checkpoint = {
@@ -44,7 +44,7 @@ export class Candidate {
     return await this.cached.progress;
   }
 
-  /** Follows the feed for as long as this process holds the lease; returns at once if another does. */
+  /** Follows the feed while this process holds the lease. Returns at once if another does. */
   async run(options: FollowerOptions): Promise<void> {
     const { context, lease } = this;
     const observed = await lease.observe();

@@ -43,7 +43,7 @@ function setUp() {
   return { world, clock, sent, refused, start };
 }
 
-test('one process sends, another takes over its backlog, and the feed is on only meanwhile', async () => {
+test("a second process takes over the follower's backlog, and the feed is on only while needed", async () => {
   const { world, clock, sent, refused, start } = setUp();
   const surveys = () => world.device(0).calls.get('survey-feed') ?? 0;
   const first = start('first');

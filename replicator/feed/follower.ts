@@ -2,7 +2,8 @@
  * Reads the change feed and hands each changed name to the jobs of its container.
  *
  * 1. A job sends most names straight from memory.
- * 2. Each second ends a round. What is left from the round before goes to the job's backlog, one row for each name.
+ * 2. Each second ends a round. What is left from the round before goes to the job's backlog, one
+ *    row for each name.
  * 3. Only then may the checkpoint hold the cursors at which that round ended.
  *
  * So the feed stays short however long a destination is away, and no destination waits for another.
@@ -24,7 +25,7 @@ export interface FollowerOptions {
 type Options = FollowerOptions & { readonly reader: FeedReader };
 
 export const checkpointPolls = 5;
-/** Reading pauses while so many names are only in memory. */
+/** Reading pauses while this many names are only in memory. */
 const unsavedMax = 50_000;
 const behindMax = 500;
 

@@ -1,4 +1,4 @@
-/** What fails for one destination, and when it may be retried. */
+/** Tracks the failures of one destination, and when each may be retried. */
 import {
   type Clock,
   isFailure,

@@ -1,4 +1,4 @@
-/** The follower's jobs: one for each destination of each container, kept equal to what the containers' rows say. */
+/** The follower's jobs, one per container and destination, kept in line with container rows. */
 import {
   allPlaces,
   type Consumer,
@@ -18,7 +18,7 @@ interface Options {
   readonly pollMs: number;
 }
 
-/** A container is registered before it gets its destination, so one without any is kept for a while. */
+/** A container is registered before it gets a destination, so an unused one is kept a while. */
 const unusedPolls = 300;
 const clearRows = 200;
 const keyOf = ({ account, name }: DutyPlace): string => `${account}/${name}`;

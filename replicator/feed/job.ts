@@ -1,8 +1,10 @@
 /**
- * Sends one container to one destination. A name comes from the feed, from the backlog, or through the backlog from a scan.
+ * Sends one container to one destination. A name comes from the feed, from the backlog, or through
+ * the backlog from a scan.
  *
- * Invariant: a change that the destination lacks is in memory, in the backlog or ahead of the scan, each with a time before its acknowledgement.
- * The oldest of these times is the job's progress, so lag is never understated.
+ * Invariant: a change that the destination lacks is in memory, in the backlog or ahead of the scan,
+ * each with a time before its acknowledgement. The oldest of these times is the job's progress, so
+ * lag is never understated.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -45,7 +47,7 @@ export class Job {
   private readonly stopped = new AbortController();
   /** Neither sent nor in the backlog; the oldest first. */
   private readonly changes = new Set<Change>();
-  /** Those of them that are not being sent. */
+  /** The changes that are not being sent. */
   private readonly waiting = new Map<string, Change>();
   private readonly sending = new Map<string, Promise<void>>();
   private readonly tasks = new Map<string, Promise<void>>();
@@ -83,7 +85,7 @@ export class Job {
     this.waiting.set(name, change);
   }
 
-  /** Starts whatever is due. Nothing is, before the feed is on and has an epoch. */
+  /** Starts the tasks that are due. Does nothing until the feed has an epoch. */
   tick(epoch: string, feedThroughUs: number): void {
     if (epoch === '') return;
     const startedUs = this.context.clock.nowUs();
@@ -122,7 +124,7 @@ export class Job {
     });
   }
 
-  /** Undefined when it is level with the feed. */
+  /** Undefined if the job has caught up with the feed. */
   progress(feedThroughUs: number): JobProgress | undefined {
     if (this.changes.size === 0 && this.backlog.isEmpty && !this.isBehindScan) return undefined;
     const { account, name } = this.options.container;
@@ -170,7 +172,7 @@ export class Job {
     }
   }
 
-  /** Unless it was sent or saved. If a later change of its name waits, this one is left for `save`. */
+  /** Queues an unsent change again. If a later one for its name waits, `save` handles it. */
   private requeue(change: Change): void {
     if (!this.changes.has(change)) return;
     if (!this.waiting.has(change.name)) this.waiting.set(change.name, change);

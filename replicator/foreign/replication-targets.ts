@@ -1,4 +1,4 @@
-/** The foreign stores of S3 bucket replication. `replication-targets.yaml` has the form of `backup-targets.yaml`, and is read again when it changes. */
+/** The foreign stores of S3 replication. `replication-targets.yaml` is reread when it changes. */
 import * as fs from 'node:fs';
 import type { S3Request, S3Response } from '#common/http/s3-client';
 import type { BackupTargets } from '#common/http/s3-targets';

@@ -18,7 +18,7 @@ export interface Objects {
   readonly imports: LazyImports;
   readonly identity: ObjectIdentity;
   readonly authenticator: Authenticator;
-  /** Of the main thread, and of the other workers as far as it has been collected. */
+  /** The main thread's traffic, and what has been collected from the other workers. */
   readonly traffic: TrafficCounts;
   /** Resolves when every worker has read the changed copy of identity. */
   identityChanged(): Promise<void>;

@@ -1,4 +1,4 @@
-/** What every worker of an API node opens: a cluster client, the object service, and the S3 and Swift listeners. */
+/** Opens what each worker runs: a cluster client, the object service, and its listeners. */
 
 import { performance } from 'node:perf_hooks';
 import { trustedProxiesOf } from '#cloud/api/settings';
@@ -21,7 +21,7 @@ export interface ApiParts {
   readonly membership: Membership;
   /** The secret that placement hashes are salted with. */
   readonly salt: Buffer;
-  /** Where the process has several. */
+  /** Undefined if the process has a single worker. */
   readonly workers:
     | { readonly threads: ThreadCalls; readonly counters: SharedCounters }
     | undefined;

@@ -1,4 +1,4 @@
-/** The object API in a worker other than the main thread. It is one more API node to the cluster, without background work. */
+/** The object API in a worker thread. To the cluster it is an API node without background work. */
 import { ServerTls, startWorker, systemClock, type ThreadCalls, Undo } from '#common';
 import { decodeMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -36,7 +36,7 @@ export async function openObjectWorker(
 ): Promise<Omit<ObjectWorkerCalls, 'openObjects'>> {
   const { threads, folder, salt, soleCoordinator } = parts;
   const main = callsOf<MainCalls>(threads, 0);
-  // Workers use each other's object services and cluster clients, so all of them close one layer before the next.
+  // Workers call each other's services and clients, so all close one layer before the next.
   const [listeners, services, clients] = [new WorkerListeners(), new Undo(), new Undo()];
   const membership = await openMembership(parts, context, clients);
   const api = { folder, salt, membership, workers: parts };

@@ -1,4 +1,4 @@
-/** Asynchronous buckets in the other workers. Only the main thread is linked to other regions, so they call those through it. */
+/** Asynchronous buckets in worker threads, which reach other regions through the main thread. */
 import { KeyedLocks, type ThreadCalls } from '#common';
 import type { ObjectService } from '#objects';
 import type { RegionLink } from '#replicator/regions/buckets/bucket-calls';
@@ -12,7 +12,7 @@ import {
   type RegionsState,
 } from './worker-calls.ts';
 
-/** In the main thread. Returns what to call when the link's state has changed, and with false to end it. */
+/** For the main thread. Call the result when the link changes, and with false to end it. */
 export function shareRegions(
   link: RegionLink,
   { workers }: RoleContext,
@@ -36,7 +36,7 @@ export function shareRegions(
     });
 }
 
-/** In another worker, which never sends in the background. */
+/** For the other workers, which never send in the background. */
 export function followRegions(
   objects: ObjectService,
   { threads, stored }: { readonly threads: ThreadCalls; stored(account: string): void },

@@ -14,7 +14,7 @@ test('reads the configuration and progress of an import', () => {
   expect(progressRow.encode(progress).meta).toEqual(meta);
 });
 
-test('reads an imported version with its foreign ID and its mark', () => {
+test('reads an imported version with its foreign ID and its origin mark', () => {
   const meta = Buffer.from(golden.version, 'hex');
   const stored = {
     sort: 'cat.jpg',

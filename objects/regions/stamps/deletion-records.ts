@@ -1,8 +1,8 @@
 /**
  * The stamps of deletions, kept until every region has confirmed them.
  *
- * A record is written before the compare-and-set that deletes, and counts only while its version is absent. So no deletion is without a record,
- * and one that fails leaves a record that is ignored.
+ * A record is written before the compare-and-set that deletes, and counts only while its version is
+ * absent. So no deletion is without a record, and one that fails leaves a record that is ignored.
  */
 import { Buffer } from 'node:buffer';
 import type { RowRef, StoredRow } from '#cluster';

@@ -1,4 +1,4 @@
-/** Stamps what clients write to an asynchronous bucket in this region. Nothing here waits for another region. */
+/** Stamps local writes to an asynchronous bucket, without waiting for other regions. */
 import assert from 'node:assert/strict';
 import type { RowValue, StoredRow } from '#cluster';
 import { noVersion, type Version } from '#wire';
@@ -38,7 +38,7 @@ export function writableRegions(container: Container): BucketRegions {
   return regions;
 }
 
-/** The clock counts milliseconds, so writes within one get rising times. It falls only if the clock is set back. */
+/** The clock has millisecond resolution, so writes within one millisecond get rising times. */
 function timeNow({ clock, regions: { stampedUs } }: ObjectContext): number {
   const nowUs = clock.nowUs();
   return stampedUs >= nowUs && stampedUs < nowUs + 1000 ? stampedUs + 2 : nowUs;
@@ -58,7 +58,7 @@ function stampNow(
   return stamp;
 }
 
-/** In place of `replaceOnly`. */
+/** The equivalent of `replaceOnly` for an asynchronous bucket. */
 export async function replaceStamped(
   context: ObjectContext,
   request: Swapping & { readonly isConditional?: boolean },
@@ -95,9 +95,10 @@ function stampedValue(name: string, { meta, bytes, body }: RowValue, stamp: Stam
 const stampOfRow = (row: StoredRow): Stamp => stampOf(decodeObjectRow(row).info);
 
 /**
- * In a sole coordinator the name's lock excludes other writes and merges, so a plain write replaces the compare-and-set and saves a sync.
- * A failed write that one device took can still surface after the read. The clock must therefore be past any stamp that such a write
- * could have; otherwise nothing is written and the result is undefined.
+ * In a sole coordinator the name's lock excludes other writes and merges, so a plain write replaces
+ * the compare-and-set and saves a sync. A failed write that one device took can still surface after
+ * the read. The clock must therefore be past any stamp that such a write could have; otherwise
+ * nothing is written and the result is undefined.
  */
 async function putAlone(
   context: ObjectContext,
@@ -126,7 +127,7 @@ async function putAlone(
 /** Stamps the version that a change adds, and records those that it deletes. */
 export async function stampChange({ context, ref }: NameVersions, change: Change): Promise<Change> {
   const { top, deleted = [], inserted } = change;
-  // An entry that was read from a row, changed or not, is no new version.
+  // An entry that was read from a row is not a new version, even if it was changed.
   const added = inserted ?? (top === undefined || 'stored' in top ? undefined : top);
   if (added === undefined && deleted.length === 0) return change;
   const regions = writableRegions(ref.container);
@@ -150,7 +151,7 @@ export async function stampChange({ context, ref }: NameVersions, change: Change
     : isNewId
       ? undefined
       : await findDeletion(context, regions, slot);
-  // The newest entry is current in every region, so Swift's absence of a current version becomes a delete marker.
+  // The newest entry is current in every region, so Swift's `absence` becomes a delete marker.
   const kind = added.version.kind === 'absence' ? 'marker' : added.version.kind;
   const entry = {
     ...added,

@@ -1,27 +1,28 @@
 /**
- * The merge rules of asynchronous buckets. Each version ID of a name, `null` included, is a register, and the higher stamp wins in every region.
- * Pure (docs/decisions/0069-asynchronous-buckets.md).
+ * The merge rules of asynchronous buckets. Each version ID of a name, `null` included, is a
+ * register, and the higher stamp wins in every region. Pure
+ * (docs/decisions/0069-asynchronous-buckets.md).
  */
 import { hash } from 'node:crypto';
 import type { ObjectInfo } from '../../object-service.ts';
 import { orderOf } from '../../rows/version-block.ts';
 
 export interface Stamp {
-  /** Above that of whatever the write replaced, however wrong the clocks are. */
+  /** Later than the stamp of the replaced write, however wrong the clocks are. */
   readonly timeUs: number;
-  /** The tag of the copy that was written to; empty for an object from before the bucket had copies. */
+  /** The tag of the copy that took the write. Empty if the bucket had no copies then. */
   readonly origin: string;
-  /** Changes of the object lock. Only the home makes them, and they win over other changes of metadata. */
+  /** Counts lock changes. Only the home makes them, and they win over other metadata changes. */
   readonly locks: number;
   readonly revisedUs: number;
   readonly reviser: string;
   /** For each other origin, the time of its last write that this one follows. */
   readonly seen: Readonly<Record<string, number>>;
-  /** Of a conditional write that another copy proposed: its tag, `:` and a random ID. */
+  /** For a conditional write from another copy: its tag, `:` and a random ID. */
   readonly proposal: string;
 }
 
-/** Of an object's system fields. */
+/** A system field of an object. */
 export const stampField = 'stamp';
 /** Stands in for the stamp of a proposed object until the home has written it. */
 export const proposalField = 'proposal';
@@ -108,7 +109,7 @@ export function justAfter(replaced: Stamp, origin: string): Stamp {
 
 const noOrigin = '0'.repeat(19);
 
-/** The place among its name's versions of an object that was written while versioning was off. */
+/** The position among a name's versions of an object written while versioning was off. */
 export function impliedOrder(info: ObjectInfo): string {
   const { timeUs, origin } = stampOf(info);
   return orderOf(timeUs, origin === '' ? noOrigin : hash('md5', origin).slice(0, noOrigin.length));

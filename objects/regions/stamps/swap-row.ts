@@ -1,4 +1,4 @@
-/** A compare-and-set of an unversioned object's row whose decision may read and write other rows. */
+/** Compare-and-set of an unversioned object's row, with an asynchronous decision. */
 import type { FoundRow, RowChange, RowValue, StoredRow, WriteOptions } from '#cluster';
 import { sameVersion } from '#wire';
 import { containerChanged, type PresentContainer } from '../../containers/present-container.ts';
@@ -14,7 +14,7 @@ export type Swapping = ObjectRef &
 
 const attemptsMax = 100;
 
-/** Returns the row that was replaced. A deletion always leaves a new tombstone, which the change feed reports. */
+/** Returns the replaced row. A deletion always writes a tombstone, for the change feed. */
 export async function swapRow(
   context: ObjectContext,
   request: Swapping,

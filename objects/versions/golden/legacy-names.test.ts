@@ -1,6 +1,6 @@
 /**
- * Names as release 9fb59517 left them, after requests that failed at any step. Each line of `names-v2.jsonl` has the rows of one name, and what
- * that release listed and served of them.
+ * Versioned objects as release 9fb59517 left them after failures at each step. Each line of
+ * `names-v2.jsonl` has the rows of one name, and what that release listed and served.
  */
 import { Buffer } from 'node:buffer';
 import * as fs from 'node:fs';
@@ -80,7 +80,7 @@ async function open({ rows }: Name, versioning = 'enabled') {
 
 const noncurrent = (lines: readonly Line[]) => lines.map((line) => ({ ...line, isLatest: false }));
 
-test('they are listed and served as before, also once the background has cleaned them up', async () => {
+test('old versions are listed and served unchanged, also after the background cleanup', async () => {
   for (const name of names) {
     const { clock, read, list } = await open(name);
     expect(await read(), name.shape).toBe(name.current);
@@ -92,7 +92,7 @@ test('they are listed and served as before, also once the background has cleaned
   }
 });
 
-test('a new version keeps all others, and brings back none', async () => {
+test('a new version keeps all old versions, and revives no deleted one', async () => {
   for (const name of names)
     for (const versioning of ['enabled', 'suspended']) {
       const { objects, ref, list } = await open(name, versioning);

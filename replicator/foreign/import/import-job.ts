@@ -3,8 +3,10 @@
  *
  * 1. `counting` lists the source, for the progress display.
  * 2. `copying` copies what is not here.
- * 3. `comparing` compares both listings and corrects the copies. It repeats until it finds no difference.
- * 4. `verifying` also compares each object's fields. A difference leads back to step 3; without one the import is completed.
+ * 3. `comparing` compares both listings and corrects the copies. It repeats until it finds no
+ *    difference.
+ * 4. `verifying` also compares each object's fields. A difference leads back to step 3; without one
+ *    the import is completed.
  *
  * The progress row is also the lease that selects one process for the job.
  */

@@ -1,4 +1,4 @@
-/** The operator's commands, and the background jobs of this process. */
+/** The operator's import commands, and the import jobs of this process. */
 import { Failure, Gate, reportFailure, reportSuccess } from '#common';
 import {
   type Container,
@@ -32,7 +32,7 @@ import {
 import { changeConfig, planStart } from './import-config.ts';
 import { ImportJob, workOf } from './import-job.ts';
 
-/** Of all imports of this process together. */
+/** For all imports of this process together. */
 const keysInFlightMax = 16;
 const keysWaitingMax = 100_000;
 
@@ -52,7 +52,7 @@ export class Imports {
     this.containers = containers;
   }
 
-  /** Also starts the imports of the bucket's segment containers. Afterwards every API node reads through. */
+  /** Also imports the bucket's segment containers. On return, every API node reads through. */
   async start(request: StartImport): Promise<ImportStatus[]> {
     const { context, host } = this.parts;
     const { account, source, bucket } = request;
@@ -84,7 +84,8 @@ export class Imports {
     const { context } = this.parts;
     const { account, name } = request;
     await this.containers.create({ account, name });
-    // Before the update in case of a crash, and after it because a duty without an import is dropped.
+    // Indexed before the update in case of a crash, and again after it, because an entry without an
+    // import is dropped.
     await createDuties(context).ensure(importDuty, { account, name });
     const container = await this.containers.update(account, name, (present) =>
       planStart(context, present, { ...request, found: sourceBucket }),

@@ -1,4 +1,4 @@
-/** Resumes imports that no process runs. The rest of this folder is loaded with the first import. */
+/** Resumes imports that no process runs, and loads the rest of this folder lazily. */
 import { type StepOutcome, startWorker } from '#common';
 import { allPlaces, importDuty, type ObjectService } from '#objects';
 import type { Imports } from './imports.ts';

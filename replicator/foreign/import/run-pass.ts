@@ -78,7 +78,7 @@ async function* onlyLocal(
   }
 }
 
-/** A fault of one key is counted, and retried in the next pass. A fault of the source or the cluster ends the batch. */
+/** A key's failure is retried in the next pass. A source or cluster failure ends the batch. */
 async function reconcileInto(
   { active, progress, throttle, signal }: Pass,
   key: SourceKey,
@@ -96,7 +96,7 @@ async function reconcileInto(
     if (!isFailure(error)) throw error;
     if (error.code !== sourceFailureCode && error.kind !== 'invalid' && error.kind !== 'conflict')
       throw error;
-    // Also sent for a single damaged object, which must not hold up the keys after it.
+    // A source also sends `Retry-After` for one damaged object, which must not block later keys.
     const delayMs = Math.min(requestedDelayMs(error), pauseMsMax);
     if (delayMs > 0) {
       progress.error = messageOf(error);

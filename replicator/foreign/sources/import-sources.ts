@@ -1,4 +1,4 @@
-/** `import-sources.yaml`: the stores that the operator allows imports from, with their credentials. */
+/** Reads `import-sources.yaml`, which lists the allowed sources and their credentials. */
 import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
 import { readSecretFile } from '#common/documents/secret-file';

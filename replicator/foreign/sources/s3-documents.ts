@@ -1,4 +1,4 @@
-/** Parses an S3 source's responses. Each function throws on another document, which must not pass for an empty one. */
+/** Parses an S3 source's responses. An unexpected document throws instead of seeming empty. */
 import assert from 'node:assert/strict';
 import { XMLParser } from 'fast-xml-parser';
 import { compareUtf8 } from '#common';

@@ -22,7 +22,7 @@ export const definedFields = (fields: Query): Fields =>
     Object.entries(fields).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   );
 
-/** Of the bucket itself if `name` is empty. */
+/** The path of the bucket itself if `name` is empty. */
 export function pathOf(bucket: string, name: string, query: Query): string {
   const pairs = Object.entries(definedFields(query)).map(
     ([key, value]) => `${key}=${uriEncode(value, false)}`,

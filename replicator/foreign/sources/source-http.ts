@@ -1,4 +1,4 @@
-/** Requests to an import source. Paths are sent as they are, redirects are not followed, and errors never quote a credential. */
+/** HTTP requests to an import source. Errors never quote a credential. */
 
 import type { Dispatcher } from 'undici';
 import { type Failure, isFailure, messageOf, systemCodeOf } from '#common';
@@ -57,7 +57,10 @@ export class SourceHttp {
     this.signal = signal;
   }
 
-  /** Retries only what fails fast, because a client may be waiting. The background copy, which has a signal, also waits out throttling. */
+  /**
+   * Retries briefly, because a client may be waiting. The background copy, which has a signal, also
+   * waits out throttling.
+   */
   async send(request: SourceRequest): Promise<SourceResponse> {
     const { signal } = this;
     const limitAfterResponse = ({ status }: SourceResponse) => {
@@ -126,7 +129,7 @@ export class SourceHttp {
     );
   }
 
-  /** Reads ranges of one state of an object. A broken transfer continues for as long as it makes progress. */
+  /** Reads ranges of one version. A broken transfer resumes as long as it makes progress. */
   reader(
     get: (headers: Fields) => Promise<SourceResponse>,
     object: { readonly etag: string; readonly size: number },

@@ -1,8 +1,9 @@
 /**
  * A Swift container as an import source.
  *
- * A large object or a symlink stays one if the containers that it refers to are imported too. Otherwise it would be unreadable here, so it becomes
- * a plain object with the same content and ETag.
+ * A large object or a symlink stays one if the containers that it refers to are imported too.
+ * Otherwise it would be unreadable here, so it becomes a plain object with the same content and
+ * ETag.
  */
 import { hash } from 'node:crypto';
 import { unescape as decodePercent } from 'node:querystring';

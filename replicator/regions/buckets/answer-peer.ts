@@ -1,4 +1,4 @@
-/** Answers the calls of one peer region. */
+/** Serves the bucket calls of one peer region. */
 import { type Gate, isFailure } from '#common';
 import { type Container, isAtHome, regionsOf } from '#objects';
 import {
@@ -67,7 +67,7 @@ export function answerPeer(parts: AnswerParts, from: Region): BucketCalls {
     merge: async (bucket, offers, mode) => {
       if (mode === 'confirm') site.containers.forget(bucket.account, bucket.name);
       const opened = await open(bucket);
-      // The caller may not know of a copy that has yet to get the deletion.
+      // With an older revision, the caller may miss a copy that still needs the deletion.
       if (mode === 'confirm' && compareRevisions(getRegions(opened.container), bucket) !== 0)
         return offers.map(() => 'later');
       const one = (offer: Offer) =>

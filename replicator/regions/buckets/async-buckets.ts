@@ -1,4 +1,4 @@
-/** Puts asynchronous buckets together, in each member of a region that has joined others (replicator/regions/buckets/DESIGN.md). */
+/** Assembles asynchronous buckets in each member of a joined region. See DESIGN.md. */
 
 import { Gate, KeyedLocks, type RunningWorker, type StepOutcome, startWorker } from '#common';
 import {
@@ -81,7 +81,7 @@ export class AsyncBuckets {
     return answerPeer(this.parts, from);
   }
 
-  /** To be called whenever the sender or the regions change. A removal restarts the jobs, so that the upkeep of every bucket runs. */
+  /** Call when the sender or the regions change. A removal restarts every bucket's upkeep. */
   update(isSender: boolean): Promise<void> {
     const { site } = this;
     return this.changes.within('', async () => {

@@ -1,4 +1,4 @@
-/** What asynchronous buckets need of the link between regions, and the calls that they make over it. */
+/** The calls that asynchronous buckets make between regions, and the link that carries them. */
 import type {
   ContainerService,
   DeleteOptions,
@@ -28,9 +28,8 @@ export interface RegionLink {
 
 export interface RegionOptions {
   readonly link: RegionLink;
-  /** Hears of each account that received objects. */
+  /** Called with each account that received objects. */
   readonly stored?: (account: string) => void;
-  /** The interval of polls. */
   readonly pollMs?: number;
   /** Larger objects travel in pieces of this size. */
   readonly pieceBytes?: number;
@@ -43,7 +42,7 @@ export interface Site extends Required<RegionOptions> {
   readonly replication: Replication;
 }
 
-/** A bucket, and the revision of its settings that the caller knows. The callee fetches that before it acts. */
+/** A bucket with the caller's revision of its settings, which the callee fetches first. */
 export interface BucketRef extends DutyPlace {
   readonly uid: string;
   readonly term: number;
@@ -65,15 +64,17 @@ export interface Content {
   readonly transfer?: string;
 }
 
-/** A version, a delete marker or a deletion. Without content it only asks whether the peer needs it. */
+/** A version, delete marker or deletion. Without content it queries whether the peer needs it. */
 export interface Offer extends Slot, Partial<Content> {
   readonly stamp: string;
   readonly isDeleted?: true;
 }
 
 /**
- * `held`: the peer has this or something newer. `fields`, `body`: what it needs. `later`: it expects the bytes from another region.
- * `deleted`: it has this newer deletion.
+ * - `held`: the peer has this version or a newer one.
+ * - `fields`, `body`: the peer needs this content.
+ * - `later`: the peer expects the bytes from another region.
+ * - `deleted`: the peer has this newer deletion.
  */
 export type Verdict =
   | 'held'
@@ -131,12 +132,12 @@ export interface BucketCalls {
   settings(container: DutyPlace): Promise<BucketSettings | undefined>;
   isNameFree(container: DutyPlace, isGlobal: boolean): Promise<boolean>;
   isEmpty(bucket: BucketRef): Promise<boolean>;
-  /** Makes the callee ask the bucket's home. */
+  /** Makes the callee fetch the settings from the bucket's home. */
   refresh(container: DutyPlace): Promise<void>;
   /** A policy without regions is removed. */
   setPolicy(policy: RegionPolicy): Promise<void>;
 
-  // Only the home answers the following.
+  // Only the home serves the following calls.
   propose(bucket: BucketRef, proposed: Proposed): Promise<Accepted>;
   deleteObject(bucket: BucketRef, name: string, options: DeleteOptions): Promise<DeleteOutcome>;
   /** False if the version no longer has the stamp. */
@@ -145,6 +146,6 @@ export interface BucketCalls {
   changeSettings(bucket: BucketRef, settings: BucketSettings): Promise<boolean>;
   setRegions(bucket: BucketRef, policy: RegionPolicy): Promise<void>;
   deleteBucket(bucket: BucketRef): Promise<void>;
-  /** The caller has sent all that it had under this term, and as a leaving copy if it says so. */
+  /** Reports that the caller has sent all its data under this term. */
   drained(bucket: BucketRef, isLeaving: boolean): Promise<void>;
 }

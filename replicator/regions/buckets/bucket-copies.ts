@@ -1,4 +1,4 @@
-/** Creates and deletes asynchronous buckets, and gives them other regions. Each region concerned must be reachable. */
+/** Creates and deletes asynchronous buckets, and changes their regions. All must be reachable. */
 
 import { Failure, isFailure, pollUntil, randomHex } from '#common';
 import {
@@ -38,7 +38,7 @@ import {
   updateBucket,
 } from './bucket-settings.ts';
 
-/** Lists the tags of former copies, whose deletion records are still to be removed. */
+/** The work index of former copies whose deletion records are still to be removed. */
 export const cleanupDuty = 'region-cleanup';
 /** How long a deletion waits for the last deletions of objects to arrive everywhere. */
 const emptyPolls = 10;
@@ -110,8 +110,9 @@ export async function createBucket(
 }
 
 /**
- * Opens a new bucket once every region has its copy. Until then it is empty, so it can be deleted if another region has created
- * the same name meanwhile. After any other failure, the bucket's upkeep tries again.
+ * Opens a new bucket once every region has its copy. Until then it is empty, so it can be deleted
+ * if another region has created the same name meanwhile. After any other failure, the bucket's
+ * upkeep tries again.
  */
 export async function finishCreation(site: Site, container: Container): Promise<Container> {
   const failures = await announce(site, container);
@@ -199,7 +200,7 @@ export async function deleteBucket(site: Site, container: Container): Promise<vo
   else await callHome(site, container).deleteBucket(bucketRef(container));
 }
 
-/** Closes the bucket to writers everywhere, checks that all copies are empty, and deletes the home's. The others follow. */
+/** Blocks writers everywhere, checks that all copies are empty, and deletes the home's first. */
 export async function deleteAtHome(site: Site, container: Container): Promise<void> {
   checkCreated(container);
   const polling = {
@@ -245,7 +246,7 @@ const notEmpty = ({ name }: Container, region: string): Error =>
     { facts: { container: name } },
   );
 
-/** A peer that misses the call asks the home by itself. */
+/** A peer that misses the call checks with the home later. */
 async function endEverywhere(site: Site, container: Container): Promise<void> {
   await endCopy(site, container);
   await Promise.allSettled(

@@ -1,4 +1,4 @@
-/** How far each bucket has reached each peer. */
+/** The replication lag of each bucket to each peer. */
 import {
   type Container,
   createDuties,
@@ -92,7 +92,7 @@ export function objectStatus(
   const regions = getRegions(container);
   const { origin, timeUs, revisedUs } = stampOf(info);
   if ((origin || regions.home) !== regions.self) return 'REPLICA';
-  // The last change of the container may have added a copy that the progress does not know.
+  // The container's last change may have added a copy that the progress does not cover.
   const writtenUs = Math.max(
     Math.max(timeUs, revisedUs) + writeUsMax,
     progress && progress.throughUs < container.modifiedUs ? container.modifiedUs : 0,

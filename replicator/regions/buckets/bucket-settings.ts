@@ -1,4 +1,7 @@
-/** A bucket's settings are decided at its home under a rising revision. A region that meets a newer revision fetches it from whoever has it. */
+/**
+ * A bucket's settings change at its home, under a rising revision. A region that sees a newer
+ * revision fetches it from the region that has it.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { Failure, isFailure } from '#common';
 import {
@@ -32,7 +35,7 @@ import {
 } from '#objects/for-replicator';
 import type { BucketCalls, BucketRef, BucketSettings, Region, Site } from './bucket-calls.ts';
 
-/** Workers that find their buckets by duty, and drop those without rules. */
+/** These workers find buckets in the work index, and drop those without rules. */
 const ruleWorkKinds = ['lifecycle', 'inventory'];
 const attemptsMax = 10;
 
@@ -132,7 +135,7 @@ export async function fetchSettings(
   });
 }
 
-/** Only on the home's word: another copy may not have heard that the bucket is deleted. */
+/** Only with the home's confirmation: another copy may have missed the bucket's deletion. */
 async function createCopy(
   site: Site,
   bucket: DutyPlace & BucketSettings,
@@ -182,7 +185,7 @@ export const changeRegions = (
     system: withRegions(system, { ...regions, ...change(regions) }),
   }));
 
-/** At the home. */
+/** Runs at the home. */
 export const reviseRegions = (
   site: Site,
   container: Container,
@@ -193,7 +196,7 @@ export const reviseRegions = (
     revision: regions.revision + 1,
   }));
 
-/** Tells the peers at once. One that fails is told by its job later, so its failure is only returned. */
+/** Notifies the peers at once. Failures are only returned, because each peer's job retries. */
 export async function announce({ link }: Site, container: Container): Promise<readonly unknown[]> {
   const notify = ({ region }: Copy) =>
     link.call(region, true).merge(bucketRef(container), [], 'forced');
@@ -244,7 +247,7 @@ export async function changeSettings(
   throw notYet(`Too many concurrent changes to container ${container.name}. Retry the request`);
 }
 
-/** Afterwards no write in this region goes by an earlier row of the container. */
+/** On return, no write in this region uses an earlier row of the container. */
 export async function outwaitWriters({ context }: Site, container: Container): Promise<void> {
   if (!context.sole.isActive) await context.fences.raise(container.id);
   await context.clock.sleep(context.sole.isActive ? 0 : leaseWaitMs);

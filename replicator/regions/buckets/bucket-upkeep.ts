@@ -1,4 +1,7 @@
-/** Carries a bucket through changes of its copies. It runs when the container's row changes, and throws `notYet` to be run again. */
+/**
+ * Completes changes of a bucket's copies. It runs when the container's row changes, and throws
+ * `notYet` to be retried.
+ */
 import { inParallel, pollUntil } from '#common';
 import { type Container, isAtHome, regionsOf } from '#objects';
 import {
@@ -33,7 +36,7 @@ import {
 import { scanDifferences } from './shipping/compare-copies.ts';
 import type { Shipper } from './shipping/shipper.ts';
 
-/** A creation, a deletion or a change of policy that has not gone on after so many polls was interrupted. */
+/** A creation, deletion or policy change without progress for this long was interrupted. */
 const abandonedPolls = 30;
 const catchUpPolls = 60;
 const inFlightMax = 32;
@@ -51,7 +54,7 @@ export async function keepBucket(upkeep: Upkeep, known: Container): Promise<void
   if (container === undefined || regions === undefined) return;
   const self = copyOf(regions, regions.self);
   if (self === undefined && regions.isDrained) return await erase(upkeep, container);
-  // This region was removed. It keeps what it has, unsent writes included.
+  // This region was removed. It keeps its data, including unsent writes.
   if (self?.regionId !== site.link.self().id || isLost(site, self))
     return await detach(site, container);
   await ensureRuleDuties(site, container);
@@ -109,7 +112,7 @@ function heirOf(site: Site, regions: BucketRegions): Copy | undefined {
   return staying.find(({ region }) => region === successor) ?? staying[0] ?? survivors[0];
 }
 
-/** The heir first takes the newest settings that any survivor has. */
+/** A new home first takes the newest settings of any surviving region. */
 async function inherit(site: Site, container: Container): Promise<void> {
   const known = getRegions(container);
   for (const peer of peersOf(known))
@@ -128,7 +131,7 @@ async function inherit(site: Site, container: Container): Promise<void> {
   await announce(site, inherited);
 }
 
-/** Waits for the job, then compares everything: a copy is erased on this word, which must not depend on a clock. */
+/** Waits for the job, then compares everything, because erasing a copy must not rely on clocks. */
 async function drain({ site, shipper, signal }: Upkeep, container: Container): Promise<void> {
   const { clock } = site.context;
   const regions = getRegions(container);

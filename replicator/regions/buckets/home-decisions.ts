@@ -1,9 +1,9 @@
 /**
- * Conditional writes, deletions of versions and changes of locks, which the bucket's home decides:
+ * Conditional writes, version deletions and lock changes, which the bucket's home decides:
  *
- * 1. The client's region ships what it has of the name to the home.
- * 2. The home decides by its ordinary compare-and-set.
- * 3. It ships the name back, also after a refusal, so that the client then reads what the decision rested on.
+ * 1. The client's region ships its versions of the name to the home.
+ * 2. The home decides by an ordinary compare-and-set.
+ * 3. It ships the name back, also after a refusal, so the client reads what the decision used.
  */
 import { isFailure, randomHex } from '#common';
 import {
@@ -43,7 +43,7 @@ import { endTransfer, receiveBytes, receiveFields } from './shipping/receive-con
 import { metaOf } from './shipping/send-content.ts';
 import { offerOf, type Shipper, urgentBytesMax } from './shipping/shipper.ts';
 
-/** At the home: the object, and the copy that asks. */
+/** An object at the home, and the copy that sent the request. */
 type PeerRequest = ObjectRef & { readonly to: Copy };
 
 const attemptsMax = 10;
@@ -162,7 +162,7 @@ export class HomeDecisions {
 
   /** False if the version has changed. */
   async setLock(ref: ObjectRef, { versionId, stamp }: Offer, lock: Fields): Promise<boolean> {
-    // A region that has not heard of versioning could still replace the `null` version.
+    // A region with settings from before versioning could still replace the `null` version.
     await this.gather(ref, versionId === 'null');
     const change = (present: ObjectInfo): ObjectFields => {
       if (encodeStamp(stampOf(present)) !== stamp) throw notJustified();
@@ -198,7 +198,7 @@ export class HomeDecisions {
     });
   }
 
-  /** Step 1. A new home asks the survivors instead, until they have sent it all that the lost home decided. */
+  /** Step 1. A new home also queries the surviving regions until they have sent everything. */
   private async gather({ container, name }: ObjectRef, fromAll = false): Promise<void> {
     checkName(name);
     const regions = writableRegions(container);

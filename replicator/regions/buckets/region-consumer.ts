@@ -1,4 +1,4 @@
-/** Asynchronous buckets as a consumer of the change feed: one job for each peer's copy, and one for the upkeep of this region's. */
+/** Asynchronous buckets as a feed consumer: one job per peer's copy, and one for upkeep. */
 import { Failure, isFailure } from '#common';
 import { type Consumer, type Container, type Destination, regionsOf } from '#objects';
 import { type Copy, copyOf, getRegions, peersOf } from '#objects/for-replicator';

@@ -61,7 +61,7 @@ export class RegionPolicies {
     await this.distribute({ name, regions: [] }, (await this.get(name)).regions);
   }
 
-  /** Returns when all members of this region know of it. */
+  /** Returns when all members of this region have read it. */
   async store({ name, regions }: RegionPolicy): Promise<void> {
     const { context, link, pollMs } = this.site;
     const text = regions.join() || undefined;
@@ -79,7 +79,7 @@ export class RegionPolicies {
     if (!context.sole.isActive) await context.clock.sleep(1.5 * pollMs);
   }
 
-  /** This region comes first in an addition and last in a removal, so that it lists a policy that only some regions have. */
+  /** This region adds first and removes last, so that it lists a partly distributed policy. */
   private async distribute(policy: RegionPolicy, regions: readonly string[]): Promise<void> {
     const { link } = this.site;
     if (policy.regions.includes(link.self().name)) await this.store(policy);

@@ -60,7 +60,7 @@ function wrongWay(shards: number, command: string): Failure {
 }
 
 const idleMs = 1_000;
-/** Another member takes over a move that stands still for six seconds. */
+/** Another member takes over a move that stalls for six seconds. */
 const restMsMax = 2_000;
 
 /** Moves rows without rest while no client is served, and otherwise for half of the time. */

@@ -1,4 +1,4 @@
-/** How far container sync, S3 replication and asynchronous buckets are behind. Only the process that follows the change feed reports them. */
+/** The lag metrics of the change feed's consumers. Only the follower's process reports them. */
 import { type Clock, Gauge, type Metrics } from '#common';
 import type { JobProgress, Replication } from '#objects';
 

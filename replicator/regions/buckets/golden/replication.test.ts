@@ -8,7 +8,7 @@ import { backlogRow, checkpointRow, scanRow } from '../../../feed/feed-rows.ts';
 const golden = JSON.parse(fs.readFileSync(`${import.meta.dirname}/replication-v1.json`, 'utf8'));
 const row = (name: string) => ({ sort: 'cat\0null', meta: Buffer.from(golden[name]) });
 
-test("the follower's rows of version 1", () => {
+test("the follower's rows match the golden file of version 1", () => {
   const checkpoint = checkpointRow.decode(row('checkpoint'));
   expect(checkpoint).toMatchObject({ throughUs: 9, behind: [{ throughUs: 7 }] });
   expect(String(checkpointRow.encode(checkpoint).meta)).toBe(golden.checkpoint);
@@ -16,7 +16,7 @@ test("the follower's rows of version 1", () => {
   expect(backlogRow.decode(row('backlog'))).toEqual({ sinceUs: 7 });
 });
 
-test('stamps, deletion records and copies of version 1', () => {
+test('stamps, deletion records and copies match the golden file of version 1', () => {
   const stamp = decodeStamp(golden.stamp);
   expect(stamp).toEqual({
     timeUs: 20,

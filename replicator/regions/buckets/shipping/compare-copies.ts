@@ -16,7 +16,7 @@ import type { RowRange, Site } from '../bucket-calls.ts';
 import { bucketRef } from '../bucket-settings.ts';
 
 const pageRows = 1_000;
-/** Then the deletion records. A position is the number of its phase, and the last key. */
+/** Deletion records are the last phase. A position is a phase number and the last key. */
 const phases = [objectTable, versionTable] as const;
 
 const lineOf = (row: StoredRow): string =>

@@ -1,4 +1,4 @@
-/** Object rows outside any container, which keep their blobs for a week: the losers of conflicts, and the pieces of unfinished transfers. */
+/** Rows that keep blobs for a week: the losers of conflicts, and pieces of unfinished transfers. */
 import { Buffer } from 'node:buffer';
 import type { StoredRow } from '#cluster';
 import { isFailure } from '#common';
@@ -36,7 +36,7 @@ const conflictRef = ({ container, name }: ObjectRef, id: string) => ({
   sort: `${prefixOf(container)}${name}\0${id}`,
 });
 
-/** Before the winner replaces it. The copy has blobs of its own, since a client may delete the original at any moment. */
+/** Saves the loser before it is replaced. Its blobs are copied, since a client may delete it. */
 export async function keepConflict(
   context: ObjectContext,
   ref: ObjectRef,
@@ -80,7 +80,7 @@ export async function listConflicts(
   };
 }
 
-/** Writes a kept object to its container again, under a name that must be free. */
+/** Restores a conflict's loser to its container, under a name that must be free. */
 export async function restoreConflict(
   context: ObjectContext,
   ref: ObjectRef,

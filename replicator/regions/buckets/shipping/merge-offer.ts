@@ -1,6 +1,7 @@
 /**
- * Merges what another region offers into this one, by one compare-and-set of the name's row. Offers may come in any order, any number of times.
- * Blobs that end up unused are left to garbage collection.
+ * Merges what another region offers into this one, by one compare-and-set of the name's row. Offers
+ * may come in any order, any number of times. Blobs that end up unused are left to garbage
+ * collection.
  */
 import { Buffer } from 'node:buffer';
 import { assert } from '#common';
@@ -49,10 +50,10 @@ import { type Bytes, receiveBytes, receiveFields } from './receive-content.ts';
 export interface Merging {
   readonly container: Container;
   readonly offer: Offer;
-  /** Asks the sender whether it still has what it offered. */
+  /** Checks with the sender that it still has the offered version. */
   readonly isStillHeld: () => Promise<boolean>;
   readonly isConfirmation?: boolean;
-  /** Where this region has stored them already. */
+  /** Set if this region has already stored the bytes. */
   readonly bytes?: Bytes;
 }
 
@@ -72,7 +73,7 @@ export function mergeOffer(context: ObjectContext, merging: Merging): Promise<Ve
   const tookMs = stopwatch(context.clock);
   let { bytes } = merging;
   const bytesOf = async (info: ObjectInfo) => {
-    // Invariant: no row comes to refer to blobs that reclaim may already hold for garbage.
+    // Garbage collection may already treat the blobs of a slower transfer as unreferenced.
     if (tookMs() > context.settings.bodyDurationMsMax) throw tooSlow(context.settings);
     bytes ??= await receiveBytes(context, container, { ...offer, info });
     return bytes;
@@ -119,13 +120,13 @@ async function plan(
   }
   const bytes = await merging.bytesOf(info);
   if (bytes === undefined) return { verdict: 'body' };
-  // The offer may have been under way while its object was deleted everywhere, and the record purged.
+  // The object may have been deleted everywhere, and its record purged, during the offer.
   if (mayBePurged && !(await merging.isStillHeld())) return { verdict: 'later' };
   await keepLoser(context, container, present, stamp);
   return { next: { info, version, ...bytes } };
 }
 
-/** The region that took the write keeps it, or all do if that region has no copy any more. */
+/** The region that took the write keeps the loser. All do if that region has no copy any more. */
 async function keepLoser(
   context: ObjectContext,
   container: Container,

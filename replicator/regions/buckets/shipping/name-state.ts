@@ -1,4 +1,4 @@
-/** Everything that this region holds of one name: its versions, delete markers and deletions, each with its stamp. */
+/** Reads this region's versions, delete markers and deletions of one name, with their stamps. */
 import type { ObjectContext, ObjectRef } from '#objects';
 import {
   type Deletion,
@@ -21,7 +21,7 @@ export interface Held extends Deletion {
 }
 
 export interface NameState {
-  /** Versions from the newest on, then deletions: in this order a peer never shows an old version as current on the way. */
+  /** Newest version first, then deletions, so that a peer never shows an old one as current. */
   readonly held: readonly Held[];
   /** Swift has made an older version current, or none, before the bucket had copies. */
   readonly isIrregular: boolean;

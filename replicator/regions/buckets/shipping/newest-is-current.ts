@@ -1,4 +1,4 @@
-/** Regions agree on the current version because it is the newest. So where Swift makes an older one current, a copy of it is added instead. */
+/** All regions take the newest version as current, so Swift's restore adds a copy instead. */
 import { type ObjectContext, type ObjectInfo, type ObjectRef, versioningOf } from '#objects';
 import {
   borrowedField,
@@ -26,7 +26,7 @@ export function restoreAsCopy(context: ObjectContext, ref: VersionedRef): Promis
   );
 }
 
-/** The same for a name that Swift changed before the bucket had copies. */
+/** Makes the newest version current in a name that Swift changed before the bucket had copies. */
 export function makeRegular(context: ObjectContext, ref: ObjectRef): Promise<void> {
   return changeVersions<void>(context, ref, async (versions, top) => {
     if (top?.version.restored !== true && top?.version.kind !== 'absence')

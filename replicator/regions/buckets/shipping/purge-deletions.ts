@@ -3,7 +3,8 @@
  *
  * 1. Choose records that were shipped to all peers at least an hour ago.
  * 2. Have every peer confirm each, under the same list of copies.
- * 3. Raise the bucket's floor to their times. New writes are stamped above it, and an offer below it is checked with its sender.
+ * 3. Raise the bucket's floor to their times. New writes are stamped above it, and an offer below
+ *    it is checked with its sender.
  * 4. Once all API nodes know the floor, delete the records that have not changed.
  */
 
@@ -73,7 +74,7 @@ async function confirm(
     const { name, versionId, stamp } = decodeDeletion(row);
     const versions = await NameVersions.read(context, { container, name }, false);
     const present = await versions.find(versionId);
-    // A record above a version that exists is of a deletion that has failed, or is under way.
+    // A record that is newer than an existing version is of a failed or unfinished deletion.
     if (present ? compareStamps(stampOf(present.info), stamp) > 0 : await versions.isUnchanged())
       rows.push(row);
   });

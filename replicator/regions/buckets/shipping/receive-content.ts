@@ -1,4 +1,4 @@
-/** Stores the bytes that another region sends, in this region's own copies or fragments and under its own master keys. */
+/** Stores the bytes from another region, under this region's storage policy and master keys. */
 import { Buffer } from 'node:buffer';
 import {
   type Container,
@@ -68,7 +68,7 @@ function storeBlob(
   return blobs.put([bytes], { code: codeForLength(coding.codeFor(policy, system), bytes.length) });
 }
 
-/** Each piece is a blob with a row of its own, so a transfer resumes on any member of either region. */
+/** Each piece is a blob with its own row, so a transfer can resume on any member. */
 export async function stagePiece(
   context: ObjectContext,
   container: Container,

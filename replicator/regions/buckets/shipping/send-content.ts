@@ -1,4 +1,4 @@
-/** Sends an object's stored bytes to a peer: with its row if they are few, otherwise ahead of it in pieces. */
+/** Sends an object's stored bytes to a peer: with its row if small, otherwise first in pieces. */
 import { Buffer } from 'node:buffer';
 import { Gate, giveBack, inParallel } from '#common';
 import { type Container, storageClassField } from '#objects';

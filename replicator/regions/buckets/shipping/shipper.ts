@@ -1,8 +1,9 @@
 /**
- * Brings a peer up to date with one name: offers the stamps, then sends what the peer lacks.
+ * Brings a peer up to date with one name: offers the stamps, then sends what is missing.
  *
- * A region offers what it has received too. The peer takes bytes only from their origin while it can reach that, so they cross each link once,
- * and the survivors of a lost region complete each other.
+ * A region also offers what it has received. The peer takes bytes only from their origin while that
+ * is reachable, so they cross each link once, and the survivors of a lost region can still complete
+ * each other's copies.
  */
 import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
@@ -33,7 +34,7 @@ export interface Shipment extends ObjectRef {
   readonly signal?: AbortSignal;
 }
 
-/** A write of this age cannot be at the peer yet, so a small one is sent without asking. */
+/** The peer is unlikely to have a younger write, so a small one is sent without a query. */
 const recentUs = 10_000_000;
 export const urgentBytesMax = 65_536;
 const versionsInFlightMax = 16;
@@ -59,7 +60,7 @@ export class Shipper {
     this.batches = new OfferBatches(site);
   }
 
-  /** Returns what the name holds. */
+  /** Returns the name's versions and deletions. */
   async ship(shipment: Shipment): Promise<readonly Held[]> {
     const { context } = this.site;
     const { to, except } = shipment;
