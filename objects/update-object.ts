@@ -47,8 +47,8 @@ export async function updateObject(
   const decide = (old: ObjectRow, container: ObjectRef['container']): ObjectRow => {
     if (isExpired(context, old.info)) throw missing(ref);
     if (blobs !== undefined && !sameBlobs(old.blobs, blobs.from)) throw changedMeanwhile(ref);
-    const key = context.encryption.metadataKeyAtHand(old.info);
-    if (key === 'not-at-hand') {
+    const key = context.encryption.cachedMetadataKey(old.info);
+    if (key === 'not-cached') {
       locked = old.info;
       const message = "The key of the object's metadata is not loaded. Retry the request";
       throw objectFailure('encryption-key-missing', message);
@@ -96,7 +96,7 @@ export async function updateObject(
   };
   await byPresentContainer(context, target, (present) =>
     context.cache.writing(present.container, () =>
-      withKeyAtHand(context, () => write(present), takeLocked),
+      withCachedKey(context, () => write(present), takeLocked),
     ),
   );
   if (info === undefined) throw missing(ref);
@@ -122,7 +122,7 @@ function ownBytes(info: ObjectInfo): ObjectInfo {
 const keyTriesMax = 5;
 
 /** Row updates are decided synchronously, so a missing key is fetched and the update retried. */
-async function withKeyAtHand(
+async function withCachedKey(
   { encryption }: ObjectContext,
   write: () => Promise<void>,
   takeLocked: () => ObjectInfo | undefined,

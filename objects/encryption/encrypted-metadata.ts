@@ -40,10 +40,10 @@ export function encryptMetadata<T extends MetadataFields>(
 export function decryptMetadata<T extends MetadataFields>(fields: T, key: Buffer): T {
   const { [encryptedMetadataField]: text, ...system } = fields.system;
   if (text === undefined) return fields;
-  return { ...fields, metadata: unseal(Buffer.from(text, 'base64url'), key), system };
+  return { ...fields, metadata: decryptFields(Buffer.from(text, 'base64url'), key), system };
 }
 
-function unseal(raw: Buffer, key: Buffer): Fields {
+function decryptFields(raw: Buffer, key: Buffer): Fields {
   if (raw[0] !== version) {
     const message = "The object's encrypted metadata has an unknown version. Upgrade this node";
     throw objectFailure('row-malformed', message, { facts: { version: raw[0] ?? -1 } });

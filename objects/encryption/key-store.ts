@@ -78,24 +78,24 @@ export class KeyStore {
   async makeKey(
     name: string,
     supplied?: Buffer,
-  ): Promise<{ readonly key: Buffer; readonly sealed: string }> {
+  ): Promise<{ readonly key: Buffer; readonly wrapped: string }> {
     const master = await this.newestOf(name);
     const key = supplied ?? this.options.random.bytes(32);
     const wrapped = wrap(master.key, key, this.options.random);
-    return { key, sealed: `${master.version}.${wrapped}` };
+    return { key, wrapped: `${master.version}.${wrapped}` };
   }
 
   async openKey(name: string, wrapped: string): Promise<Buffer> {
     const cut = wrapped.indexOf('.');
     const master = await this.versionOf(name, Number(wrapped.slice(0, cut)));
-    return unseal(master.key, wrapped.slice(cut + 1));
+    return unwrap(master.key, wrapped.slice(cut + 1));
   }
 
   /** Unwraps synchronously. Undefined unless the master key is cached. */
-  openAtHand(name: string, wrapped: string): Buffer | undefined {
+  openCached(name: string, wrapped: string): Buffer | undefined {
     const cut = wrapped.indexOf('.');
     const master = this.known.get(`${Number(wrapped.slice(0, cut))} ${name}`);
-    return master === undefined ? undefined : unseal(master.key, wrapped.slice(cut + 1));
+    return master === undefined ? undefined : unwrap(master.key, wrapped.slice(cut + 1));
   }
 
   private async newestOf(name: string): Promise<OpenKey> {
@@ -137,7 +137,7 @@ export class KeyStore {
 
   private decode(name: string, row: StoredRow): OpenKey {
     const values = new JsonRow('k', row.meta);
-    const key = unseal(this.root, values.text('sealed'));
+    const key = unwrap(this.root, values.text('sealed'));
     return { name, version: Number(row.sort), createdUs: values.number('createdUs'), key };
   }
 
@@ -164,7 +164,7 @@ function wrap(under: Buffer, secret: Buffer, random: Random): string {
   return encryptGcm(under, secret, { nonce }).toString('base64url');
 }
 
-function unseal(under: Buffer, text: string): Buffer {
+function unwrap(under: Buffer, text: string): Buffer {
   const key = decryptGcm(under, Buffer.from(text, 'base64url'));
   if (key === undefined) {
     const message =

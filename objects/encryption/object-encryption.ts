@@ -41,7 +41,7 @@ export type EncryptionRequest =
 /** The key for a write, and the fields to store with the object. */
 export interface WriteKey extends BodyKey {
   readonly fields: Fields;
-  readonly sealsMetadata?: boolean;
+  readonly encryptsMetadata?: boolean;
 }
 
 const ivBytes = 16;
@@ -70,14 +70,14 @@ export class ObjectEncryption {
       return { key, iv, fields };
     }
     const name = request.keyName ?? defaultKeyName;
-    const { key, sealed } = await this.keys.makeKey(name);
+    const { key, wrapped } = await this.keys.makeKey(name);
     const fields = {
       [encryptionField]: request.kind,
       [ivField]: ivText,
       [keyNameField]: name,
-      [wrappedKeyField]: sealed,
+      [wrappedKeyField]: wrapped,
     };
-    return { key, iv, fields, sealsMetadata: request.metadata === true };
+    return { key, iv, fields, encryptsMetadata: request.metadata === true };
   }
 
   /** The key for a part: the upload's key from `forWrite`, with a new IV. */
@@ -96,8 +96,8 @@ export class ObjectEncryption {
   async wrap(system: Fields, name = system[keyNameField] ?? defaultKeyName): Promise<Fields> {
     const key = system[wrappedKeyField];
     if (key === undefined) return system;
-    const { sealed } = await this.keys.makeKey(name, Buffer.from(key, 'base64'));
-    return { ...system, [keyNameField]: name, [wrappedKeyField]: sealed };
+    const { wrapped } = await this.keys.makeKey(name, Buffer.from(key, 'base64'));
+    return { ...system, [keyNameField]: name, [wrappedKeyField]: wrapped };
   }
 
   /** Returns the fields with the metadata encrypted. */
@@ -113,10 +113,10 @@ export class ObjectEncryption {
   }
 
   /** Finds the metadata key synchronously. Undefined if the metadata is not encrypted. */
-  metadataKeyAtHand({ system }: ObjectInfo): Buffer | 'not-at-hand' | undefined {
+  cachedMetadataKey({ system }: ObjectInfo): Buffer | 'not-cached' | undefined {
     if (system[encryptedMetadataField] === undefined) return undefined;
     const name = system[keyNameField] ?? defaultKeyName;
-    return this.keys.openAtHand(name, system[wrappedKeyField] ?? '') ?? 'not-at-hand';
+    return this.keys.openCached(name, system[wrappedKeyField] ?? '') ?? 'not-cached';
   }
 
   /** The key of an object's bytes; undefined when they are not encrypted. */
