@@ -1,6 +1,5 @@
 /** A backup store in a folder of this machine. */
 
-import * as fs from 'node:fs';
 import { dirname, resolve, sep } from 'node:path';
 import { systemDisk } from '#common';
 import { type BackupStore, backupObjectBytesMax } from '../backups.ts';
@@ -31,14 +30,21 @@ export function folderBackups(root: string): BackupStore {
     },
     async get(name) {
       const path = pathOf(name);
-      if (!fs.existsSync(path)) throw backupObjectMissing(name);
-      const { size } = await fs.promises.stat(path);
-      if (size > backupObjectBytesMax) throw backupObjectTooLarge(name);
-      return await fs.promises.readFile(path);
+      if (!(await systemDisk.exists(path))) throw backupObjectMissing(name);
+      const file = await systemDisk.open(path, 'read');
+      try {
+        const size = await file.size();
+        if (size > backupObjectBytesMax) throw backupObjectTooLarge(name);
+        const bytes = Buffer.alloc(size);
+        return bytes.subarray(0, await file.read(bytes, 0));
+      } finally {
+        await file.close();
+      }
     },
     has: (name) => systemDisk.exists(pathOf(name)),
     async delete(name) {
-      await fs.promises.rm(pathOf(name), { force: true });
+      const path = pathOf(name);
+      if (await systemDisk.exists(path)) await systemDisk.remove(path);
     },
   };
 }

@@ -1,5 +1,5 @@
 /** The foreign stores of S3 replication. `replication-targets.yaml` is reread when it changes. */
-import * as fs from 'node:fs';
+import { cachedFile } from '#common/documents/cached-file';
 import type { S3Request, S3Response } from '#common/http/s3-client';
 import type { BackupTargets } from '#common/http/s3-targets';
 
@@ -17,17 +17,14 @@ const responseLimit = {
 };
 
 export function replicationTargets(path: string): ReplicationTargets {
-  let known:
-    | { readonly changedMs: number | undefined; readonly targets: BackupTargets }
-    | undefined;
+  let readTargets: (() => BackupTargets) | undefined;
   return {
     find: async (account, { target: name, bucket }) => {
       const { allows, readBackupTargets } = await import('#common/http/s3-targets');
       const { sendS3 } = await import('#common/http/s3-client');
-      const changedMs = fs.statSync(path, { throwIfNoEntry: false })?.ctimeMs;
-      if (known === undefined || known.changedMs !== changedMs)
-        known = { changedMs, targets: readBackupTargets(path) };
-      const target = Object.hasOwn(known.targets, name) ? known.targets[name] : undefined;
+      readTargets ??= cachedFile(path, readBackupTargets);
+      const targets = readTargets();
+      const target = Object.hasOwn(targets, name) ? targets[name] : undefined;
       if (target === undefined || !allows({ target, bucket }, account.replace(/^AUTH_/, '')))
         return undefined;
       return (request) => sendS3(target, request, responseLimit);

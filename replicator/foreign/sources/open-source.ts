@@ -1,6 +1,7 @@
 /** Opens import sources by name. `import-sources.yaml` is read again when it changes. */
-import * as fs from 'node:fs';
+
 import { messageOf } from '#common';
+import { cachedFile } from '#common/documents/cached-file';
 import type { RetryTiming } from '#common/http/store-client';
 import { type ImportHost, sourceFailure } from '#objects';
 import { readImportSources, type SourceSettings } from './import-sources.ts';
@@ -10,17 +11,15 @@ import { SwiftSession } from './swift-session.ts';
 import { SwiftSource } from './swift-source.ts';
 
 export function sourceOpener(path: string, { clock, random }: RetryTiming): ImportHost['open'] {
-  let sources: ReadonlyMap<string, SourceSettings> = new Map();
-  let readMs: number | undefined;
+  const readSources = cachedFile(path, readImportSources);
   const sessions = new WeakMap<SourceSettings, SwiftSession>();
   const getSettings = (name: string): SourceSettings => {
+    let settings: SourceSettings | undefined;
     try {
-      const changedMs = fs.statSync(path, { throwIfNoEntry: false })?.ctimeMs;
-      if (changedMs !== readMs) [sources, readMs] = [readImportSources(path), changedMs];
+      settings = readSources().get(name);
     } catch (error) {
       throw sourceFailure(messageOf(error));
     }
-    const settings = sources.get(name);
     if (settings === undefined)
       throw sourceFailure(`There is no import source ${name}. Add it to ${path}`);
     return settings;

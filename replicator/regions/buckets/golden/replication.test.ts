@@ -1,8 +1,7 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
-import { regionsOf, withRegions } from '../../../../objects/regions/bucket-regions.ts';
-import { decodeDeletion } from '../../../../objects/regions/stamps/deletion-records.ts';
-import { decodeStamp, encodeStamp } from '../../../../objects/regions/stamps/stamp.ts';
+import { regionsOf } from '#objects';
+import { decodeDeletion, decodeStamp, encodeStamp, withRegions } from '#objects/for-replicator';
 import { backlogRow, checkpointRow, scanRow } from '../../../feed/feed-rows.ts';
 
 const golden = JSON.parse(fs.readFileSync(`${import.meta.dirname}/replication-v1.json`, 'utf8'));
