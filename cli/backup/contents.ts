@@ -8,7 +8,7 @@ import { extract, type Pack, pack } from 'tar-stream';
 import { Failure } from '#common';
 import { snapshotSqlite } from '#failover/database/sqlite-file';
 import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
-import { findMemberId } from '#membership/record/member-id';
+import { findMemberId } from '#membership/folder/member-id';
 import { call } from '#server/operator/client';
 import { deviceLinksFile, findDeviceLinks } from './device-links.ts';
 

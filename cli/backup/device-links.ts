@@ -5,9 +5,9 @@ import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
 import { loadMap, viewOf } from '#membership/cluster-map';
-import { deviceName } from '#membership/device-ids';
 import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
-import { readDevicesInUse } from '#membership/ring/devices-in-use';
+import { deviceName } from '#membership/folder/device-name';
+import { readDevicesInUse } from '#membership/folder/devices-in-use';
 
 /** Its name in the backup. */
 export const deviceLinksFile = 'ring/device-links.json';

@@ -4,8 +4,8 @@ import { dirname } from 'node:path';
 import { Failure } from '#common';
 import { findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, syncFolder, writePrivate } from '#membership/folder/data-folder';
+import { findMemberId } from '#membership/folder/member-id';
 import { markerPathIn } from '#membership/folder/restore-marker';
-import { findMemberId } from '#membership/record/member-id';
 import { leftOut } from './contents.ts';
 import { restoreDeviceLinks } from './device-links.ts';
 

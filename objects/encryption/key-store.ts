@@ -74,15 +74,15 @@ export class KeyStore {
     return isCreated;
   }
 
-  /** A data key for one body, in plaintext and wrapped with the newest master key. */
+  /** A data key for one body, in plaintext and (`sealed`) wrapped with the newest master key. */
   async makeKey(
     name: string,
     supplied?: Buffer,
-  ): Promise<{ readonly key: Buffer; readonly wrapped: string }> {
+  ): Promise<{ readonly key: Buffer; readonly sealed: string }> {
     const master = await this.newestOf(name);
     const key = supplied ?? this.options.random.bytes(32);
     const wrapped = wrap(master.key, key, this.options.random);
-    return { key, wrapped: `${master.version}.${wrapped}` };
+    return { key, sealed: `${master.version}.${wrapped}` };
   }
 
   async openKey(name: string, wrapped: string): Promise<Buffer> {

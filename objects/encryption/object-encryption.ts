@@ -70,7 +70,7 @@ export class ObjectEncryption {
       return { key, iv, fields };
     }
     const name = request.keyName ?? defaultKeyName;
-    const { key, wrapped } = await this.keys.makeKey(name);
+    const { key, sealed: wrapped } = await this.keys.makeKey(name);
     const fields = {
       [encryptionField]: request.kind,
       [ivField]: ivText,
@@ -96,7 +96,7 @@ export class ObjectEncryption {
   async wrap(system: Fields, name = system[keyNameField] ?? defaultKeyName): Promise<Fields> {
     const key = system[wrappedKeyField];
     if (key === undefined) return system;
-    const { wrapped } = await this.keys.makeKey(name, Buffer.from(key, 'base64'));
+    const { sealed: wrapped } = await this.keys.makeKey(name, Buffer.from(key, 'base64'));
     return { ...system, [keyNameField]: name, [wrappedKeyField]: wrapped };
   }
 

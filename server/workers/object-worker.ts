@@ -84,7 +84,7 @@ async function openMembership(
 ): Promise<Membership> {
   const { log } = context;
   const renew = callsOf<MainCalls>(threads, 0).clientCertificate;
-  const tls = keepRenewed(await renew(), { renew, log }, opened);
+  const tls = keepRenewed(await renew(), { renew, log, clock: context.clock }, opened);
   const membership = new Membership({
     map: decodeMap(map, 'the main thread'),
     member,
