@@ -64,9 +64,13 @@ export async function admit(parts: AdmissionParts, application: Application): Pr
   for (const check of parts.joinChecks)
     await check({ ...member, facts, version: application.version });
   invitations.use(secret, address);
-  const devices = data.deviceIds
-    .give(core.membership.map, deviceBytes.length)
-    .map((device, at) => ({ id: device, sizeBytes: deviceBytes[at] ?? 0 }));
+  // This request may be a late duplicate, and the machine may already use the IDs of the first.
+  const earlier = core.record.value.members.find((one) => one.id === id)?.devices ?? [];
+  const ids =
+    earlier.length === deviceBytes.length
+      ? earlier.map((device) => device.id)
+      : data.deviceIds.give(core.membership.map, deviceBytes.length);
+  const devices = ids.map((device, at) => ({ id: device, sizeBytes: deviceBytes[at] ?? 0 }));
   const entry: MemberEntry = { ...member, devices, state: 'joining', isPlaced: false };
   await core.commit((record) => ({ ...record, members: [...others, entry] }));
   core.log.info({ member: name, host }, 'admitted a member');

@@ -1,4 +1,6 @@
 /** The machines of the simulated cluster, their disks and their processes. It starts with one. */
+
+import { setImmediate } from 'node:timers/promises';
 import { encodeMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/folder/device-name';
 import { addressOf } from '#membership/ports';
@@ -33,7 +35,7 @@ export class SimCluster {
   readonly disks = new Map<string, MemberDisk>();
   readonly processes = new Map<string, SimMember>();
   /** An unexpected error, which ends the run. */
-  failure: unknown;
+  private failure: unknown;
   private deviceCount = 0;
 
   constructor(scene: Scene) {
@@ -86,6 +88,23 @@ export class SimCluster {
     );
     if (owner === undefined || !processes.has(owner.name)) return false;
     return !network.isCut(from, owner.name) && !network.isCut(owner.name, from);
+  }
+
+  /** Advances virtual time until `work` is done or a check fails. */
+  async drive(work: Promise<unknown>): Promise<void> {
+    let isDone = false;
+    this.watch(
+      work.then(() => {
+        isDone = true;
+      }),
+    );
+    while (!isDone && this.scene.violations.size === 0) {
+      // Streams need several ticks for one message, and no virtual time may pass in between.
+      await setImmediate();
+      if (this.failure !== undefined) throw this.failure;
+      this.checks.checkProcesses();
+      this.scene.clock.step();
+    }
   }
 
   watch(work: Promise<unknown>): void {

@@ -32,10 +32,9 @@ export const memberBugs: readonly Bug[] = [
   },
   {
     ...reconciler,
-    name: 'a removed member is dropped from the record while it has replicas',
-    from: 'const removed = core.record.value.removed.filter((one) => this.isInRing(one));',
-    to: 'const removed = core.record.value.removed.slice(1);',
-    also: [{ file: reconciler.file, from: 'if (this.data.change.isRunning) return;', to: '' }],
+    name: 'the node of a removed member leaves the map while it has replicas',
+    from: 'const draining = value.removed.filter((one) => this.isInRing(one));',
+    to: 'const draining = value.removed.slice(0, 0);',
   },
   {
     only: 'members',

@@ -1,4 +1,7 @@
 import { expect, test } from 'vitest';
+import { Scene } from '../failover/scene.ts';
+import { SimCluster } from './cluster.ts';
+import { applicationOf } from './operator.ts';
 import { simulateMembers } from './simulation.ts';
 
 test.each([1, 2])(
@@ -14,4 +17,18 @@ test.each([1, 2])(
 test('the same seed gives the same run', async () => {
   const run = () => simulateMembers({ seed: 3, days: 0.0003 });
   expect(await run()).toEqual(await run());
+});
+
+test('a late duplicate of a join request leaves the machine its device IDs', async () => {
+  const cluster = new SimCluster(new Scene({ seed: 1, days: 1 }));
+  const admit = async () => {
+    await cluster.processes.get('m1')?.role.admit(applicationOf(3));
+    return cluster.checks.record.members.at(-1)?.devices.map(({ id }) => id);
+  };
+  const admissions = (async () => [await admit(), await admit()])();
+  await cluster.drive(admissions);
+  expect(await admissions).toEqual([
+    [3, 4],
+    [3, 4],
+  ]);
 });

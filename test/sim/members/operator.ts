@@ -1,5 +1,6 @@
 /** What operators, elections and control planes ask of the members. Any request may fail. */
 import { unlessLate } from '#common';
+import type { Application } from '#membership/members/joining/application';
 import { decodeRecord } from '#membership/record/cluster-record';
 import { version } from '#membership/version';
 import { markerOf } from './checks.ts';
@@ -10,6 +11,12 @@ import type { SimMember } from './sim-member.ts';
 const membersMax = 5;
 /** A request to a process that dies is never answered. */
 const requestMsMax = 20_000;
+
+export function applicationOf(number: number): Application {
+  const sizes = Array.from({ length: 1 + (number % 2) }, () => deviceBytes);
+  const machine = machineNumber(number);
+  return { ...machine, secret: '', version, isNameChosen: true, deviceBytes: sizes, facts: {} };
+}
 
 export class Operator {
   private readonly cluster: SimCluster;
@@ -29,14 +36,16 @@ export class Operator {
     const chance = (odds: number) => scene.random.below(odds) === 0;
     const { members } = checks.record;
     for (const member of processes.values()) {
-      if (member.controlPlaneTerm === undefined) {
+      if (member.disk.isRemoved && chance(4)) this.cluster.crash(member);
+      else if (member.controlPlaneTerm === undefined) {
         if (chance(member.core.controller === undefined ? 12 : claimOdds))
           this.claim(member, scene.pick([0, 1, 1, 2]));
       } else if (chance(2)) this.revoke(member);
       else if (chance(3)) this.writeMarker(member);
       else if (members.length > 2 && chance(8)) this.remove(member, scene.pick(members).name);
       else if (chance(60)) this.resign(member);
-      if (members.length < membersMax && chance(members.length < 3 ? 2 : 30)) this.join(member);
+      const mayGrow = members.length < membersMax && member.clock.isAlive;
+      if (mayGrow && chance(members.length < 3 ? 2 : 30)) this.join(member);
     }
   }
 
@@ -65,29 +74,21 @@ export class Operator {
   }
 
   private resign(member: SimMember): void {
-    const how = this.cluster.scene.pick(['orderly', undefined] as const);
+    const how = this.cluster.scene.random.below(2) === 0 ? 'orderly' : undefined;
     this.request(member, `${member.name} resigns`, () => member.role.leadership.resign(how));
   }
 
   private join(through: SimMember): void {
     const { cluster } = this;
     const number = this.joiner;
-    const machine = machineNumber(number);
-    const sizes = Array.from({ length: 1 + (number % 2) }, () => deviceBytes);
-    const application = {
-      ...machine,
-      secret: '',
-      version,
-      isNameChosen: true,
-      deviceBytes: sizes,
-      facts: {},
-    };
-    this.request(through, `${machine.name} joins`, async () => {
+    const application = applicationOf(number);
+    const { name, id } = application;
+    this.request(through, `${name} joins`, async () => {
       const record = decodeRecord(await through.role.admit(application), 'the welcome');
       if (number !== this.joiner) return;
       this.joiner++;
-      cluster.disks.set(machine.name, new MemberDisk(machine.id, record, cluster.scene.random));
-      cluster.start(machine.name);
+      cluster.disks.set(name, new MemberDisk(id, record, cluster.scene.random));
+      cluster.start(name);
     });
   }
 

@@ -1,5 +1,3 @@
-/** Members join, leave and change their controller under faults, and must then converge. */
-import { setImmediate } from 'node:timers/promises';
 import { Scene } from '../failover/scene.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
 import { SimCluster } from './cluster.ts';
@@ -13,20 +11,7 @@ const roundMs = 500;
 export async function simulateMembers(options: SimulationOptions): Promise<SimulationReport> {
   const scene = new Scene(options);
   const cluster = new SimCluster(scene);
-  let isDone = false;
-  const run = runEpisodes(cluster, Math.min(faultsMsMax, options.days * 86_400_000));
-  cluster.watch(
-    run.then(() => {
-      isDone = true;
-    }),
-  );
-  while (!isDone && scene.violations.size === 0) {
-    // Streams need several ticks for one message, and no virtual time may pass in between.
-    await setImmediate();
-    if (cluster.failure !== undefined) throw cluster.failure;
-    cluster.checks.checkProcesses();
-    scene.clock.step();
-  }
+  await cluster.drive(runEpisodes(cluster, Math.min(faultsMsMax, options.days * 86_400_000)));
   return scene.report();
 }
 
