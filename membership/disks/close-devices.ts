@@ -1,5 +1,5 @@
 /** Closes the devices of this machine, without waiting forever for a hung disk. */
-import { type Clock, Failure, systemClock, unlessLate } from '#common';
+import { type Clock, Failure, unlessLate } from '#common';
 import { deviceName } from '../folder/device-name.ts';
 import type { OwnDevice } from './own-devices.ts';
 
@@ -14,7 +14,7 @@ async function closeInTime(id: number, device: OwnDevice, clock: Clock): Promise
 
 export async function closeDevices(
   devices: ReadonlyMap<number, OwnDevice>,
-  clock: Clock = systemClock,
+  clock: Clock,
 ): Promise<void> {
   const outcomes = await Promise.allSettled(
     [...devices].map(([id, one]) => closeInTime(id, one, clock)),

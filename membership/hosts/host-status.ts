@@ -2,14 +2,7 @@
  * The compute hosts' part of `status`: servers that wait on a fenced host, and what the loss of
  * each host would do to its servers.
  */
-import {
-  type Clock,
-  type Logger,
-  reportFailure,
-  reportSuccess,
-  systemClock,
-  unlessLate,
-} from '#common';
+import { type Clock, type Logger, reportFailure, reportSuccess, unlessLate } from '#common';
 import type { Compute, HostForecast, Members } from '#compute-hooks';
 import type { Consequence, MachineReport } from '../status/machine-types.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
@@ -17,7 +10,7 @@ import type { MemberHosts } from './members/member-hosts.ts';
 import type { HostSessions } from './sessions.ts';
 
 export interface HostStatusParts {
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly members: Members;
   readonly memberHosts: MemberHosts | undefined;
   readonly compute: Compute;
@@ -64,7 +57,7 @@ export function watchHosts(parts: HostStatusParts): () => Promise<Partial<Contro
   };
 }
 
-function cachedForecasts({ compute, log, clock = systemClock }: HostStatusParts) {
+function cachedForecasts({ compute, log, clock }: HostStatusParts) {
   const work = { name: 'evacuation forecast' };
   let known: readonly HostForecast[] = [];
   let dueMs = 0;

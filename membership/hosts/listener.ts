@@ -13,14 +13,14 @@ import {
   type Server,
   type TLSSocket,
 } from 'node:tls';
-import { type Address, type Logger, messageOf, type Net, systemNet } from '#common';
+import { type Address, type Logger, messageOf, type Net } from '#common';
 import { lastingFingerprint, type TlsIdentity } from '#wire';
 import type { HostSessions } from '../cluster-port.ts';
 import { alpn, memberServerName } from '../cluster-port.ts';
 import type { MemberSlot } from '../members/member-slot.ts';
 
 export interface ListenerParts {
-  readonly net?: Net;
+  readonly net: Net;
   readonly address: Address;
   readonly log: Logger;
   /** Renewed in place. */
@@ -104,7 +104,7 @@ export class HostsListener {
     server.on('tlsClientError', (error) =>
       this.parts.log.debug({ err: error }, 'a TLS handshake on the cluster listener failed'),
     );
-    await (this.parts.net ?? systemNet).listen(server, this.parts.address);
+    await this.parts.net.listen(server, this.parts.address);
     return server;
   }
 

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { hostname } from 'node:os';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { type Clock, Failure, systemClock } from '#common';
+import { type Clock, Failure } from '#common';
 import type { Member, Members } from '#compute-hooks';
 import type { DataFolder } from '../folder/data-folder.ts';
 
@@ -19,7 +19,7 @@ const List = Type.Object({
 export async function takeOverList(
   folder: DataFolder,
   members: Members,
-  clock: Clock = systemClock,
+  clock: Clock,
 ): Promise<void> {
   const path = folder.path('hosts.json');
   if (!fs.existsSync(path)) return;

@@ -1,15 +1,7 @@
 /** A node's connection to the controller. It receives maps, and reconnects indefinitely. */
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Value } from 'typebox/value';
-import {
-  type Clock,
-  type Failure,
-  type JobStatus,
-  type Logger,
-  systemClock,
-  type Undo,
-  type WorkHealth,
-} from '#common';
+import type { Clock, Failure, JobStatus, Logger, Undo, WorkHealth } from '#common';
 import { type CallHandler, serveCalls, type TlsIdentity } from '#wire';
 import { type ClusterMap, decodeMap } from '../cluster-map.ts';
 import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
@@ -20,7 +12,7 @@ import { Outage } from './outage.ts';
 export { type ClusterPort, tlsTo } from '../cluster-port.ts';
 
 export interface NodeLinkParts {
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly name: string;
   readonly role: 'storage' | 'front';
   /** Tried in turn: a member that is not the controller closes the connection. */
@@ -53,7 +45,7 @@ export function stayLinked(parts: NodeLinkParts, opened: Undo): void {
 }
 
 async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
-  const { name, role, log, clock = systemClock } = parts;
+  const { name, role, log, clock } = parts;
   let mismatch: Failure | undefined;
   const calls = {
     hello: async (args: unknown) => {

@@ -1,10 +1,10 @@
 /**
- * Keeps a certificate from an ACME CA: decides when to order, and when to try again. Its files in
- * `secrets/`:
+ * Orders and renews a certificate from an ACME CA. Its files in `secrets/`:
  *
  *   acme.pem, acme.key   the certificate and its key
  *   acme-directory       the CA that issued it
- *   acme-attempt.json    an attempt that has not succeeded, so that a restart neither orders early nor loses an issued certificate
+ *   acme-attempt.json    an unfinished attempt, so that a restart neither orders early nor
+ *                        loses an issued certificate
  */
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';

@@ -8,7 +8,6 @@ import {
   type Clock,
   type Logger,
   type ProcessContext,
-  type Random,
   startWorker,
   systemClock,
   type Undo,
@@ -128,7 +127,3 @@ export function fingerprintOf(certificate: string | Buffer): string {
 }
 
 export const isDue = (certificate: string) => isRenewalDue(certificate, systemClock);
-export const ensureClusterCa = (folder: DataFolder, random: Random, clusterId: string) =>
-  ensureCa(folder, { clock: systemClock, random, clusterId });
-export const nbdCertificates = (folder: DataFolder, random: Random, clusterId: string) =>
-  ensureNbdCertificate(folder, { clock: systemClock, random, clusterId });

@@ -14,7 +14,6 @@ import {
   type Logger,
   messageOf,
   type Random,
-  systemClock,
   type Undo,
 } from '#common';
 import { type CertificateAndKey, renewCertificate, type TlsIdentity } from '#wire';
@@ -23,7 +22,7 @@ import { writePrivate } from '../folder/data-folder.ts';
 import { isCaRenewalDue, isRenewalDue, keepRenewed } from './certificates.ts';
 
 export interface NodeCertificateParts {
-  readonly clock?: Clock;
+  readonly clock: Clock;
   /** The folder with `authority.pem`, `NAME.pem` and `NAME.key`. */
   readonly secrets: string;
   readonly name: string;
@@ -64,7 +63,7 @@ export function openNodeCertificate(
   opened: Undo,
   tls = readNodeCertificate(parts),
 ): TlsIdentity {
-  const { secrets, name, log, clock = systemClock } = parts;
+  const { secrets, name, log, clock } = parts;
   const renew = async () => {
     if (!isRenewalDue(tls.certificate, clock)) return tls;
     const { certificate, authority } = JSON.parse(await renewalFor(tls, parts));
@@ -87,7 +86,7 @@ export async function renewalResponse(
 }
 
 async function renewalFor(tls: TlsIdentity, parts: NodeCertificateParts): Promise<string> {
-  const { secrets, random, clock = systemClock } = parts;
+  const { secrets, random, clock } = parts;
   // `prepare` gives every process the CA's key.
   const key = ifThere(() => fs.readFileSync(join(secrets, 'authority.key'), 'utf8'));
   if (key !== undefined && !isCaRenewalDue(tls.authority, clock))
@@ -123,6 +122,3 @@ async function requestRenewal(controller: ClusterPort, tls: TlsIdentity): Promis
   if (isOwn && own.verify(publicKey) && ca.ca && ca.verify(publicKey)) return answer;
   throw new Error("the answer was not signed by the cluster's CA");
 }
-
-export const renewalOf = (old: string, authority: CertificateAndKey, random: Random) =>
-  renewalResponse(old, authority, { clock: systemClock, random });

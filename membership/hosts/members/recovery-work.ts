@@ -8,7 +8,6 @@ import {
   type Logger,
   reportFailure,
   reportSuccess,
-  systemClock,
   type Timer,
   type Undo,
 } from '#common';
@@ -16,7 +15,7 @@ import { type Compute, type HostLeases, type Members, recoverHost } from '#compu
 import type { MemberHosts } from './member-hosts.ts';
 
 export interface RecoveryParts {
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly hosts: MemberHosts;
   readonly leases: HostLeases;
   readonly registry: Members;
@@ -37,7 +36,7 @@ export function startRecovery(parts: RecoveryParts, opened: Undo): void {
       (error: unknown) => reportFailure(parts.log, work, error),
     );
     if (isClosed) return;
-    timer = (parts.clock ?? systemClock).after(passMs, () => {
+    timer = parts.clock.after(passMs, () => {
       running = run();
     });
   };

@@ -4,14 +4,14 @@
  */
 import type { TLSSocket } from 'node:tls';
 import { Value } from 'typebox/value';
-import { type Clock, Failure, type Logger, systemClock } from '#common';
+import { type Clock, Failure, type Logger } from '#common';
 import { serveCalls } from '#wire';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { Invitations } from '../../nodes/invitations.ts';
 import { Application, applicantAddress, type Welcome } from './application.ts';
 
 export interface JoinParts {
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly folder: DataFolder;
   readonly log: Logger;
   /** `ownHost` is the address at which the machine reached this one. */
@@ -22,7 +22,7 @@ const applyMsMax = 10_000;
 const applicationBytesMax = 128 * 1024;
 
 export async function serveJoin(socket: TLSSocket, parts: JoinParts): Promise<void> {
-  const { clock = systemClock } = parts;
+  const { clock } = parts;
   const ownHost = (socket.localAddress ?? '').replace(/^::ffff:/, '');
   const startedMs = clock.monotonicMs();
   const join = async (application: unknown) => {
