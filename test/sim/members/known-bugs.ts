@@ -27,8 +27,8 @@ export const memberBugs: readonly Bug[] = [
   {
     ...reconciler,
     name: 'the replicas of a dead member are not rebuilt after its removal',
-    from: 'const leaving = idsOf([...removed, ',
-    to: 'const leaving = idsOf([',
+    from: 'leaving: new Set(idsOf([...removed, ',
+    to: 'leaving: new Set(idsOf([',
   },
   {
     ...reconciler,

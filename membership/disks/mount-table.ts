@@ -1,2 +1,0 @@
-/** Re-exports `folder/mount-table.ts`. */
-export * from '../folder/mount-table.ts';
