@@ -1,7 +1,4 @@
-/**
- * The work index: the containers that each kind of background work must visit, and each worker's
- * cursor. It saves scanning all accounts.
- */
+/** The work index: the containers that each background worker must visit, and its cursor. */
 import { Buffer } from 'node:buffer';
 import type { RowRef, RowValue } from '#cluster';
 import type { Container } from './containers/container-service.ts';

@@ -244,10 +244,7 @@ async function dynamicSegments(
   return { segments, size, etag: etags.digest('hex') };
 }
 
-/**
- * The objects whose concatenation is the large object. Undefined if any segment is a range, inline
- * data or another manifest.
- */
+/** The segment objects in order. Undefined if any is a range, inline data or a manifest. */
 export async function wholeSegments(
   options: AssembleOptions,
   stored: StoredObject,

@@ -271,10 +271,7 @@ export interface ObjectOperations {
   restore(ref: ObjectRef, choice: Required<VersionChoice>): Promise<ObjectInfo>;
   /** Server-side: the bytes are read and rewritten. */
   copy(request: CopyObject): Promise<PutOutcome>;
-  /**
-   * Copies by sharing blobs, so that it works on a full cluster. False if either container is
-   * versioned.
-   */
+  /** Copies by sharing blobs, even on a full cluster. False if either container is versioned. */
   link(source: ObjectRef, target: ObjectRef): Promise<boolean>;
   /**
    * Creates the target by sharing the sources' blobs, which then outlive the sources. Only for

@@ -195,10 +195,7 @@ export interface RowWriteRequest extends ObjectRef, WriteOptions {
   readonly isRepeat?: boolean;
 }
 
-/**
- * Makes the object visible. Its blobs are discarded after a refusal, but not after an unknown
- * outcome.
- */
+/** Makes the object visible. Only a definite refusal discards its blobs. */
 export function writeRow(
   context: ObjectContext,
   request: RowWriteRequest,

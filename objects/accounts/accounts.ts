@@ -117,10 +117,7 @@ interface Range {
   readonly reverse?: boolean;
 }
 
-/**
- * A marker that is a collapsed prefix (`photos/` with delimiter `/`) skips all names under it.
- * Otherwise the prefix would be listed again.
- */
+/** Skips all names under a marker such as `photos/`, or that prefix would be listed again. */
 export function skipCollapsed<R extends Range>(
   request: R,
 ): R | (Omit<R, 'marker'> & { from: string }) {

@@ -102,10 +102,7 @@ function checkBody(request: BodyRequest, stored: StoredBody): void {
   }
 }
 
-/**
- * Uses the larger of two clocks: monotonic time stops during a suspend, and wall time can be set
- * back.
- */
+/** Uses both clocks: monotonic time stops during a suspend, and wall time can be set back. */
 export function stopwatch(clock: Clock): () => number {
   const [fromMs, fromUs] = [clock.monotonicMs(), clock.nowUs()];
   return () => Math.max(clock.monotonicMs() - fromMs, (clock.nowUs() - fromUs) / 1000);

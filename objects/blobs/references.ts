@@ -1,7 +1,4 @@
-/**
- * The blob references of each table. An unlisted table would stop garbage collection, so
- * `test/tidy` checks the list.
- */
+/** The blob references of each table. An unlisted table would stop garbage collection. */
 import type { Referrers, ReferringRow, RowReferences, Tables } from '#cluster';
 import type { Clock } from '#common';
 import { ContainerFences } from '../epochs/container-fences.ts';

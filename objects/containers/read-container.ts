@@ -28,10 +28,7 @@ export async function fetchContainer(
   return { container, asked: readStart, deleting };
 }
 
-/**
- * Reads from the cache. A busy container's lease is renewed early, because at its expiry every
- * request in flight would read the row.
- */
+/** Renews a busy container's lease early, or all requests would read the row at its expiry. */
 export function leasedContainer(
   context: ObjectContext,
   { account, name }: Container,

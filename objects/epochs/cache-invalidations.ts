@@ -1,7 +1,4 @@
-/**
- * Invalidates an account or container in other workers and API nodes before its change is
- * acknowledged.
- */
+/** Invalidates caches in other workers and API nodes before a change is acknowledged. */
 
 import type { Clock, ThreadCalls } from '#common';
 import { unlessLate } from '#common';

@@ -56,10 +56,7 @@ export interface SourceObject {
   readonly isEncrypted: boolean;
   /** The ETag is the MD5 of the body, or of its parts' MD5s. */
   readonly hasMd5Etag: boolean;
-  /**
-   * Undefined if the source does not report them. Unless `isExact`, equal parts are assumed where
-   * they add up.
-   */
+  /** Undefined if unknown. Unless `isExact`, equal parts are assumed where they add up. */
   partSizes?(isExact: boolean): Promise<readonly number[] | undefined>;
   /** Fails with the fact `hasChanged` if the object has been replaced or deleted. */
   read(offset: number, length: number): AsyncIterable<Buffer>;

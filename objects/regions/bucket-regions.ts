@@ -24,10 +24,7 @@ const Shared = Type.Object({
   /** Rises with each change of this record or of the container's settings. */
   revision: Type.Integer(),
   copies: Type.Array(Copy),
-  /**
-   * Copies that must still send everything to the home: those that leave, or all after the home has
-   * moved.
-   */
+  /** Copies that must still send everything home: leaving ones, or all if the home moved. */
   awaited: Type.Array(Type.String()),
   /** The bucket takes no writes: it is being deleted or, at revision 0, created. */
   isClosing: Type.Boolean(),

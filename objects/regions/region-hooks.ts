@@ -1,7 +1,4 @@
-/**
- * The hooks for asynchronous buckets. `replicator/regions/buckets/` sets them once the cloud has
- * joined a region.
- */
+/** The hooks that `replicator/regions/buckets/` sets once the cloud has joined a region. */
 
 import { Failure } from '#common';
 import type {

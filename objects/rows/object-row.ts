@@ -43,10 +43,7 @@ export interface ObjectRow {
 export interface Pending {
   /** Orders of the versions that are deleted. */
   readonly deleted: readonly string[];
-  /**
-   * The encoded new fields of a noncurrent version: without parts, and with blobs only if they
-   * change.
-   */
+  /** A noncurrent version's new fields, encoded without parts and without unchanged blobs. */
   readonly replaced?: Buffer | undefined;
   /** If present, `replaced` is a whole new noncurrent version, and this is its inline body. */
   readonly insertedBody?: Buffer | undefined;

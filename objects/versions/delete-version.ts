@@ -62,10 +62,7 @@ async function hideCurrent(
   );
 }
 
-/**
- * The newest remaining version, or an absence above it if `isCovered`. Undefined if the name has
- * changed.
- */
+/** The newest remaining version, or an absence if `isCovered`. Undefined after a race. */
 async function topWithout(
   versions: NameVersions,
   { gone, isCovered }: { readonly gone: Entry | undefined; readonly isCovered: boolean },

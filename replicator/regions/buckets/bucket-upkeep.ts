@@ -1,7 +1,4 @@
-/**
- * Completes changes of a bucket's copies. It runs when the container's row changes, and throws
- * `notYet` to be retried.
- */
+/** Completes changes of a bucket's copies when its row changes. `notYet` causes a retry. */
 import { inParallel, pollUntil } from '#common';
 import { type Container, isAtHome, regionsOf } from '#objects';
 import {
