@@ -154,6 +154,11 @@ describe('seams', () => {
       except: /^(?!(storage-node|cluster|replicator|objects|block-gateway)\/)|\/iscsi\//,
     },
     {
+      what: "the object service's entry for the replicator",
+      pattern: /'#objects\/for-replicator'/,
+      except: /^replicator\//,
+    },
+    {
       what: 'text read as HTML',
       pattern: /innerHTML|outerHTML|insertAdjacentHTML|document\.write|srcdoc/i,
       except: /^$/,
