@@ -24,6 +24,7 @@ export interface Bug extends Edit {
     | 'quorums'
     | 'leases'
     | 'members'
+    | 'member-record'
     | 'objects'
     | 'volumes'
     | 'gateways';

@@ -7,6 +7,7 @@ import { decodeRingFile } from '#ring';
 import { simulateFailover } from './failover/simulation.ts';
 import { simulateGateways } from './gateways/simulation.ts';
 import { simulateLeases } from './leases/simulation.ts';
+import { simulateMemberRecord } from './members/record/simulation.ts';
 import { simulateMembers } from './members/simulation.ts';
 import { simulateObjects } from './objects/simulation.ts';
 import { type RebuildOptions, simulateRebuilds } from './rebuilds/simulation.ts';
@@ -25,6 +26,7 @@ const worlds = {
   quorums: simulateMachineLoss,
   leases: simulateLeases,
   members: simulateMembers,
+  'member-record': simulateMemberRecord,
   objects: simulateObjects,
   volumes: simulateVolumes,
   gateways: simulateGateways,

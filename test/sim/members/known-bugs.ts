@@ -1,9 +1,9 @@
 /** Bugs that the simulation of members must find. */
 import type { Bug } from '../known-bugs.ts';
 
-const record = { only: 'members', file: 'membership/record/replicated-record.ts' } as const;
+const record = { only: 'member-record', file: 'membership/record/replicated-record.ts' } as const;
 const identity = {
-  only: 'members',
+  only: 'member-record',
   file: 'membership/members/identity/identity-replica.ts',
 } as const;
 
