@@ -40,11 +40,14 @@ test.each([
   { spareMib: 8, bodyMib: 5, appends: 5 },
   { spareMib: 1, bodyMib: 2, appends: 8 },
   { spareMib: 0, bodyMib: 5, appends: 20 },
-])('with $spareMib MiB of spare memory, $bodyMib MiB are written in $appends batches', async (row) => {
-  const { store, appends, spareBodyMemory } = world(row.spareMib * mebibyte);
-  await store(row.bodyMib * mebibyte);
-  expect([appends.count, spareBodyMemory.inUse]).toEqual([row.appends, 0]);
-});
+])(
+  'with $spareMib MiB of spare memory, $bodyMib MiB are written in $appends batches',
+  async (row) => {
+    const { store, appends, spareBodyMemory } = world(row.spareMib * mebibyte);
+    await store(row.bodyMib * mebibyte);
+    expect([appends.count, spareBodyMemory.inUse]).toEqual([row.appends, 0]);
+  },
+);
 
 test('one account cannot take all the spare memory', async () => {
   const { store, appends, spareBodyMemory } = world(8 * mebibyte);

@@ -200,20 +200,23 @@ class Story {
   }
 }
 
-test.each(Array.from({ length: 25 }, (_, at) => at + 1))('random history %i loses no referenced blob', async (seed) => {
-  const story = new Story(seed);
-  await story.begin();
-  for (let step = 1; step <= 120; step++) {
-    await story.step();
-    if (step % 10 !== 0) continue;
-    await reclaim(story.cluster);
-    await story.check();
-  }
-  await story.cluster.blobs.put([Buffer.from('nobody knows it')]);
-  expect(await reclaim(story.cluster)).toBeGreaterThan(0);
-  expect(await reclaim(story.cluster)).toBe(0);
-  await story.service.close();
-});
+test.each(Array.from({ length: 25 }, (_, at) => at + 1))(
+  'random history %i loses no referenced blob',
+  async (seed) => {
+    const story = new Story(seed);
+    await story.begin();
+    for (let step = 1; step <= 120; step++) {
+      await story.step();
+      if (step % 10 !== 0) continue;
+      await reclaim(story.cluster);
+      await story.check();
+    }
+    await story.cluster.blobs.put([Buffer.from('nobody knows it')]);
+    expect(await reclaim(story.cluster)).toBeGreaterThan(0);
+    expect(await reclaim(story.cluster)).toBe(0);
+    await story.service.close();
+  },
+);
 
 test('a blob counts as shared until its last borrower is deleted', async () => {
   const story = new Story(1);

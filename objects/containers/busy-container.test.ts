@@ -19,19 +19,22 @@ async function start() {
   return { service, clock, get, readsOf };
 }
 
-test.each(['head', 'put'] as const)('50 concurrent requests of %s share the reads of the container and the account', async (call) => {
-  const { service, clock, readsOf } = await start();
-  const request = async () => {
-    const container = await service.containers.open('a', 'box');
-    await service.accounts.peek('a');
-    await service.objects[call]({ container, name: 'o', body: Buffer.from('x') });
-  };
-  for (let step = 0; step < 100; step++) {
-    await Promise.all(Array.from({ length: 50 }, request));
-    await clock.advance(100);
-  }
-  expect([readsOf('container'), readsOf('account')]).toEqual([12, 5]);
-});
+test.each(['head', 'put'] as const)(
+  '50 concurrent requests of %s share the reads of the container and the account',
+  async (call) => {
+    const { service, clock, readsOf } = await start();
+    const request = async () => {
+      const container = await service.containers.open('a', 'box');
+      await service.accounts.peek('a');
+      await service.objects[call]({ container, name: 'o', body: Buffer.from('x') });
+    };
+    for (let step = 0; step < 100; step++) {
+      await Promise.all(Array.from({ length: 50 }, request));
+      await clock.advance(100);
+    }
+    expect([readsOf('container'), readsOf('account')]).toEqual([12, 5]);
+  },
+);
 
 test('a failed read of an account is not cached', async () => {
   const { service, get } = await start();

@@ -208,17 +208,22 @@ const histories: readonly (readonly Change[])[] = [
   ['put', 'enabled', 'put', 'suspended'],
 ];
 
-test.each(histories.map((history) => ({ history })))('two concurrent changes are serializable after $history', async ({ history }) => {
-  const made = history.flatMap((change, at) => (['put', 'delete'].includes(`${change}`) ? at : []));
-  const changes: readonly Change[] = ['put', 'delete', ...made];
-  // Setting the mode that it has changes nothing.
-  const nothing = history.findLast((change) => change === 'enabled' || change === 'suspended');
-  const wrong: string[] = [];
-  for (const first of changes)
-    for (const second of [...changes, nothing ?? 'enabled'])
-      wrong.push(...(await wrongOutcomes(history, first, second)));
-  expect(wrong).toEqual([]);
-});
+test.each(histories.map((history) => ({ history })))(
+  'two concurrent changes are serializable after $history',
+  async ({ history }) => {
+    const made = history.flatMap((change, at) =>
+      ['put', 'delete'].includes(`${change}`) ? at : [],
+    );
+    const changes: readonly Change[] = ['put', 'delete', ...made];
+    // Setting the mode that it has changes nothing.
+    const nothing = history.findLast((change) => change === 'enabled' || change === 'suspended');
+    const wrong: string[] = [];
+    for (const first of changes)
+      for (const second of [...changes, nothing ?? 'enabled'])
+        wrong.push(...(await wrongOutcomes(history, first, second)));
+    expect(wrong).toEqual([]);
+  },
+);
 
 test("a failed deletion's marker is permanently present or absent after a second deletion fails", async () => {
   const fail = () => Promise.reject(broken);
@@ -300,19 +305,22 @@ test.each<{ history: readonly Change[] }>([
   { history: ['enabled', 'put', 'delete'] },
   { history: ['enabled', 'put', 'delete', 'delete'] },
   { history: ['enabled', 'put', 'delete', 'put'] },
-])('the newest version is current when a racing deletion crashes, after $history', async (given) => {
-  const versions = [...given.history.keys()].slice(1);
-  const wrong: string[] = [];
-  for (const first of ['delete', ...versions] as const)
-    for (const second of versions)
-      for (let call = 0, later = 1; ; ) {
-        const world = await World.after(given.history);
-        const between = async () => void (await world.change(second, ''));
-        const isMet = await world.interrupt(first, call, between, later);
-        if (!isMet && later === 1) break;
-        const [now] = await world.seen();
-        if (now.startsWith('missing: h')) wrong.push(`${first} at ${call}+${later}, ${second}`);
-        [call, later] = isMet ? [call, later + 1] : [call + 1, 1];
-      }
-  expect(wrong).toEqual([]);
-});
+])(
+  'the newest version is current when a racing deletion crashes, after $history',
+  async (given) => {
+    const versions = [...given.history.keys()].slice(1);
+    const wrong: string[] = [];
+    for (const first of ['delete', ...versions] as const)
+      for (const second of versions)
+        for (let call = 0, later = 1; ; ) {
+          const world = await World.after(given.history);
+          const between = async () => void (await world.change(second, ''));
+          const isMet = await world.interrupt(first, call, between, later);
+          if (!isMet && later === 1) break;
+          const [now] = await world.seen();
+          if (now.startsWith('missing: h')) wrong.push(`${first} at ${call}+${later}, ${second}`);
+          [call, later] = isMet ? [call, later + 1] : [call + 1, 1];
+        }
+    expect(wrong).toEqual([]);
+  },
+);
