@@ -2,8 +2,8 @@
 import { KeyedLocks, type Logger } from '#common';
 import { loadMap } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
+import { writeDevicesInUse } from '../folder/devices-in-use.ts';
 import { copyMap, disksInUse } from '../map-copies.ts';
-import { writeDevicesInUse } from '../ring/devices-in-use.ts';
 
 interface MarkContext {
   readonly clusterId: string;

@@ -1,9 +1,10 @@
 /** Forecasts the ring change for one more member, in a zone of its own. */
 import { Failure } from '#common';
 import type { Replicator } from '#replicator';
+import type { RingPlan } from '../call-types.ts';
 import type { Membership } from '../membership.ts';
 import { nodeName } from '../membership.ts';
-import { planRing, type RingPlan } from '../ring/ring-plan.ts';
+import { planRing } from '../ring/ring-plan.ts';
 import { findUnhealthy } from '../ring/unhealthy-devices.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import type { MemberEntry } from './cluster-record.ts';
