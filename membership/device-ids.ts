@@ -10,8 +10,6 @@ import { changeIn } from './folder/change-file.ts';
 import { type DataFolder, writePrivate } from './folder/data-folder.ts';
 import { readDevicesInUse } from './folder/devices-in-use.ts';
 
-export { deviceName } from './folder/device-name.ts';
-
 /** Stores a counter, because concurrent joins get their IDs before any map lists them. */
 export class DeviceIds {
   private readonly folder: DataFolder;

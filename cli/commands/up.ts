@@ -22,8 +22,8 @@ import {
   occupiedFailure,
 } from '#membership/folder/data-folder';
 import { unlockFolder } from '#membership/folder/folder-lock';
+import { findMemberId } from '#membership/folder/member-id';
 import { portBaseDefault, portBaseMax } from '#membership/ports';
-import { findMemberId } from '#membership/record/member-id';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { readFirstStart } from '#server/control-plane/first-start';
 import type { CloudInfo } from '#server/operator/answers';

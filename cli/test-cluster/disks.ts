@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure, pollUntil, systemClock } from '#common';
 import { tryToolSync } from '#common/system/tools';
-import { isMounted, mountsOf } from '#membership/folder/mounts';
+import { isMounted, listMounts } from '#membership/folder/mounts';
 
 const mebibyte = 1024 * 1024;
 const unmountMsMax = 10_000;
@@ -88,7 +88,7 @@ async function unmount(mountPoint: string): Promise<void> {
 
 /** The kernel's name of the block device, such as `loop3`. */
 export function kernelNameOf({ place }: Disk): string {
-  const source = mountsOf().find(([, at]) => at === place)?.[0] ?? '';
+  const source = listMounts().find((one) => one.mountPoint === place)?.source ?? '';
   if (source.startsWith('/dev/')) return source.slice('/dev/'.length);
   throw new Failure(
     'missing',

@@ -18,8 +18,6 @@ import { findProcess, startTimeOf } from '#common/system/processes';
 import { tryLockFolder, unlockFolder } from './folder-lock.ts';
 import { machineClock } from './machine-clock.ts';
 
-export { startTimeOf } from '#common/system/processes';
-
 export interface DataFolder {
   readonly root: string;
   path(...parts: string[]): string;

@@ -6,5 +6,3 @@ export const listMounts = (): Mount[] => parseMounts(fs.readFileSync(mountTableP
 
 export const isMounted = (path: string): boolean =>
   listMounts().some(({ mountPoint }) => mountPoint === path);
-
-export const mountsOf = (): string[][] => listMounts().map((one) => [one.source, one.mountPoint]);

@@ -9,8 +9,6 @@ import { workCalls } from '../status/peer-work.ts';
 import { abilities, ProgramIdentity, releaseMismatch, releaseOf, versionFor } from '../version.ts';
 import { Outage } from './outage.ts';
 
-export { type ClusterPort, tlsTo } from '../cluster-port.ts';
-
 export interface NodeLinkParts {
   readonly clock: Clock;
   readonly name: string;

@@ -3,8 +3,6 @@ import { Failure } from '#common/failure';
 import type { Release, UpgradeStep } from '../call-types.ts';
 import type { MachineKind } from '../status/machine-types.ts';
 
-export type { UpgradeReport } from '../call-types.ts';
-
 export interface MaintenanceEntry {
   readonly machine: string;
   readonly kind: MachineKind;

@@ -28,8 +28,6 @@ import type { ChangeFile, KeptChange } from '../folder/change-file.ts';
 import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
 
-export type { RingProgress } from '../call-types.ts';
-
 export interface RingChangeParts {
   readonly kept: KeptChange;
   readonly membership: Membership;

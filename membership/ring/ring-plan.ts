@@ -13,8 +13,6 @@ import {
 import type { RingChangeRequest, RingPlan } from '../call-types.ts';
 import type { UnhealthyDevices } from './unhealthy-devices.ts';
 
-export type { RingChangeRequest, RingPlan } from '../call-types.ts';
-
 /** Spreading over zones comes before balance. */
 export const memberOverload = 10;
 

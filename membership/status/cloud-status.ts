@@ -8,8 +8,6 @@ import type { PublishedEndpoints } from '../endpoints.ts';
 import type { CapacityLine, MachineLine, RedundancyLine, RingRegionLine } from './machine-types.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
 
-export type { LossReport } from '../call-types.ts';
-
 export interface ServiceLine {
   readonly name: string;
   /** `waiting`: a service that it needs has failed. `disabled`: `--only storage` leaves it out. */

@@ -1,8 +1,6 @@
 /** The machines of a cloud as `status --json` and the control API show them. */
 import type { MaintenanceLine } from '../call-types.ts';
 
-export type { MaintenanceLine } from '../call-types.ts';
-
 /** `member` runs every role; the others were added with `node add` or `host add`. */
 export type MachineKind = 'member' | 'storage' | 'compute';
 

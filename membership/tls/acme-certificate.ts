@@ -23,7 +23,6 @@ import {
   type Net,
   reportFailure,
   reportSuccess,
-  systemNet,
 } from '#common';
 import { AcmeClient, parseAs, type ServeChallenge } from '#common/http/acme-client';
 import { type CertificateAndKey, requestCertificate } from '#wire';
@@ -32,7 +31,7 @@ import type { Place } from '../ports.ts';
 import { findPair, writePair } from './certificates.ts';
 
 export interface AcmeCertificateParts {
-  readonly net?: Net;
+  readonly net: Net;
   readonly folder: DataFolder;
   readonly place: Place;
   readonly settings: ApiSettings;
@@ -198,7 +197,7 @@ export class AcmeCertificate {
     const replaces = renewed && (await certificateId(renewed.certificate));
     const order = await client.authorize(
       this.names,
-      serveAt(this.parts.net ?? systemNet, place.host, settings.acmePort),
+      serveAt(this.parts.net, place.host, settings.acmePort),
       replaces,
     );
     const { csr, key } = await requestCertificate(this.names);

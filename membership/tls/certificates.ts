@@ -4,14 +4,7 @@
  */
 import { createHash, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
-import {
-  type Clock,
-  type Logger,
-  type ProcessContext,
-  startWorker,
-  systemClock,
-  type Undo,
-} from '#common';
+import { type Clock, type Logger, type ProcessContext, startWorker, type Undo } from '#common';
 import {
   type CertificateAndKey,
   createAuthority,
@@ -88,8 +81,8 @@ export function keepRenewed(
   {
     renew,
     log,
-    clock = systemClock,
-  }: { renew(): Promise<TlsIdentity>; readonly log: Logger; readonly clock?: Clock },
+    clock,
+  }: { renew(): Promise<TlsIdentity>; readonly log: Logger; readonly clock: Clock },
   opened: Undo,
 ): TlsIdentity {
   const step = async () => {
@@ -125,5 +118,3 @@ export function writePair(
 export function fingerprintOf(certificate: string | Buffer): string {
   return createHash('sha256').update(new X509Certificate(certificate).raw).digest('hex');
 }
-
-export const isDue = (certificate: string) => isRenewalDue(certificate, systemClock);

@@ -5,7 +5,7 @@ import { duplexPair } from 'node:stream';
 import { expect, test } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
-import { alpn, memberServerName } from '#membership/hosts/protocols';
+import { alpn, memberServerName } from '#membership/cluster-port';
 import { FrameReader } from '#wire/rpc/frames';
 import { Link } from '#wire/rpc/link';
 import { converse } from './member-conversation.ts';

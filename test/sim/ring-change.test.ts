@@ -1,10 +1,11 @@
 /** A ring change must move all data before it reports `done`, since operators then pull disks. */
 import { expect, test } from 'vitest';
 import { type Clock, silentLogger, systemClock, Undo } from '#common';
+import type { RingChangeRequest } from '#membership/call-types';
+import type { ChangeFile } from '#membership/folder/change-file';
 import { Membership } from '#membership/membership';
-import type { ChangeFile } from '#membership/ring/change-file';
 import { RingChange } from '#membership/ring/ring-change';
-import { type RingChangeRequest, targetOf } from '#membership/ring/ring-plan';
+import { targetOf } from '#membership/ring/ring-plan';
 import { buildRing, parseRingSpec } from '#ring';
 import { World } from '../../replicator/devices/testing/world.ts';
 

@@ -8,7 +8,14 @@ import { createServer, request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type ApiSettings, apiSettings } from '#cloud/api/settings';
-import { type Clock, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import {
+  type Clock,
+  defaultsOf,
+  silentLogger,
+  systemClock,
+  systemNet,
+  systemRandom,
+} from '#common';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { createAuthority, issueCertificate } from '#wire';
@@ -103,6 +110,7 @@ export async function startPebble(program = 'pebble') {
     /** An ACME client like the one that a cloud in this folder creates. */
     client: (folder: string, changes: Partial<ApiSettings> = {}, responseMsMax = 120_000) =>
       new AcmeCertificate({
+        net: systemNet,
         folder: dataFolder(join(scratch, folder)),
         place: { host: '127.0.0.1', portBase: port },
         settings: { ...defaultsOf(apiSettings), ...settings, ...changes },

@@ -19,8 +19,8 @@ import {
   systemRandom,
 } from '#common';
 import { loadMap, viewOf } from '#membership/cluster-map';
-import { deviceName } from '#membership/device-ids';
 import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
+import { deviceName } from '#membership/folder/device-name';
 import { type Container, noFields } from '#objects';
 import { type DeviceStore, openDevice, storageNodeSettings } from '#storage-node';
 import { blobIdInSlice, inEpoch, type Row, sliceOfPartition } from '#wire';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { NodeJob } from '#membership/nodes/peer-work';
 import type { CloudStatus, DeviceLine } from '#membership/status/cloud-status';
 import { nodeJobs } from '#membership/status/jobs';
+import type { NodeJob } from '#membership/status/peer-work';
 import { renderStatus } from '../status.ts';
 import { renderJobs } from './job-text.ts';
 

@@ -1,5 +1,7 @@
 /** Disks, and the consequences of losing some, as text. */
-import type { DeviceLine, LossReport } from '#membership/status/cloud-status';
+
+import type { LossReport } from '#membership/call-types';
+import type { DeviceLine } from '#membership/status/cloud-status';
 import type { SmartStatus } from '#wire';
 import { renderTable } from '../table.ts';
 

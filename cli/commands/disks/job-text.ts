@@ -1,7 +1,7 @@
 /** The background jobs of `status`, as a table. */
 
 import { renderBytes } from '#common/amounts';
-import type { NodeJob } from '#membership/nodes/peer-work';
+import type { NodeJob } from '#membership/status/peer-work';
 import { renderTable } from '../table.ts';
 
 /** A job with more parts, such as one scrub per device, is summarized in one line. */

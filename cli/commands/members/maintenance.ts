@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
-import type { MaintenanceLine } from '#membership/status/machine-types';
+import type { MaintenanceLine } from '#membership/call-types';
 import { call } from '#server/operator/client';
 import { step } from '../../progress.ts';
 import { waitWithin } from '../../wait.ts';

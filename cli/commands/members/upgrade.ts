@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
-import type { UpgradeReport } from '#membership/maintenance/planned-work';
+import type { UpgradeReport } from '#membership/call-types';
 import { call } from '#server/operator/client';
 import { type ProgressLine, progressLine, step } from '../../progress.ts';
 import { waitFor } from '../../wait.ts';

@@ -1,7 +1,7 @@
 /** The `pileus ring` commands that plan, apply and control changes of a running cluster. */
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import type { RingPlan } from '#membership/ring/ring-plan';
+import type { RingPlan } from '#membership/call-types';
 import { call } from '#server/operator/client';
 import { waitFor } from '../../wait.ts';
 import {

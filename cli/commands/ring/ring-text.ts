@@ -1,8 +1,7 @@
 /** Plans and progress of ring changes, as text. */
 
 import { renderBytes } from '#common/amounts';
-import type { RingProgress } from '#membership/ring/ring-change';
-import type { RingPlan } from '#membership/ring/ring-plan';
+import type { RingPlan, RingProgress } from '#membership/call-types';
 
 export function renderRingPlan(plan: RingPlan): string {
   if (plan.replicas_moved === 0) return 'Nothing would move.';

@@ -9,7 +9,7 @@ import { assert, systemClock as clock, systemRandom as random } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import { findPair, isDue } from '#membership/tls/certificates';
+import { findPair, isRenewalDue } from '#membership/tls/certificates';
 import type { CloudInfo } from '#server/operator/answers';
 import { call } from '#server/operator/client';
 import { renewCertificate } from '#wire';
@@ -118,7 +118,7 @@ test('a storage node renews its certificate', async () => {
     `setsid ${launcher} run storage --config ${join(m(4).data, 'node.yaml')} >/dev/null 2>&1 &`,
   );
   await until(
-    async () => isDue(fs.readFileSync(path, 'utf8')),
+    async () => isRenewalDue(fs.readFileSync(path, 'utf8'), clock),
     (due) => !due,
   );
   const plan = await call(folder(3), 'ring-plan', { weights: {}, remove: [] });

@@ -1,7 +1,7 @@
 /** Stored objects, probes and repair metrics for members on the loopback. */
 import * as fs from 'node:fs';
 import { fetch } from '#common/testing/http';
-import { deviceName } from '#membership/device-ids';
+import { deviceName } from '#membership/folder/device-name';
 import { bodyOf } from '../../../bench/bodies.ts';
 import type { LoopbackMember } from '../../support/loopback-member.ts';
 import { withNbd } from '../../support/nbd-client.ts';

@@ -2,8 +2,8 @@
 import type { Code } from '#cluster';
 import { silentLogger, Undo } from '#common';
 import { viewOf } from '#membership/cluster-map';
+import type { ChangeFile } from '#membership/folder/change-file';
 import { Membership } from '#membership/membership';
-import type { ChangeFile } from '#membership/ring/change-file';
 import { RingChange } from '#membership/ring/ring-change';
 import { targetOf } from '#membership/ring/ring-plan';
 import { Fleet, type FleetOptions } from '../../../replicator/devices/testing/fleet.ts';

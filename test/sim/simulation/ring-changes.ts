@@ -1,10 +1,11 @@
 /** A simulated operator who changes the ring during faults, and undoes some changes halfway. */
 import { type Random, silentLogger, Undo, type VirtualClock } from '#common';
+import type { RingChangeRequest } from '#membership/call-types';
 import type { ClusterMap } from '#membership/cluster-map';
+import type { ChangeFile, KeptChange } from '#membership/folder/change-file';
 import type { Told } from '#membership/membership';
-import type { ChangeFile, KeptChange } from '#membership/ring/change-file';
 import { RingChange } from '#membership/ring/ring-change';
-import { type RingChangeRequest, targetOf } from '#membership/ring/ring-plan';
+import { targetOf } from '#membership/ring/ring-plan';
 import { Ring, type RingDevice, type RingView } from '#ring';
 import type { ApiNode } from './api-node.ts';
 import type { Machine } from './machine.ts';

@@ -1,2 +1,0 @@
-/** Re-exports `cluster-port.ts`. */
-export * from '../cluster-port.ts';

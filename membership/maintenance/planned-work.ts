@@ -1,2 +1,0 @@
-/** Re-exports `record/planned-work.ts`. */
-export * from '../record/planned-work.ts';

@@ -1,2 +1,0 @@
-/** Re-exports `status/peer-work.ts`. */
-export * from '../status/peer-work.ts';

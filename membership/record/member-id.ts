@@ -1,2 +1,0 @@
-/** Re-exports `folder/member-id.ts`. */
-export * from '../folder/member-id.ts';

@@ -1,2 +1,0 @@
-/** Re-exports `folder/change-file.ts`. */
-export * from '../folder/change-file.ts';

@@ -1,2 +1,0 @@
-/** Re-exports `folder/devices-in-use.ts`. */
-export * from '../folder/devices-in-use.ts';
